@@ -35,8 +35,8 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 /**
- * The codec of all of the agent's stores, which passes bytes through unchanged. It is given as an object instead of by
- * name, so that peers with other codecs do not report a mismatch.
+ * The codec of the agent's stores. It passes bytes through unchanged. Keep it an object: with a codec name, peers that
+ * use another codec would report a mismatch.
  */
 const ANY_CODEC = resolveCodec('bytes') as Codec<Uint8Array>
 
@@ -54,10 +54,7 @@ interface Slot {
   users: number
 }
 
-/**
- * Manages the agent's stores: configured stores, stores in the data directory, and stores that a request opens on
- * demand. A store opened on demand is temporary until it has a record.
- */
+/** Manages the agent's stores. They come from the configuration, from the data directory or from client requests. */
 export class AgentStores {
   readonly #node: HearsayNode & StoreApi
   readonly #dataDir: string | undefined
@@ -78,17 +75,12 @@ export class AgentStores {
     invitationsOf(node).onOffer = (name) => this.use(name, (store) => store.ready())
   }
 
-  /**
-   * Prepares for a leave. If this agent has the only replica of a store, that store will be offered to other agents.
-   */
+  /** Marks the stores that only this agent has. They are offered to other agents when this agent leaves. */
   offerAll(): void {
     for (const [name, { isProvisional }] of this.#opened) if (!isProvisional) invitationsOf(this.#node).offer(name)
   }
 
-  /**
-   * The store to use when a request names no store. If exactly one store is configured, this is its name; otherwise
-   * "default".
-   */
+  /** The name of the default store: the configured store if there is exactly one, otherwise "default". */
   get defaultName(): string {
     const [only, ...others] = this.#settings.keys()
     return only === undefined || others.length > 0 ? DEFAULT_STORE : only
@@ -136,10 +128,7 @@ export class AgentStores {
     return this.#use(name ?? this.defaultName, (store) => action(store))
   }
 
-  /**
-   * Runs an action on a store that this agent or another member has. If the agent has no configured stores, the default
-   * store always counts as existing.
-   */
+  /** Like {@link useExisting}, but creates the default store on demand if no stores are configured. */
   useExistingOrDefault<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
     const isImplicit = this.#settings.size === 0 && (name ?? DEFAULT_STORE) === DEFAULT_STORE
     return isImplicit ? this.use(name, action) : this.useExisting(name, action)
@@ -195,8 +184,8 @@ export class AgentStores {
   }
 
   /**
-   * Ends one use of a store. A provisional store becomes permanent if it has records, and is removed if it is empty and
-   * has no users left.
+   * Called when a request has finished with a store. Makes a temporary store permanent if it has records. Otherwise,
+   * the last request to finish removes the temporary store.
    */
   async #release(slot: Slot, store: ReplicatedStore): Promise<void> {
     const { name } = store
@@ -272,7 +261,7 @@ export class AgentStores {
     return slot
   }
 
-  /** Opens a store. If its folder already exists and is not marked as provisional, the store is permanent. */
+  /** Opens a store, and reports whether it is temporary (`isProvisional`). */
   async #openStore(name: string): Promise<{ readonly store: ReplicatedStore; readonly isProvisional: boolean }> {
     await this.#removing.get(name)
     const dataDir = this.#dataDir

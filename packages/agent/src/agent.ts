@@ -390,10 +390,7 @@ export class Agent implements AsyncDisposable {
     return result
   }
 
-  /**
-   * Closes the agent when its node closes or is aborted. Does nothing during a leave, because the code that started the
-   * leave closes the agent.
-   */
+  /** Closes the agent when its node closes, unless a graceful leave is in progress. */
   async #closeWithNode(): Promise<void> {
     await this.node.events({ types: [] }).next() // yields no events, and ends when the node closes
     if (this.#leaving === undefined) await this.close()

@@ -6,9 +6,8 @@ import { fileError } from 'hearsay-common/io'
 import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
- * Returns the path of the keyring file in a data directory. If the configured keys have changed, the existing keyring
- * is reused only if it has ever held one of the new keys. Otherwise a new keyring is started, which lets an operator
- * replace a leaked key.
+ * Returns the path of the keyring file in a data directory. If the configured keys have changed, reuses an existing
+ * keyring that has ever held one of them. If there is no such keyring, starts a new one.
  */
 export async function defaultKeyring(
   dataDir: string | undefined,

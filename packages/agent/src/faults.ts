@@ -1,10 +1,7 @@
 import type { Finding } from 'hearsay'
 import type { Plugin } from 'hearsay/plugin-api'
 
-/**
- * The agent's current faults, one entry per component. The node reports each fault as a finding. A component deletes
- * its entry when it recovers.
- */
+/** The agent's current faults, one entry per component. A component deletes its entry when it recovers. */
 export type Faults = Map<object, Finding>
 
 /** Adds `node.faults`. */
@@ -25,7 +22,7 @@ export function faultsOf(node: object): Faults {
   return (node as { readonly faults: Faults }).faults
 }
 
-/** Returns the functions that compute a node's time-dependent faults. The {@link agentFaults} plugin calls them. */
+/** Returns the list of functions that the {@link agentFaults} plugin calls to collect faults. */
 export function sourcesOf(node: object): (() => Finding[])[] {
   return (node as { readonly faultSources: (() => Finding[])[] }).faultSources
 }

@@ -33,7 +33,7 @@ type AgentPlugins = readonly ReturnType<
  */
 export type AgentNode = HearsayNode<AgentPlugins> & Partial<AlertmanagerApi>
 
-/** The result of reloading the configuration: the keys of the settings that changed. */
+/** The result of reloading the configuration. It names the settings that changed. */
 export interface ReloadResult {
   /** Settings that are now in effect. */
   readonly applied: readonly string[]

@@ -15,9 +15,8 @@ const FANOUT = 8
 const TIMEOUT_MS = 2000
 
 /**
- * Invites all other agents to open each store that this agent uses, so that the records survive the loss of any agent.
- * Invitations spread by gossip. New members are invited immediately, and invitations are repeated periodically in case
- * some are lost.
+ * Invites all other agents to open the stores that this agent uses, so that every agent holds a replica. Invitations
+ * spread by gossip, and are repeated periodically.
  */
 export class StoreInvitations {
   /** Called when a leaving agent has the only replica of a store, and asks this agent to take the store over. */
@@ -77,8 +76,8 @@ export class StoreInvitations {
   }
 
   /**
-   * Arranges for `store` to be offered to other agents when this agent leaves. No offer is made if another agent
-   * already has the store open.
+   * Registers `store` for handover. When this agent leaves, it offers the store to other agents if it has the only
+   * replica.
    */
   offer(store: string): void {
     if (this.peers(store).length === 0) this.#offered.add(store)
@@ -105,10 +104,7 @@ export class StoreInvitations {
   }
 }
 
-/**
- * Returns the plugin that adds `node.invitations`. As a plugin, it can answer invitations as soon as the node has
- * joined.
- */
+/** Returns the plugin that adds `node.invitations`. */
 export function storeInvitations(): Plugin<{ readonly invitations: StoreInvitations }> {
   return { name: 'store-invitations', setup: (context) => ({ invitations: new StoreInvitations(context) }) }
 }

@@ -1,4 +1,4 @@
-/** Runs a few tasks in each turn of the event loop, so that the node can answer probes during a burst. */
+/** Runs only a few tasks per turn of the event loop, so that a burst of tasks does not block the process. */
 export class TurnQueue {
   readonly #tasksPerTurn: number
   readonly #delayMs: number | undefined

@@ -72,7 +72,10 @@ export class ByteReader {
     return decodeUtf8(this.raw(label, this.integer(`the length of ${label}`)))
   }
 
-  /** Reads a string that must sort strictly after `previous`, which keeps encodings canonical. @throws {DecodeError} */
+  /**
+   * Reads a string that must sort strictly after `previous`. Use it for sorted lists, so that each list has only one
+   * valid encoding. @throws {DecodeError}
+   */
   nextText(label: string, previous: string | undefined): string {
     const { at } = this.#reader
     const text = this.text(label)

@@ -12,9 +12,7 @@ export interface DurationStats {
 /** Durations of the push-pull exchanges that a node started, by outcome. */
 export type ExchangeStats = Readonly<Record<'answered' | 'failed', DurationStats>>
 
-/**
- * The histogram's bucket bounds. They range from a LAN round trip to a timeout, in steps like the Prometheus defaults.
- */
+/** The histogram's bucket bounds, from a LAN round trip up to a timeout. */
 const BUCKET_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000]
 
 /** A histogram of durations with fixed buckets. */

@@ -33,7 +33,10 @@ export interface NodeWarning {
   readonly message: string
   /** The host or address of the peer involved, if any. */
   readonly peer?: string | undefined
-  /** The handle that the warning concerns, such as `store "flags"`, if any. That handle emits the warning too. */
+  /**
+   * The store, topic or other object that the warning is about, such as `store "flags"`. That object also emits the
+   * warning.
+   */
   readonly subject?: string | undefined
   /** For `ERR_INTERNAL`: the exception that a protocol or a plugin threw. */
   readonly cause?: unknown

@@ -1,7 +1,4 @@
-/**
- * When a queue becomes empty, it keeps its buffer if the capacity is at most this. A queue that stays short therefore
- * allocates only once.
- */
+/** The largest buffer that an empty queue keeps for reuse. */
 const MAX_IDLE_CAPACITY = 16
 /** The placeholder buffer that all unallocated queues share. Its length is 0, so it is never written to. */
 const NO_ITEMS: never[] = []

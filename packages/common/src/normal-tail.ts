@@ -13,10 +13,7 @@ export function log10UpperTail(z: number): number {
 
 /** ln √(2π). */
 const LN_ROOT_2PI = 0.9189385332046728
-/**
- * The z at which the computation switches from the series to the continued fraction. For larger z, the continued
- * fraction converges faster and is more precise.
- */
+/** The z above which the continued fraction replaces the series. There it is faster and more precise. */
 const FRACTION_THRESHOLD = 2.5
 
 /** Returns P(N > z) for z ≥ 0. */

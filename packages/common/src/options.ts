@@ -121,7 +121,7 @@ export const WAIT_RULES: Rules<{ signal: unknown; timeoutMs: unknown }> = { sign
 /**
  * Rejects unknown options and invalid values, and returns the options. An option that is `undefined` counts as absent.
  *
- * @param owner - Precedes the names in messages, as in `swim.probeIntervalMs`. Default: nothing.
+ * @param owner - A prefix for option names in error messages, such as `swim` in `swim.probeIntervalMs`.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function checkOptions<Options extends object>(options: Options, rules: Rules<Options>, owner = ''): Options {

@@ -1,7 +1,4 @@
-/**
- * Uses binary search to count the items for which `isBefore` is true. All matching items must be at the start of the
- * list.
- */
+/** Counts the items for which `isBefore` is true, by binary search. Those items must come first in the list. */
 export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
   let [low, high] = [0, items.length]
   while (low < high) {

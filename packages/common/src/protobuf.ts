@@ -1,6 +1,6 @@
 /**
- * Helpers around `@bufbuild/protobuf/wire`, which does the protobuf encoding. They add what input from the network
- * needs: an item limit, {@link WireError} for malformed data, and strings that preserve invalid UTF-8.
+ * Helpers that make `@bufbuild/protobuf/wire` safe for network input. They limit the item count, throw {@link
+ * WireError} on malformed data, and preserve invalid UTF-8.
  */
 import { BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { WireError } from './error-classes.ts'
@@ -57,7 +57,7 @@ export class ProtobufFields {
     return Math.min(Number(orWireError(() => this.#reader.int64())), Number.MAX_SAFE_INTEGER)
   }
 
-  /** Reads a copy of a byte string, so that a small field does not keep a large buffer alive. */
+  /** Reads a byte string. Returns a copy, because a view would keep the whole input buffer in memory. */
   bytes(): Uint8Array<ArrayBuffer> {
     return new Uint8Array(this.#delimited())
   }

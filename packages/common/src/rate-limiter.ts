@@ -3,7 +3,7 @@ import type { NodeWarning } from './errors.ts'
 
 /** The minimum interval between warnings with the same peer and code. */
 const INTERVAL_MS = 60_000
-/** Limits memory use and log volume during a flood from spoofed addresses. */
+/** The most peers that get warnings with one code per interval. This bounds a flood from spoofed addresses. */
 const MAX_PEERS_PER_CODE = 64
 const MAX_CODES = 256
 
@@ -21,7 +21,7 @@ export class WarningRateLimiter {
     this.#now = now
   }
 
-  /** Returns whether to emit the warning. If `peer` is a host, all its ports share one limit. */
+  /** Returns whether the rate limit allows this warning. */
   allows({ code, peer: source = '', subject }: NodeWarning): boolean {
     const peer = subject === undefined ? source : `${subject} ${source}`
     const now = this.#now()

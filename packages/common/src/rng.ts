@@ -110,10 +110,7 @@ export function sampleItems<T>(from: readonly T[], count: number, random: () => 
   return items.slice(0, sampleSize)
 }
 
-/**
- * Expands a seed into 32-bit words. The state has 64 bits, so that no bit of the 53-bit seed is lost. With a 32-bit
- * state, two nodes in a cluster of 100,000 would probably get the same random stream.
- */
+/** Expands a seed into 32-bit words. Its state has 64 bits, so no bit of the 53-bit seed is lost. */
 class SeedMixer {
   #high = 0x9e3779b9 | 0
   #low = 0x7f4a7c15

@@ -1,6 +1,6 @@
 /** Initial window size, in sequence numbers. */
 const MIN_WINDOW = 32
-/** The maximum window size. A sequence number that is more than this far behind the latest one counts as received. */
+/** The maximum size of a {@link SequenceWindow}. Numbers that have dropped out of the window count as received. */
 export const MAX_WINDOW = 4096
 
 /**

@@ -1,11 +1,11 @@
-/** The size of a shared buffer: small enough to be garbage collected soon, large enough to amortize the allocation. */
+/** The size of each shared buffer, in bytes. */
 const SLAB_BYTES = 65_536
-/** The largest copy that goes into a shared buffer, in bytes. A larger copy gets its own buffer. */
+/** Arrays up to this many bytes go into a shared buffer. A larger array gets its own buffer. */
 const MAX_SHARED = 8192
 
 /**
- * Packs small byte arrays into shared buffers, like the Node.js `Buffer` pool, to avoid the overhead of one buffer
- * each. Each array is a view, so its `buffer` also holds other arrays.
+ * Packs small byte arrays into shared buffers, like the Node.js `Buffer` pool. Each array is a view, so its `buffer`
+ * also holds other arrays.
  */
 export class Slab {
   #memory = new Uint8Array(0)

@@ -26,8 +26,7 @@ export function wilsonInterval(successes: number, trials: number): ProportionInt
 }
 
 /**
- * Samples a standard normal value from a uint32 source, using Marsaglia's polar method (1964). It consumes a variable
- * number of random values, so give it its own stream if other consumers must not be affected.
+ * Samples a standard normal value, using Marsaglia's polar method (1964). It calls `random` a variable number of times.
  */
 export function normal(random: () => number): number {
   for (;;) {

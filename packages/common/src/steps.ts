@@ -1,15 +1,15 @@
 const MAX_STEP = 0x100000000
 
 /**
- * Limits how far a counter from the network may advance in one step. A fixed maximum is not enough: one message could
- * raise the counter to the maximum, and the counter could then never advance.
+ * Limits how far one message can advance a counter. Otherwise, a single message could raise the counter to its maximum
+ * and leave it stuck there.
  */
 export class StepLimit {
   #highest = 0
 
   /**
    * Returns whether `value` is at most 2^32 above the highest value so far. Each rejection raises the limit by 2^32, so
-   * a value that peers keep repeating is eventually accepted. This lets a node catch up from far behind.
+   * a node that is far behind eventually catches up.
    */
   admits(value: number): boolean {
     const limit = this.#highest + MAX_STEP
@@ -19,8 +19,8 @@ export class StepLimit {
 }
 
 /**
- * A generator that splits slow work into steps, such as one signature check each, so that the event loop can run in
- * between. A step yields `true` if this node requested the work. Such steps do not count toward overload detection.
+ * A generator that splits slow work into steps, so that the event loop can run in between. A step yields `true` if this
+ * node requested the work. Overload detection ignores the steps that yield `true`.
  */
 export type Steps<R = void> = Generator<true | undefined, R, void>
 

@@ -1,10 +1,7 @@
-/** The maximum number of arguments per call. Engines accept at least about ten thousand. */
+/** The number of characters converted per function call. Engines limit how many arguments a call can have. */
 const CHUNK_SIZE = 4096
 
-/**
- * Creates a flat string from UTF-16 code units. Building a map key with `+=` instead would leave a rope (a tree of
- * fragments), which takes ten times the memory.
- */
+/** Creates a string from UTF-16 code units. A string built with `+=` would take ten times the memory. */
 export function flatString(units: ArrayLike<number>): string {
   if (units.length <= CHUNK_SIZE) return String.fromCharCode.apply(null, units as number[])
   const chunks: string[] = []

@@ -9,9 +9,8 @@ export interface HeapTimer {
 }
 
 /**
- * A binary heap of timers (Williams, "Algorithm 232: Heapsort", CACM 7(6), 1964). For the few dozen timers of one node
- * it needs a few hundred bytes, compared with 50 KiB for a timing wheel. Timers with the same due time fire in
- * insertion order.
+ * A binary heap of timers (Williams, "Algorithm 232: Heapsort", CACM 7(6), 1964). For a few dozen timers, it needs far
+ * less memory than a timing wheel. Timers with the same due time fire in insertion order.
  */
 export class TimerHeap {
   /** A min-heap: no timer is due before its parent. */

@@ -2,18 +2,14 @@
  * A hierarchical timing wheel (Varghese and Lauck, SOSP 1987, scheme 7) with levels of 4096, 1024 and 1024 slots over
  * integer ticks. Scheduling, canceling and popping are O(1).
  *
- * Each slot is an intrusive doubly linked list. Entries live in one typed array, each within a CPU cache line, because
- * in a large simulation almost every access is a cache miss. Entries with the same tick are popped in insertion order,
- * which makes simulations reproducible.
+ * Each slot is an intrusive doubly linked list. Entries live in one typed array, to reduce CPU cache misses.
+ * Entries with the same tick are popped in insertion order, which makes simulations reproducible.
  *
  * The wheel spans 2^32 ticks from its base. Later entries wait in an overflow list until the base advances.
  */
 export class TimingWheel {
   #base = 0
-  /**
-   * The current tick, relative to the wheel's base tick. It is a signed int32, because V8 allocates memory for larger
-   * numbers.
-   */
+  /** The current tick minus `#base`, stored as a signed int32 to avoid heap allocations. */
   #rel = 0
   #size = 0
   #free = NONE
@@ -146,8 +142,7 @@ export class TimingWheel {
   }
 
   /**
-   * Returns a lower bound for the due ticks in the coarse levels: the start of their first nonempty slot. Returns
-   * Infinity if they are empty.
+   * Returns the first tick of the earliest nonempty slot in the coarse levels, or Infinity if those levels are empty.
    */
   #coarseBound(): number {
     for (let level = 1; level < LEVELS; level++) {
@@ -209,8 +204,7 @@ export class TimingWheel {
   }
 
   /**
-   * Returns the bucket for an entry. The more the entry's tick differs from the current tick, the coarser the bucket's
-   * level.
+   * Returns the bucket for an entry's tick. Distant ticks go into coarser levels.
    * @param rel - The entry's tick, encoded like {@link #rel}.
    */
   #bucketFor(rel: number): number {
@@ -324,8 +318,8 @@ export class TimingWheel {
 const NONE = -1
 const LEVELS = 3
 /**
- * The index of each level's first bucket. The last element is the overflow bucket. Each level starts at a word boundary
- * in `#summary`.
+ * The index of each level's first bucket, followed by the index of the overflow bucket. Each index must be a multiple
+ * of 1024, the number of buckets per `#summary` word.
  */
 const FIRST: readonly number[] = [0, 0x1000, 0x1400, 0x1800]
 const OVERFLOW = 0x1800
@@ -337,10 +331,7 @@ const SPAN: readonly number[] = [1, 0x1000, 0x400000, TURN]
 const HANDLE_BASE = 0x1000000 // 24 bits of entry index and 29 of generation fit in a safe integer
 const MAX_GENERATION = 0x1fffffff
 
-/**
- * The size of an entry in 32-bit words: ten words of data, and two of padding so that moving an entry touches one cache
- * line.
- */
+/** The size of an entry in 32-bit words: ten of data, and two of padding for cache line alignment. */
 const ENTRY_WORDS = 12
 const ENTRY_DOUBLES = ENTRY_WORDS / 2
 /** Float64 offsets within an entry: the due tick and the caller's key. */

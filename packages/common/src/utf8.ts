@@ -1,9 +1,8 @@
 import { flatString } from './text.ts'
 
 /**
- * Lossless UTF-8. Peers send names as raw bytes, and Go strings need not be valid UTF-8. An invalid byte is decoded as
- * a lone surrogate (U+DC80…U+DCFF) and encoded back to the same byte, so distinct names stay distinct and relayed data
- * is unchanged.
+ * Lossless UTF-8, for names from Go peers, which may contain invalid bytes. An invalid byte is decoded as a lone
+ * surrogate (U+DC80…U+DCFF) and encoded back to the same byte.
  */
 
 /** Decodes `bytes[start, end)`. */

@@ -1,4 +1,7 @@
-/** The API for writing a plugin. The built-in plugins and `hearsay-extras` are written with it. It also loads in a browser. */
+/**
+ * The API for writing a plugin. The built-in plugins and `hearsay-extras` use this API. The module also loads in a
+ * browser.
+ */
 
 // Plugins
 export type { ReadyCheck } from 'hearsay-common/io'

@@ -17,8 +17,8 @@ import { channelOf, isOneOf, randomToken, tokenProof } from './tokens.ts'
 const VALID_TOKEN = /^[!-~]{22,1024}$/
 
 /**
- * Validates the token and the listen addresses. A plain HTTP or RPC port on a non-loopback address needs either a
- * configured credential or its `insecureHttp` or `insecureRpc` option.
+ * Validates the token and the listen addresses. To listen beyond loopback, plain HTTP needs `token` or `insecureHttp`,
+ * and RPC needs `rpcAuthKey` or `insecureRpc`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_CERTIFICATE` or `ERR_INSECURE_BIND`.
  */
@@ -36,10 +36,7 @@ export function checkAccess(options: AgentOptions): void {
   if (rpc !== false) checkListenAddress('rpc', rpc, rpcAuthKey !== undefined || insecureRpc === true)
 }
 
-/**
- * Decides which HTTP and RPC clients may use an agent. If a credential is configured, the matching `insecure` option is
- * ignored.
- */
+/** Decides which HTTP and RPC clients may use an agent. */
 export class AgentAccess {
   /** The generated token, which is valid until the agent stops. */
   readonly token: string = randomToken()
@@ -47,17 +44,14 @@ export class AgentAccess {
   readonly isHttpOpen: boolean
   /** Whether Serf RPC is served without authentication. */
   readonly isRpcOpen: boolean
-  /**
-   * A token that allows only the dashboard's read requests. If the operator has configured a token, the read-only token
-   * is derived from it and stays valid until the configured token changes.
-   */
+  /** A token that allows only the dashboard's read requests. It survives a restart if the `token` option is set. */
   readonly readOnlyToken: string
   readonly #options: AgentOptions
   readonly #tokens: readonly string[]
   #file: TokenFile | undefined
   /**
-   * One session token per role. After signing in, a dashboard keeps the session token instead of the original token.
-   * Session tokens work only over HTTP, and expire when the agent stops.
+   * One session token per role. A dashboard receives one when it signs in. Session tokens work only over HTTP, and
+   * expire when the agent stops.
    */
   readonly sessions: Record<Role, string> = { owner: randomToken(), reader: randomToken() }
 
@@ -111,7 +105,7 @@ export class AgentAccess {
     return this.isRpcOpen || (this.#options.rpcAuthKey === undefined && (await isSameUser(socket)))
   }
 
-  /** Answers a client's challenge with one {@link tokenProof} per token, to show that this agent knows the token. */
+  /** Answers a client's challenge with one {@link tokenProof} for each of the agent's tokens. */
   proofs(challenge: string, socket: Socket): string[] {
     return [...this.#tokens, this.readOnlyToken].map((token) =>
       tokenProof(token, challenge, channelOf(socket, 'local')),

@@ -6,7 +6,7 @@ import { shareReads } from '../shared-reads.ts'
 
 /** The user id that the kernel reports for any user who is not mapped into this process's user namespace. */
 const OVERFLOW_USER = 65_534
-/** How many times the kernel's socket table is searched. A read can miss a row while connections open and close. */
+/** How many times to search the kernel's socket table. A search can miss a socket if the table changes meanwhile. */
 const ATTEMPTS = 3
 const IPV4_MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
 
@@ -37,10 +37,7 @@ export async function isSameUser(socket: Socket): Promise<boolean> {
   return false
 }
 
-/**
- * Returns the id of the user who has the socket open. The kernel also lists recently closed sockets, but with owner
- * root and inode 0.
- */
+/** Returns the id of the user who has the socket open, or undefined if the socket is closed. */
 async function findOwner(table: 'tcp' | 'tcp6', ends: string): Promise<number | undefined> {
   const text = await readTable(table)
   const at = text.indexOf(ends)

@@ -106,10 +106,7 @@ async function readTrustedFile(directory: string, name: string): Promise<string 
   }
 }
 
-/**
- * Returns the user id of a directory's owner, or undefined if the owner is not trusted. The current user is trusted.
- * Another owner is trusted only if root alone can write to the parent directory.
- */
+/** Returns the user id of a directory's owner, or undefined if the directory is not safe for token files. */
 async function trustedOwner(directory: string): Promise<number | undefined> {
   const stats = await lstat(directory)
   if (!isControlledBy(stats.uid, stats)) return undefined
@@ -121,8 +118,7 @@ function isControlledBy(user: number, stats: Stats): boolean {
 }
 
 /**
- * Returns an id for this host and PID namespace. A process id alone is ambiguous, because several hosts or containers
- * may share a home directory.
+ * Returns an id for this host and PID namespace. Token file names include it, because hosts may share a home directory.
  */
 async function processScope(): Promise<string> {
   const namespace = await readlink('/proc/self/ns/pid').catch(() => '')

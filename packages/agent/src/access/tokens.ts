@@ -14,8 +14,8 @@ export function isOneOf(candidate: string, secrets: readonly string[]): boolean 
 }
 
 /**
- * Returns a proof that the server knows `token`, without revealing the token. The proof is valid only on the connection
- * `channel`, so an impostor cannot pass on a proof from the real agent.
+ * Returns a proof that the server knows `token`, without revealing the token. `channel` ties the proof to one
+ * connection, so an impostor cannot reuse it.
  */
 export function tokenProof(token: string, challenge: string, channel: string): string {
   return createHmac('sha256', token).update(`hearsay-agent ${challenge} ${channel}`).digest('base64url')

@@ -16,10 +16,7 @@ export const PAGE_ROWS = 50
 const MAX_READ_BYTES = 16 << 20
 const LAST_CHARACTER = '\u{10ffff}'
 
-/**
- * Reads one page of keys. Keys with another `/` after the prefix are grouped into a folder row. The keys inside a
- * folder are not read, so a large store costs no more than a small one.
- */
+/** Reads one page of keys. Keys with a `/` after the prefix are grouped into folders, whose contents are not read. */
 export async function readPage(
   source: KeySource,
   { prefix, after }: PageQuery,

@@ -18,14 +18,11 @@ import type { KvChangeResponse, KvKeysResponse, KvValueResponse, SessionsRespons
 import type { AgentNode } from '../options.ts'
 
 const READ_TIMEOUT_MS = 2000
-/** The maximum number of session records to read. The same limit applies to locks. Each session has two records. */
+/** The maximum number of records to read when listing sessions or locks. */
 const MAX_RECORDS = 1000
 const DONE = { schema: SCHEMA, done: true } as const
 
-/**
- * Lists the keys of the Consul-compatible KV API in pages, for the dashboard. Listing has no side effects: it neither
- * opens the gossip store nor releases the locks of ended sessions.
- */
+/** Lists the keys of the Consul-compatible KV API in pages, for the dashboard. Listing has no side effects. */
 export class KvBrowser {
   readonly #node: AgentNode
   readonly #kv: KvTarget

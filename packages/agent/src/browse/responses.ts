@@ -21,7 +21,7 @@ export interface CheckSummary {
   readonly id: string
   readonly name: string
   readonly status: HealthStatus
-  /** Whether the node has failed or is restarting, so that this result is no longer updated. */
+  /** Whether this check result is out of date because its node has failed or is restarting. */
   readonly isStale: boolean
   /** The check's output, or its notes if it has no output. */
   readonly output: string
@@ -49,7 +49,7 @@ export interface ServiceResponse extends Versioned {
     readonly node: string
     readonly id: string
     readonly address: string
-    /** The worst status among the instance's checks and its node's checks. DNS uses the same status. */
+    /** The worst status among the instance's checks and its node's checks. */
     readonly status: HealthStatus
     readonly tags: readonly string[]
     readonly checks: readonly CheckSummary[]
@@ -108,7 +108,10 @@ export interface KeyPageResponse extends Versioned {
 
 /** `GET store/value`. */
 export interface StoreValueResponse extends Versioned {
-  /** The winning value, followed by up to 7 concurrently written values. Empty if the key does not exist. */
+  /**
+   * The key's current value, followed by up to 7 conflicting values from concurrent writes. Empty if the key does not
+   * exist.
+   */
   readonly values: readonly Preview[]
   readonly valueCount: number
   readonly writtenAt: number | null

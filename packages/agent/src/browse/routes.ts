@@ -14,7 +14,7 @@ import { surveyTopics } from './topics.ts'
 /** The maximum size of a value in bytes, as in the Consul-compatible API. */
 const KV_BODY_BYTES = 524_288
 
-/** Adds the routes with which the dashboard browses services, topics and keys. Their responses are bounded summaries. */
+/** Adds the routes that the dashboard uses to browse services, topics and keys. */
 export function addBrowseRoutes(
   http: FastifyInstance,
   agent: { readonly node: AgentNode; readonly stores: AgentStores; readonly dns: DnsServer; kv(): KvTarget },

@@ -9,8 +9,8 @@ const LINES_PER_SECOND = 20
 const PAYLOAD_BYTES = 512
 
 /**
- * Streams a sample of a topic's messages. Sends the first bytes of a few messages per second, and reports how many
- * messages were skipped. Nothing is buffered, so a slow client never slows down the publishers.
+ * Streams a preview of a few of a topic's messages per second. Skips messages if the client is slow, so that publishers
+ * never have to wait.
  */
 export function sendTail(topic: Topic, reply: FastifyReply): FastifyReply {
   const lines = new LineStream(reply)

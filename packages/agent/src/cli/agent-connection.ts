@@ -13,11 +13,11 @@ import { CliError, EXIT } from './exit-codes.ts'
 export interface ClientAccess {
   /** A file with a configured token. */
   readonly tokenFile?: string | undefined
-  /** A configured token, which is used if there is no file. */
+  /** The configured token. Ignored if `tokenFile` is set. */
   readonly token?: string | undefined
   /** An extra directory to search for generated tokens. It is searched before the default directories. */
   readonly tokenDir?: string | undefined
-  /** Whether the server must prove that it has the token. A generated token is never sent without this proof. */
+  /** Whether the server must prove that it knows the token before the client sends it. */
   readonly verify: boolean
   /** The TLS options. They are used if the address starts with `https://`. */
   readonly tls?: ClientTls
@@ -90,7 +90,7 @@ export class AgentConnection {
   }
 
   /**
-   * Returns the token for this server. It is undefined only if verification is off and no token is configured.
+   * Returns the token to send to this server, or undefined if there is none and verification is off.
    * @throws {CliError} If the server cannot prove that it has one of this user's tokens.
    */
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {

@@ -6,16 +6,13 @@ import { CliError } from './exit-codes.ts'
 /** Options of {@link followConsul}. */
 export interface FollowConsulOptions extends Pick<ConsulRequestOptions, 'query' | 'accept' | 'signal'> {
   /**
-   * Called with the error when an outage begins, and with undefined when a request succeeds again. Not called if the
-   * first request fails. Throw to stop following. Default: prints a note to standard error.
+   * Called with the error when requests start to fail, and with undefined when they succeed again. Throw to stop
+   * retrying. Default: prints a note to standard error.
    */
   readonly onOutage?: (error: CliError | undefined) => void
 }
 
-/**
- * How long the agent may hold a blocking query. It is short, because the client cannot detect a frozen agent until this
- * time and the client's timeout have both passed.
- */
+/** How long the agent may hold a blocking query. It is short so that the client soon notices a frozen agent. */
 const WAIT_MS = 30_000
 const MIN_DELAY_MS = 100
 const MAX_DELAY_MS = 2000

@@ -1,9 +1,6 @@
 import type { LeaveResult } from 'hearsay'
 
-/**
- * The time allowed for a leave to finish once the agent has handed over its data. It covers up to 15 s for announcing
- * the leave, plus stopping the agent.
- */
+/** The time allowed for announcing a leave (up to 15 s) and then stopping the agent. */
 const ANNOUNCE_MS = 17_000
 /** The longest delay of a Node.js timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 
-/** The V8 flags to set while loading code, each with its default. These flags can be changed at runtime. */
+/** Pairs of V8 flags: the first saves memory while modules load, and the second restores the default. */
 const FLAGS = [
   ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
   ['--no-sparkplug', '--sparkplug'],
@@ -10,10 +10,7 @@ const FLAGS = [
 /** The last major version of Node.js on which the flags were tested. */
 const MAX_NODE_VERSION = 24
 
-/**
- * Runs `load` with V8 flags that save memory, and then restores the default flags. Use it for importing modules. The
- * flags stop the young generation from growing and disable compilation to machine code.
- */
+/** Runs `load`, which imports modules, with V8 flags that save memory. Restores the default flags afterward. */
 export async function loadSparingly<T>(load: () => Promise<T>): Promise<T> {
   if (!hasDefaultFlags()) return load()
   for (const [flag] of FLAGS) setFlagsFromString(flag)

@@ -1,10 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { CliError, EXIT } from './exit-codes.ts'
 
-/**
- * The largest event or query payload that fits in a request, in bytes (98,304 characters in base64). The agent's own
- * limits are lower.
- */
+/** The largest event or query payload that fits in an HTTP request to the agent. */
 const MAX_MESSAGE_BYTES = 73_728
 /** The largest message on a topic. */
 const MAX_TOPIC_MESSAGE_BYTES = 0x1000000

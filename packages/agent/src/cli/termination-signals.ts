@@ -1,13 +1,11 @@
 /** The signals that ask the process to stop. They come from Ctrl-C, Ctrl-\ and service managers. */
 export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
-/**
- * The stop signals plus SIGHUP, which a closing terminal sends. An agent treats SIGHUP as a request to reload instead.
- */
+/** The signals that end a CLI command: the stop signals, plus SIGHUP from a closing terminal. */
 const TERMINATION_SIGNALS = [...STOP_SIGNALS, 'SIGHUP'] as const
 
 /**
- * Makes the process ignore SIGUSR1 (which would open the inspector) and SIGUSR2 (which would kill the process). If
- * `isAgent` is true, also ignores SIGHUP, and exits with code 0 on a stop signal that has no other handler yet.
+ * Ignores SIGUSR1 and SIGUSR2, which would open the inspector or kill the process. An agent also ignores SIGHUP. Until
+ * the agent installs its own handlers, a stop signal exits with code 0.
  */
 export function guardSignals(isAgent: boolean): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2', ...(isAgent ? ['SIGHUP'] : [])]) process.on(signal, () => {})

@@ -9,14 +9,10 @@ import { QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
 const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
 const PIECE_BYTES = 4096
-/**
- * One request counts at most this many bytes against the memory budget. Longer requests are uploads, which are not kept
- * in memory.
- */
+/** The most that one request counts against the memory budget. Longer requests are streamed, not buffered. */
 const MAX_INPUT_CHARGE = MIB
 /**
- * One response counts at most this many bytes against the memory budget, so that a single response cannot exceed the
- * budget.
+ * The most that one response counts against the memory budget. Without this cap, one response could exceed the budget.
  */
 const MAX_OUTPUT_CHARGE = 24 * MIB
 
@@ -30,8 +26,7 @@ const anonymous = budget('anonymous', 4096, 64 * MIB)
 const authenticated = budget('authenticated', 10_000, 256 * MIB)
 const connections = new WeakMap<Socket, ClientConnection>()
 /**
- * For each shared response body, the connections that are sending it. Only the first connection counts the body against
- * its memory budget.
+ * The connections that are sending each shared response body. The body's memory is charged only to the first of them.
  */
 const senders = new WeakMap<Uint8Array, Set<ClientConnection>>()
 
@@ -48,8 +43,8 @@ export function logEvictions(logger: Logger | undefined): OnEvicted {
 }
 
 /**
- * Wraps a client's socket, and limits the resources that the client uses across all of its connections. When sockets or
- * memory run out, the client that uses the most loses a socket. CPU time is limited by {@link takeTurn}.
+ * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the agent closes a connection of
+ * the heaviest client.
  */
 export class ClientConnection {
   /** The client's address, or the name of the token that it has presented. */
@@ -93,10 +88,7 @@ export class ClientConnection {
     return this.#budget === authenticated
   }
 
-  /**
-   * Moves the connection to the budget for authenticated clients, where traffic from anonymous clients cannot cause its
-   * eviction.
-   */
+  /** Marks the connection as authenticated, so that it is never closed to make room for anonymous clients. */
   authenticate(tokenName: string): void {
     if (this.isAuthenticated || this.#socket.destroyed) return
     this.#budget.release(this.#slot)
@@ -152,10 +144,7 @@ export class ClientConnection {
     this.#budget.charge(this.#slot, input + Math.min(this.#outputBytes, MAX_OUTPUT_CHARGE))
   }
 
-  /**
-   * Feeds the socket's input to its reader one small piece per turn. Otherwise, input on thousands of sockets would
-   * delay all timers until it had been parsed.
-   */
+  /** Passes the socket's input on in small pieces, so that parsing a flood of input does not delay timers. */
   #paceInput(): void {
     const socket = this.#socket
     const [push, read] = [socket.push.bind(socket), socket._read.bind(socket)]

@@ -23,10 +23,7 @@ interface Queue {
 }
 
 const queues = new Map<string, Queue>()
-/**
- * The CPU time that a client would have used so far if it had always been busy. It is the initial `usedMs` of each new
- * queue.
- */
+/** The starting `usedMs` of a new client's queue. It grows by the average CPU time used per active client. */
 let fairShareMs = 0
 let isRunning = false
 
@@ -34,8 +31,7 @@ let isRunning = false
  * Resolves when it is the turn of the client `name` to use the event loop, or when the signal aborts. The client that
  * has used the least time goes first (weighted fair queueing). A turn lasts until the caller next waits for I/O.
  *
- * @param isResuming - Whether this continues a task that has already started. Such turns go before the client's new
- *   tasks.
+ * @param isResuming - Whether the caller is resuming a task. Resumed tasks run before the client's new tasks.
  */
 export function takeTurn(name = '', signal?: AbortSignal, isResuming = false): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve()

@@ -4,8 +4,8 @@ import type { DnsOptions } from '../dns/dns-options.ts'
 import { parseDuration } from 'hearsay-common'
 
 /**
- * Reads the DNS settings. If the agent uses a custom HTTP address, DNS is off by default, so that several agents on one
- * host do not compete for the DNS port.
+ * Reads the DNS settings. A custom HTTP address turns DNS off by default, because it suggests that several agents share
+ * the host.
  */
 export function readDns(settings: SettingsMap): DnsOptions {
   const hasDefaultHttp = (settingValue(settings, 'http') ?? DEFAULT_HTTP_ADDRESS) === DEFAULT_HTTP_ADDRESS

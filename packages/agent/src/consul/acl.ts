@@ -84,8 +84,8 @@ export class RulePermissions implements Permissions {
 }
 
 /**
- * Rejects a list request if the client has no read access to anything of type `resource`. An empty list would look like
- * an outage.
+ * Rejects a list request if the client may not read any item of type `resource`. Otherwise, the client would get an
+ * empty list and mistake it for an outage.
  * @throws ConsulError 403
  */
 export function requireSomeRead(permissions: Permissions, resource: AclResource): void {

@@ -13,10 +13,7 @@ export interface IndexSource {
   readonly subscribe: Subscribe
 }
 
-/**
- * The state of the agent's connection to the cluster. The agent reports this state in the response headers that Consul
- * uses for leader contact.
- */
+/** The state of the agent's connection to the cluster, for Consul's leader-contact response headers. */
 export interface Contact {
   readonly isConnected: boolean
   readonly lastContactMs: number

@@ -8,7 +8,7 @@ import { isConsistentRead } from './query.ts'
 import { CachedJson } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
 
-/** The resource that a response depends on. `all` is the whole catalog. */
+/** The part of the catalog that a response depends on. `all` is the whole catalog. */
 export type Dependency = CatalogResource | 'all'
 
 /** Returns the catalog view from which to answer a request. */
@@ -33,10 +33,7 @@ interface CacheEntry {
 const READY_TIMEOUT_MS = 3000
 const MAX_CACHE_BYTES = 16 << 20
 const ENTRY_OVERHEAD_BYTES = 512
-/**
- * The query parameters that are part of a response's cache key. `?near` is left out, because round-trip times can
- * change while the catalog's index stays the same.
- */
+/** The query parameters that are part of a response's cache key. Responses sorted by `?near` are never cached. */
 const BODY_PARAMETERS: ReadonlySet<string> = new Set(['tag', 'passing', 'filter', 'node-meta', 'service'])
 
 /**
@@ -44,10 +41,7 @@ const BODY_PARAMETERS: ReadonlySet<string> = new Set(['tag', 'passing', 'filter'
  * blocking query wakes only if its own response body has changed.
  */
 export class CatalogReads {
-  /**
-   * Returns the catalog view for a request. The strong store and federation wrap this function to supply their own
-   * views.
-   */
+  /** Returns the catalog view to answer a request from. The strong store and federation override this hook. */
   viewOf: ViewSource = (request) => this.#localView(request)
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries

@@ -14,8 +14,8 @@ export function nodeNameOf(view: CatalogView, text: string): string {
 export class CatalogSelection {
   readonly view: CatalogView
   /**
-   * Whether ACL rules have hidden any result. The request's filters do not affect this flag, so a client cannot use it
-   * to learn about hidden entries.
+   * Whether ACL rules have hidden any entry. This must not depend on the request's filters, or a client could use
+   * filters to probe hidden entries.
    */
   isFilteredByAcl = false
   readonly #request: ConsulRequest

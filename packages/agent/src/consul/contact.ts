@@ -5,7 +5,9 @@ const SAMPLE_INTERVAL_MS = 1000
 /** For this long after a member fails, the failure counts as a sign of a network partition. */
 const RECENT_FAILURE_MS = 300_000
 
-/** Tracks the agent's contact with the cluster. Sampling starts with the first query, and repeats once a second. */
+/**
+ * Checks once a second whether the agent is in contact with the cluster. The first read of `contact` starts the checks.
+ */
 export class ContactMonitor {
   readonly #node: HearsayNode
   readonly #failedAt = new Map<string, number>()

@@ -14,10 +14,7 @@ type Predicate = (value: unknown) => boolean
 
 const MAX_EVALUATION_MS = 2000
 const MAX_SUBJECT_LENGTH = 8192
-/**
- * The maximum number of steps that a filter may take on one item, during which the event loop is blocked. Every allowed
- * expression stays within this limit.
- */
+/** The maximum number of regex matching steps per filtered item. It limits how long a filter blocks the event loop. */
 const MAX_ITEM_STEPS = 1000 * MAX_SUBJECT_LENGTH
 
 /** Returns the items that match the request's `?filter`. @throws ConsulError 400 for an invalid filter. */

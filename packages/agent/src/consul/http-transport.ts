@@ -19,10 +19,7 @@ export interface Authorizer {
 
 /** The time allowed for receiving a request's body, and for a client to accept a response. */
 const TRANSFER_TIMEOUT_MS = 30_000
-/**
- * When a request body has more chunks than this, they are joined into one buffer. Each chunk has about a hundred bytes
- * of overhead.
- */
+/** The number of request body chunks above which they are joined into one buffer, to save memory. */
 const MAX_CHUNKS = 256
 const DISCONNECTED = new ConsulError(499, 'The client has disconnected')
 const SHUTDOWN_GRACE_MS = 1000

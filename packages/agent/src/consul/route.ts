@@ -14,10 +14,7 @@ export interface ConsulRoute {
   handle(request: ConsulRequest): ConsulResponse | Promise<ConsulResponse>
 }
 
-/**
- * A request whose body has been read. It has no socket, so it can also represent a request forwarded from another
- * datacenter.
- */
+/** A request whose body has been read. It comes from an HTTP client or from another datacenter. */
 export interface ConsulRequest {
   readonly method: string
   /** The request target as it was received: the path and the query. */

@@ -37,7 +37,7 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_UNAVAILABLE: 503,
 }
 
-/** Routes the requests of the Consul-compatible API. It needs no socket. */
+/** Routes the requests of the Consul-compatible API, independently of the transport. */
 export class ConsulRouter {
   /** Sends a request to another datacenter. The default throws; federation replaces it. */
   forward: Forward = () => {

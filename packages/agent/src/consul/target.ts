@@ -14,10 +14,7 @@ export interface ConsulTarget {
   leave(): Promise<unknown>
 }
 
-/**
- * Hooks that give the routes data from the agent's optional features. When a feature is enabled, it replaces its
- * default hook.
- */
+/** Hooks through which optional features, such as federation, supply data to the routes. */
 export interface ConsulContext {
   readonly blocking: BlockingQueries
   /** Returns the leader and the peers of the strong store, for `/v1/status`. */

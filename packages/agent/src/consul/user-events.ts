@@ -9,10 +9,7 @@ import type { BlockingQueries } from './blocking.ts'
 import { isUuid, requireRest, uint64Param } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
 
-/**
- * A Consul event in the form that is sent inside a Serf event. It has a name, a payload, and filters for node, service
- * and tag.
- */
+/** A Consul user event, as encoded in the payload of a Serf event. */
 interface WireEvent {
   ID: string
   n: string
@@ -121,10 +118,7 @@ function compileFilters({ nf, sf, tf }: WireEvent): Record<'node' | 'service' | 
   return { node: compile('node', nf), service: compile('service', sf), tag: compile('tag', tf) }
 }
 
-/**
- * Derives the blocking query index from an event's id. Consul clients compute this index too, in order to skip events
- * that they have already seen.
- */
+/** Derives a blocking query index from an event's id. The formula must match Consul's, because clients use it too. */
 function indexOfId(id: string | undefined): bigint {
   if (id === undefined) return 1n
   const hex = id.replaceAll('-', '')

@@ -18,7 +18,7 @@ interface SampledMember {
   readonly report?: ReportResponse
 }
 
-/** A sample of the cluster's members, with each member's report on the others. */
+/** A sample of the cluster's members, with each member's report on the other sampled members. */
 export interface ClusterSample {
   /** The number of members that have not left. */
   readonly total: number
@@ -74,10 +74,7 @@ export interface ProbeGraph extends Pick<ClusterSample, 'total'> {
   readonly probes: readonly RecentProbe[]
 }
 
-/**
- * Asks a limited sample of members for their reports. Each member is asked directly, with a deadline, so this causes no
- * gossip.
- */
+/** Asks a sample of members for their view of each other. */
 export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
   const candidates = node.members().filter(({ status }) => status !== 'left')
   const chosen = choose(sortByLocation(candidates))
@@ -96,8 +93,7 @@ export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
 }
 
 /**
- * Chooses this node and an evenly spaced sample of the other members. A quarter or more of the places are reserved for
- * members that are not alive.
+ * Samples the members, always including this node. Members that are not alive get priority for a quarter of the sample.
  */
 function choose(members: readonly Member[]): Member[] {
   const others = members.filter(({ self }) => !self)

@@ -3,7 +3,7 @@ import { DIAGNOSTICS, differingGroups, isRunning, viewRequest } from 'hearsay/ad
 import { type ViewEntry, readView, type ViewPage } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, type Survey, surveyMembers } from './survey.ts'
 
-/** One version of a member's status and incarnation, as reported by a group of members that agree on it. */
+/** A member's status and incarnation, as seen by the members listed in `by`. */
 export interface ViewVariant {
   readonly status: MemberStatus | 'unknown'
   readonly incarnation: number
@@ -30,7 +30,7 @@ type View = ReadonlyMap<string, ViewEntry>
 
 /** The maximum number of distinct views to fetch. The least common views are skipped. */
 const MAX_VIEWS = 16
-/** The maximum number of members to ask for one view that they share. The first response ends the attempts. */
+/** How many members to try when fetching a membership view that several members share. */
 const MAX_ATTEMPTS = 3
 /** The maximum number of pages to fetch for one view. It is more than a cluster of 100,000 members needs. */
 const MAX_PAGES = 4096
@@ -119,8 +119,8 @@ function groupVariants(member: string, views: readonly SharedView[]): ViewVarian
 }
 
 /**
- * Returns a key for comparing what different nodes report about one member. All departed statuses get the same key,
- * because nodes reap departed members at different times.
+ * Returns a key for comparing reports about one member. Failed, left and unknown members share one key, because nodes
+ * forget departed members at different times.
  */
 function comparisonKey({ status, incarnation }: ViewVariant): string {
   return status !== 'unknown' && isRunning(status) ? `${status} ${incarnation}` : 'gone'

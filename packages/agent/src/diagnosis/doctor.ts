@@ -289,9 +289,7 @@ function isAboutStore({ code }: Finding): boolean {
   return code.startsWith('ERR_STORE_')
 }
 
-/**
- * Returns the name of the `doctor` check that reports a finding, or undefined if the finding has no dedicated check.
- */
+/** Returns the name of the `doctor` check that covers a finding, if there is one. */
 function ownCheckOf({ code }: Finding): string | undefined {
   return code.startsWith('ERR_KUBERNETES_') ? 'kubernetes' : OWN_CHECKS[code]
 }

@@ -8,10 +8,7 @@ const ADVICE = {
   operator: 'To end that now,',
 }
 
-/**
- * Adds quarantine details to the explanation in `status`: either the member's quarantines, or its reputation score on
- * this node.
- */
+/** Extends the explanation `status` with quarantine and reputation details about the member. */
 export function explainQuarantine(
   node: HearsayNode,
   name: string,

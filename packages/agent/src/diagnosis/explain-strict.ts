@@ -1,7 +1,7 @@
 import type { HearsayNode } from 'hearsay'
 import type { Conclusion } from './explain.ts'
 
-/** One entry per drop code, which says what is wrong with the refused node and how to fix it. */
+/** The reasons for refusing a node in strict mode. Each entry has an error code, the problem and the fix. */
 const REFUSALS = [
   ['ERR_UNTRUSTED', 'a key that no operator or allow-list of this node vouches for', 'check its certificate'],
   ['ERR_STRICT_MODE', 'strict mode set differently', 'use strict mode on all members or on none'],
@@ -24,10 +24,7 @@ export function explainRevocation(name: string): Conclusion {
   }
 }
 
-/**
- * Returns one sentence for each reason why this node has refused other nodes. Each sentence names the member `name`
- * only as a possible match, because refused nodes cannot be identified.
- */
+/** Lists the reasons why this node has refused other nodes, with advice in case the refused node was `name`. */
 export function describeRefusals(node: HearsayNode, name: string): string[] {
   const { dropped } = node.stats()
   return REFUSALS.filter(([code]) => dropped[code]).map(

@@ -19,7 +19,7 @@ export interface Evidence {
   readonly now: number
   /** The member's uptime in milliseconds, if it reported one. */
   readonly upMs: number | undefined
-  /** The periods in which the member considered this node suspect or failed, if it reported them. */
+  /** The periods during which the member saw this node as suspect or failed. Undefined if the member did not say. */
   readonly suspectedUs: readonly Span[] | undefined
   /** What some other live members know about the member. */
   readonly witnesses: readonly (OpinionResponse & { readonly from: string })[]
@@ -28,7 +28,7 @@ export interface Evidence {
   readonly others: number
   /** How many packets this node could not decrypt since it started. */
   readonly undecrypted?: number | undefined
-  /** One sentence for each reason for which this node has refused other nodes in strict mode. */
+  /** The reasons why this node has refused other nodes in strict mode, one sentence each. */
   readonly refusals?: readonly string[]
 }
 
@@ -36,7 +36,7 @@ export interface Evidence {
 export interface Conclusion {
   readonly conclusion: string
   readonly advice: string
-  /** Whether the conclusion names a cause that was inferred, and not observed. */
+  /** Whether the cause in the conclusion is inferred rather than observed. */
   readonly isGuess: boolean
 }
 
@@ -197,7 +197,7 @@ function guess(conclusion: string, advice: string): Explanation {
   return { conclusion, advice, isGuess: true }
 }
 
-/** Lists the witnesses that see the member in one of the given statuses. Returns undefined if there are none. */
+/** Lists the peers that report one of `statuses` for the member. Returns undefined if there are none. */
 function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionResponse['status'][]): string | undefined {
   const names = witnesses.filter(({ status }) => statuses.includes(status)).map(({ from }) => from)
   return names.length === 0 ? undefined : formatList(names)
@@ -211,17 +211,12 @@ function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'f
   return last(entries.slice(0, entries.indexOf(failed)), 'suspect')?.at ?? failed.at
 }
 
-/**
- * Returns whether this node or any witness had a connection to the member refused before the member's latest failure.
- */
+/** Returns whether the member refused a connection from this node or a peer before its latest failure. */
 export function wasRefused({ entries, witnesses }: Pick<Evidence, 'entries' | 'witnesses'>): boolean {
   return [entries, ...witnesses.map((witness) => witness.entries)].some(showsRefusal)
 }
 
-/**
- * Returns whether `entries` show a refused connection leading up to the member's latest failure. Entries older than the
- * preceding join or refutation are ignored.
- */
+/** Returns whether `entries` show that the member refused a connection just before its latest failure. */
 function showsRefusal(entries: readonly HistoryEntry[]): boolean {
   const untilFailure = entries.slice(0, entries.findLastIndex(({ type }) => type === 'fail') + 1)
   const before = untilFailure.slice(untilFailure.findLastIndex(({ type }) => type === 'join' || type === 'refute') + 1)

@@ -10,7 +10,7 @@ export interface Findings {
   readonly self: string
   /** Milliseconds since the Unix epoch. */
   readonly now: number
-  /** The members, excluding revoked members, which are expected to be gone. */
+  /** All members except revoked ones. */
   readonly members: readonly Member[]
   readonly stats: NodeStats
   /** The differences between the members' views. Undefined in the memberlist dialect, which has no queries. */

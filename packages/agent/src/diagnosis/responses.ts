@@ -18,7 +18,7 @@ export interface SurveyResponse {
   readonly keys: readonly string[]
   /** The quorum status, or null if partition detection is disabled. */
   readonly quorumStatus: string | null
-  /** The members that the responding node reaches only through relays, truncated to fit in the response. */
+  /** The members that the responding node reaches only through relays. The list may be truncated. */
   readonly relayed?: readonly string[] | undefined
 }
 
@@ -43,10 +43,7 @@ export interface OpinionResponse {
   readonly entries: readonly HistoryEntry[]
 }
 
-/**
- * One member's report about the members that a request listed, in the same order. Times are on the reporting member's
- * clock.
- */
+/** One member's report on the requested members, in request order. Times use the reporting member's clock. */
 export interface ReportResponse {
   readonly at: number
   readonly members: readonly (Pick<OpinionResponse, 'status'> &

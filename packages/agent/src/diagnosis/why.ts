@@ -8,7 +8,7 @@ import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span,
 import { type OpinionResponse, readOpinion } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
 
-/** The number of other members that are asked for their view, unless all members are asked. */
+/** How many peers to ask about a member's status by default. */
 const MAX_WITNESSES = 4
 
 /** What another member knows about the member whose status is being explained. */
@@ -138,7 +138,9 @@ function suspectedSpans(entries: readonly HistoryEntry[]): readonly Span[] {
   return from === undefined ? spans : [...spans, { from, to: Number.POSITIVE_INFINITY }]
 }
 
-/** Finds the members that failed at about the same time, and counts the other members that have not left. */
+/**
+ * Finds the members that failed at about the same time as `name`. `others` counts the peers that could have failed too.
+ */
 function concurrentFailures(
   node: HearsayNode,
   name: string,

@@ -35,8 +35,7 @@ export interface DnsOptions {
 export type DnsSettings = { readonly [Key in keyof DnsOptions]-?: Exclude<DnsOptions[Key], undefined> }
 
 /**
- * The maximum length of the DNS domain. The rest of a DNS name must still have room for an IPv6 address and a
- * datacenter.
+ * The maximum length of the DNS domain. It leaves room for subdomains that hold an IPv6 address and a datacenter name.
  */
 const MAX_DOMAIN_LENGTH = 128
 const MAX_INTEGER = 0x7fffffff

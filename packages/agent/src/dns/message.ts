@@ -103,17 +103,11 @@ export interface ResponseLimits {
   readonly maxBytes: number
   /** The UDP size to advertise to a client that uses EDNS. */
   readonly ednsBytes: number
-  /**
-   * Whether the response is sent over UDP. Only an incomplete UDP response gets the TC flag, which asks the client to
-   * retry over TCP.
-   */
+  /** Whether the response is sent over UDP. If so, an incomplete response gets the TC (truncated) flag. */
   readonly isUdp: boolean
 }
 
-/**
- * Encodes a response, compressing the records' owner names. `isComplete` is false if any record other than node
- * metadata did not fit.
- */
+/** Encodes a DNS response. `isComplete` is false if a record did not fit, not counting optional TXT metadata. */
 export function encodeResponse(
   query: Query,
   { status, answers = NO_RECORDS, authority = NO_RECORDS, additional = NO_RECORDS }: Answer,

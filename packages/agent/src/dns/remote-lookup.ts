@@ -3,8 +3,8 @@ import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 /** A DNS lookup that the local catalog cannot answer. It has either a `service` or a `node`, in lowercase. */
 export interface RemoteRequest {
   /**
-   * The datacenter to ask. Undefined for a failover lookup, which is made when the query names no datacenter and no
-   * healthy local instance matches.
+   * The datacenter to ask. Undefined for a failover lookup: the query named no datacenter, and no healthy local
+   * instance matches.
    */
   readonly datacenter: string | undefined
   readonly service?: string
@@ -18,8 +18,8 @@ export interface RemoteRequest {
 /** The part of another datacenter's catalog that answers a {@link RemoteRequest}. It may include more than was asked. */
 export interface RemoteResult {
   /**
-   * The instances of the service. While they are unchanged, return the same array object, because DNS records are
-   * cached per array.
+   * The instances of the service. Return the same array until the instances change, because DNS records are cached per
+   * array.
    */
   readonly instances?: readonly ServiceInstance[]
   readonly nodes?: readonly CatalogNode[]
@@ -29,7 +29,7 @@ export interface RemoteResult {
  * Looks up a name in other datacenters. If the result is empty, the DNS answer is NXDOMAIN. If the promise rejects or
  * takes more than 2 seconds, the answer is SERVFAIL. The signal aborts at the 2-second limit.
  *
- * @returns Undefined to decline the lookup. If the query named a datacenter, declining gives SERVFAIL, as in Consul.
- *   Declining a failover lookup gives NXDOMAIN.
+ * @returns Undefined to decline the lookup. The DNS answer is then SERVFAIL if the query named a datacenter, as in
+ *   Consul, and NXDOMAIN otherwise.
  */
 export type RemoteLookup = (request: RemoteRequest, signal: AbortSignal) => Promise<RemoteResult> | undefined

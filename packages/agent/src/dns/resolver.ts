@@ -38,10 +38,7 @@ const NO_DATA = 'the name has no record of this type'
 export class Resolver {
   readonly #sources: ResolverSources
   readonly #settings: DnsSettings
-  /**
-   * A cache of the DNS records selected for each service. The outer key is the service's instance array, and the inner
-   * key is the record type and tag. Unknown tags are not cached.
-   */
+  /** Caches each service's DNS records, keyed by its instance array and then by record type and tag. */
   readonly #selections = new WeakMap<readonly ServiceInstance[], Map<string, Selection>>()
   readonly #nodeIndexes = new WeakMap<readonly CatalogNode[], Map<string, CatalogNode | undefined>>()
   readonly #rng = new Rng(Math.random() * Number.MAX_SAFE_INTEGER)

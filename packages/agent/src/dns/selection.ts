@@ -14,7 +14,7 @@ export interface InstanceRecords {
 
 /** The instances that answer a query. */
 export interface Selection {
-  /** Whether any instance is healthy and has the tag, even if it has no record of the requested type. */
+  /** Whether a healthy instance matches the query's tag. This can be true even if `records` is empty. */
   readonly exists: boolean
   readonly records: readonly InstanceRecords[]
   /** The instances that are left out of the answer, each with the reason. */
@@ -120,10 +120,7 @@ export function hostRecord(host: string, type: number, ttl: number): DnsRecord |
   return target === undefined ? undefined : nameRecord('CNAME', undefined, ttl, target)
 }
 
-/**
- * Chooses the address for an answer, as Consul does. Returns `ipv6` or `ipv4` if it is set and the query accepts it,
- * preferring `ipv6`. Otherwise returns `address`.
- */
+/** Chooses the address for a query of `type`. As in Consul, the order of preference is `ipv6`, `ipv4`, `address`. */
 function preferredHost(address: string, ipv4: string | undefined, ipv6: string | undefined, type: number): string {
   return (type !== TYPE.A && ipv6) || (type !== TYPE.AAAA && ipv4) || address
 }

@@ -5,12 +5,9 @@ import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay-common'
  */
 export const PUBLIC_UDP_BYTES = 1232
 const PRIVATE_UDP_BYTES = 8192
-/** The maximum number of networks tracked per second. Further networks are treated as if they had exceeded the rate. */
+/** The maximum number of source networks tracked per second. Queries from additional networks are rate-limited. */
 const MAX_NETWORKS = 10_000
-/**
- * A response that is at most this many times the size of its query is too small for an amplification attack (RFC 9000,
- * section 8).
- */
+/** The largest response-to-query size ratio that does not count as traffic amplification (RFC 9000, section 8). */
 const HARMLESS_FACTOR = 3
 
 /**
@@ -51,8 +48,8 @@ export class UdpLimits {
   }
 
   /**
-   * Counts a response, and returns whether to send it. Large responses to all sources share one budget, because an
-   * attacker can forge many source addresses. Each second, the budget is `rateLimit` KiB.
+   * Counts a response, and returns whether to send it. Large responses are limited to `rateLimit` KiB per second in
+   * total. The limit is not per source, because an attacker can forge source addresses.
    */
   admitResponse(source: string, queryBytes: number, responseBytes: number): boolean {
     if (responseBytes <= HARMLESS_FACTOR * queryBytes || /^(?:::1$|(?:::ffff:)?127\.)/.test(source)) return true

@@ -15,10 +15,7 @@ const SERVICE_PATHS: ReadonlySet<string> = new Set([
   '/v1/catalog/service/',
 ])
 
-/**
- * The maximum number of forwarded requests that clients without a token may have pending. This is a quarter of the
- * overall limit per datacenter.
- */
+/** The maximum number of pending forwarded requests from clients without a token. */
 const MAX_ANONYMOUS_FORWARDS = 512
 
 /** Adds `?dc=`, the list of datacenters and the WAN pool to the Consul-compatible API. */

@@ -17,8 +17,8 @@ const CATALOG_RULES = ['service::read', 'node::read']
 const FORWARDED_HEADER = /^(?:x-consul-[\w-]+|content-type)$/i
 
 /**
- * The JSON header of a forwarded request. `readsCatalog` says whether the client may read all services and nodes on the
- * agent that forwarded the request.
+ * The JSON header of a forwarded request. `readsCatalog` is true if the client may read the forwarding agent's whole
+ * catalog.
  */
 interface RequestHead {
   readonly method: string

@@ -14,7 +14,7 @@ export interface WanOptions extends Pick<NodeOptions, 'advertise' | 'join' | 'ke
 /** How an agent uses other datacenters, whether or not it is a gateway. */
 export interface AgentFederationOptions {
   /**
-   * If contact with another datacenter is lost, how long the local copy of its services stays in use, in milliseconds.
+   * How long to keep using the local copy of another datacenter's services after losing contact, in milliseconds.
    * Default: 300000.
    */
   readonly expireAfterMs?: number | undefined

@@ -11,10 +11,7 @@ const MAX_QUEUED = 10_000
  */
 export class HandlerQueue {
   readonly #capacity: number
-  /**
-   * The queued events, in order of arrival. When a new event replaces a queued one, it keeps the queued event's
-   * position.
-   */
+  /** The queued events, in order of arrival. */
   readonly #waiting = new Map<string, HandlerEvent>()
   #nextId = 0
   #dropped = 0
@@ -34,8 +31,8 @@ export class HandlerQueue {
 
   /**
    * Queues an event.
-   * @param isWanted - Whether the handler wants the event. An unwanted event is not queued. If it is a member change,
-   *   it still removes that member's earlier change from the queue.
+   * @param isWanted - Whether the handler wants the event. An unwanted member change is not queued, but still
+   *   cancels the queued change for that member.
    */
   push(trigger: HandlerEvent, isWanted: boolean): void {
     const key = this.#coalescingKey(trigger)
@@ -55,10 +52,7 @@ export class HandlerQueue {
     return this.#waiting.keys().next().value ?? ''
   }
 
-  /**
-   * Removes and returns the oldest event. Queued events that can be delivered in the same handler run are merged into
-   * it.
-   */
+  /** Removes and returns the oldest event, merged with any queued events that can share its handler run. */
   shift(): HandlerEvent | undefined {
     const [first] = this.#waiting
     if (first === undefined) return undefined

@@ -15,8 +15,8 @@ export class EventHandlers {
   readonly #onUserEvent = (user: UserEventDelivery): void => this.#dispatch({ event: 'user', user })
   readonly #onQuery = (query: ReceivedQuery): void => this.#dispatch({ event: 'query', query })
   /**
-   * True until the agent has tried to join its seeds. Member events during this time describe the existing cluster, and
-   * are not changes.
+   * True until the agent has tried to join its seeds. Until then, member events count as startup events (see
+   * `onStart`).
    */
   #isStarting = true
 

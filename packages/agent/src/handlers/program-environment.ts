@@ -13,8 +13,8 @@ export interface HandlerAgent {
 }
 
 /**
- * Returns a handler's environment: the agent's own environment without its settings and credentials, plus variables
- * that describe the event. Each event variable is set twice, with the prefixes `SERF_` and `HEARSAY_`.
+ * Returns the environment variables for a handler program. They are the agent's own variables, minus settings and
+ * credentials, plus `SERF_*` and `HEARSAY_*` variables that describe the event.
  */
 export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): NodeJS.ProcessEnv {
   const variables = Object.entries({ ...tagVariables(agent), ...eventVariables(trigger), ...selfVariables(agent) })

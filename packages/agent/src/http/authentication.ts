@@ -19,8 +19,8 @@ export interface IdentityResponse extends Versioned {
 /** `POST session` and `POST read-only-token`. */
 export interface SessionResponse extends Versioned {
   /**
-   * The new token. If it is a session token, it has the same HTTP access as the token used to request it. A session
-   * token is valid until the agent stops or the session is deleted.
+   * The new token. A session token grants the same HTTP access as the token that requested it. It is valid until the
+   * agent stops or the session is deleted.
    */
   readonly token: string
 }

@@ -78,7 +78,7 @@ export const eventBody: v.GenericSchema<unknown, PayloadBody & { name: string; c
     v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
   )
 
-/** The maximum number of filters in a query request. Even the largest query cannot hold this many node names. */
+/** The maximum number of node names that a query request can target. */
 const MAX_FILTERS = 256
 
 /** `POST query`. */

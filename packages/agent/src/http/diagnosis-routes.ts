@@ -25,10 +25,7 @@ import { singleFlight } from './single-flight.ts'
 import { validate } from './validate.ts'
 import type { AgentNode } from '../options.ts'
 
-/**
- * How long a cluster sample is cached. Each member is asked for its report at most once in this time, however many
- * clients poll.
- */
+/** How long the members' status reports are cached, so that polling clients do not each query every member. */
 const SAMPLE_KEPT_MS = 900
 
 /** The parts of the agent that the diagnostic routes use. */

@@ -20,7 +20,7 @@ import { type ErrorResponse, SCHEMA } from './responses.ts'
 import { type ClientPolicy, serveClients } from './serve-clients.ts'
 
 const BODY_LIMIT_BYTES = 131_072
-/** The time allowed for receiving the headers of a request, and for its body. */
+/** The time limit for receiving a request's headers. The body has the same limit. */
 const REQUEST_TIMEOUT_MS = 30_000
 /**
  * How long an idle connection stays open. It must be longer than 90 s, because Go clients reuse connections that have
@@ -44,10 +44,7 @@ export class HttpServer {
   readonly #setting: ListenSetting
   readonly #addRoutes: (http: FastifyInstance) => void
   readonly #server: Server
-  /**
-   * The open sockets. Unlike the server's own list, this set includes connections that have not completed a TLS
-   * handshake.
-   */
+  /** All open sockets, including those that are still in the TLS handshake. */
   readonly #sockets = new Set<Socket>()
   #fastify: Promise<RequestListener> | undefined
   #address = ''
@@ -179,10 +176,7 @@ interface Route {
   readonly url: string
 }
 
-/**
- * At most this many characters of a request path are used to compute a "did you mean" suggestion. This limits the work
- * that a client without a token can cause.
- */
+/** A "did you mean" suggestion uses only this many characters of the path, so a long path cannot waste CPU time. */
 const MAX_PATH_LENGTH = 64
 
 /** Returns the error message for an unknown route. It suggests the route with the most similar path. */

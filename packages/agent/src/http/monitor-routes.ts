@@ -39,10 +39,7 @@ export function addMonitorRoutes(http: FastifyInstance, target: MonitorTarget): 
     })
 }
 
-/**
- * Serves a plain GET of a monitoring route, so that probes and scrapes do not load Fastify. Returns whether the request
- * was served.
- */
+/** Serves a GET request for health or metrics without loading Fastify. Returns false for any other request. */
 export function serveMonitorRoute(target: MonitorTarget, request: IncomingMessage, response: ServerResponse): boolean {
   const { method, url = '', headers } = request
   const handle = ROUTES.get(url)

@@ -27,8 +27,8 @@ export interface RingsResponse extends Surveyed {
 export interface RingResponse extends Surveyed {
   readonly name: string
   /**
-   * The ring's imbalance. Each member's share of the keys is divided by the share that its weight entitles it to, and
-   * this is the highest result. Null if the ring has no owners.
+   * The ring's imbalance: the highest ratio of a member's actual share of the keys to its fair share by weight. Null if
+   * the ring has no owners.
    */
   readonly maxOverMean: number | null
   readonly members: readonly {
@@ -122,10 +122,7 @@ async function findRing(node: HearsayNode, wanted: string): Promise<RingDescript
   throw new RequestError(404, 'ERR_NO_SUCH_RING', `no member reports the ring "${wanted}"${known}${unknown}`)
 }
 
-/**
- * Computes each member's share of a ring. It is asynchronous so that the agent can still answer probes: 1,000 members
- * take two seconds of CPU time.
- */
+/** Computes each member's share of a ring. This can take seconds in a large cluster, so it yields to the event loop. */
 async function sharesOf({ placement }: RingDescription): Promise<Map<string | undefined, number>> {
   const shares = new Map<string | undefined, number>()
   for (let shard = 0; shard < LIMITS.shards; shard++) {

@@ -22,10 +22,7 @@ const MAX_HEADERS = 256
  * the event loop.
  */
 const MAX_TLS_HANDSHAKES = 512
-/**
- * Matches the identity and health requests. They are cheap and need no token, and the CLI and supervisors depend on
- * them.
- */
+/** Matches the paths of the identity and health requests, which are cheap to answer. */
 const QUICK_PATH = /^\/v1\/hearsay\/(?:identity\?|health\/(?:live|ready)$)/
 
 /** Passes the requests of an HTTP or HTTPS server to a listener, within the limits of {@link ClientConnection}. */

@@ -28,8 +28,8 @@ export interface EntryLine extends PayloadLine, Pick<StoredEntry, 'writtenAt' | 
   /** The values of concurrent writes. Only the `all` conflict policy keeps them. */
   readonly others: readonly PayloadLine[]
   /**
-   * When the last completed sync started, in milliseconds since the Unix epoch. This replica has everything that the
-   * sync's peer had at that time. Null before the first sync.
+   * The start time of the last completed sync, in milliseconds since the Unix epoch. Null before the first sync. This
+   * replica has all data that its sync peer had at that time.
    */
   readonly syncedAt: number | null
 }
@@ -59,8 +59,8 @@ export interface DifferenceResponse extends Versioned, Omit<StoreDifference, 'ke
 }
 
 /**
- * A key that differs between two replicas, with the last write to the key on each replica. The write is null on a
- * replica that lacks the key.
+ * A key that differs between two replicas, with each replica's last write to it. Null means that the replica lacks the
+ * key.
  */
 export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
   readonly local: LastWrite | null

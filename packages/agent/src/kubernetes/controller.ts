@@ -24,7 +24,7 @@ const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000
-/** How long to allow for a newly joined member's services to arrive in the catalog. */
+/** How long this agent waits for a new member's services to appear in the catalog. */
 const SETTLE_MS = 5000
 const MAX_PROBLEMS = 50
 
@@ -63,8 +63,8 @@ export class Controller {
   })
   readonly #rivals: Rivals
   /**
-   * For each source, the time at which its list of services becomes trusted. An empty list is trusted only after a
-   * delay, because the catalog may still be syncing.
+   * When to start trusting each source's list of services. An empty list may mean that the catalog is still syncing, so
+   * it is trusted only after a delay.
    */
   readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
@@ -103,8 +103,8 @@ export class Controller {
   }
 
   /**
-   * Hands the job of exporting this Kubernetes cluster over to another agent. If there is no other agent, the exported
-   * services are removed from the catalog unless this agent is restarting.
+   * Lets another agent take over exporting this Kubernetes cluster. If there is no other agent, the exported services
+   * leave the catalog, unless this agent is only restarting.
    */
   async leave(): Promise<void> {
     this.#node.catalog.deregister(AGENTS)
@@ -116,9 +116,7 @@ export class Controller {
     for await (this.#remote of this.#node.federation.imports({ signal: this.#signal })) this.#schedule()
   }
 
-  /**
-   * Runs the periodic reconciliation, which is needed only for retries, expiry, and renewing the slices' timestamps.
-   */
+  /** Schedules a reconciliation if one is needed to retry a write, expire endpoints or renew timestamps. */
   #tick(): void {
     const isWaiting = this.#isExportDue || this.#writer.hasPending || this.#staleSince.size > 0 || !this.#wasReady
     if (isWaiting || performance.now() - this.#reconciledAt >= this.#settings.expireAfterMs / 10) this.#schedule()
@@ -185,8 +183,7 @@ export class Controller {
   }
 
   /**
-   * Plans the imports, submits the writes, and returns the problems found. If importing is disabled on this agent,
-   * writes nothing and returns only the conflicts.
+   * Imports services into Kubernetes, and returns the problems found. If importing is disabled, only reports conflicts.
    */
   #import(state: ClusterState, isStandby: boolean, now: number): Finding[] {
     const { view, isReady } = this.#node.catalog

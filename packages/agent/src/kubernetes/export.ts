@@ -6,14 +6,14 @@ import { DNS_LABEL, serviceKeyOf, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * The name of the catalog service that describes what a Kubernetes cluster exports. Each exported Service has one
- * instance, which holds its definition. One more instance holds the manifest.
+ * The name of a catalog service that lists a Kubernetes cluster's exports. It has one instance per exported Service,
+ * plus a {@link MANIFEST} instance.
  */
 export const EXPORTS = 'hearsay-kubernetes-exports'
 
 /**
- * The id of the manifest instance in the catalog. An importer uses the manifest to verify that its copy of a cluster's
- * exported services is complete and current.
+ * The id of the manifest: a catalog instance that holds a hash of a cluster's exports. Importers use it to check that
+ * their copy is complete and current.
  */
 export const MANIFEST = 'manifest'
 
@@ -56,10 +56,7 @@ export function exportCluster({ services, slices }: ClusterState): ClusterExport
   return { services: instances, problems }
 }
 
-/**
- * Returns the manifest instance for `services`. The manifest's health check passes only while the exporter can keep the
- * services up to date.
- */
+/** Returns the {@link MANIFEST} instance for `services`. Its health check passes only if `isCurrent` is true. */
 export function manifestOf(services: readonly ServiceRegistration[], isCurrent: boolean): ServiceRegistration {
   const checks = [{ id: MANIFEST, name: 'Export is current', status: isCurrent ? 'passing' : 'warning' } as const]
   return { name: EXPORTS, id: MANIFEST, replicate: true, meta: { digest: digestOf(services) }, checks }

@@ -6,8 +6,8 @@ import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * After losing the API server, an exporter waits this long before removing its listing in favor of another agent's
- * listing. The delay gives the other agent time to notice if it has lost the API server too.
+ * How long an exporter that has lost the API server waits before it lets another agent replace its exports. The other
+ * agent may have lost the server too, and needs time to notice.
  */
 const WITHDRAW_AFTER_MS = 40_000
 

@@ -10,8 +10,8 @@ import type { Offer, Source } from './sources.ts'
 const CONFLICT = 'hearsay/conflict'
 
 /**
- * A newly imported Service without slices is not deleted until it is this old. Another importer may still be creating
- * the slices.
+ * The minimum age at which an imported Service without EndpointSlices is deleted. Until then, another importer may
+ * still be creating its slices.
  */
 const NEW_MS = 30_000
 
@@ -37,20 +37,15 @@ export interface ImportInput extends ClusterState {
   readonly staleSince: ReadonlyMap<string, number>
 }
 
-/** The next steps that bring a cluster's state in line with the sources. */
+/** The writes that bring a Kubernetes cluster up to date with the import sources. */
 export interface ImportPlan {
   readonly writes: Write[]
   readonly problems: Finding[]
-  /**
-   * When this importer first noticed that each imported source was out of sync. Sources that are in sync have no entry.
-   */
+  /** For each source that is out of sync, the time when this importer first noticed. */
   readonly staleSince: Map<string, number>
 }
 
-/**
- * Plans the imports. An importer needs no state of its own, because the existing EndpointSlices record what each source
- * last declared.
- */
+/** Plans the writes that import the sources' services into Kubernetes. */
 export function planImports(input: ImportInput): ImportPlan {
   const { sources, now, expireAfterMs } = input
   const plan: ImportPlan = { writes: [], problems: [], staleSince: new Map() }

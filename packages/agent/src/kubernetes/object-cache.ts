@@ -29,8 +29,8 @@ export class ObjectCache<T extends KubeObject> {
   readonly #onChange: (object?: T) => void
 
   /**
-   * @param onChange - Called with the old and the new version of an object, or without arguments if any object may have
-   *   changed.
+   * @param onChange - Called twice per change: with the old object, then with the new one. A call without an argument
+   *   means that any object may have changed.
    */
   constructor(resource: Resource, onChange: (object?: T) => void) {
     this.#resource = resource

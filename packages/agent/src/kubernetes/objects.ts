@@ -52,8 +52,8 @@ export const MANAGED_BY = {
 } as const
 
 /**
- * The value of the managed-by label on imported objects. Helm and other tools set this label too, so the value must not
- * be the name of any installation.
+ * The value of the managed-by label on imported objects. It must differ from the values that other tools, such as Helm,
+ * put in this label.
  */
 export const MANAGER = 'hearsay-import'
 

@@ -4,8 +4,8 @@ import type { KubeSlice } from './objects.ts'
 import { SYNCED_AT } from './slices.ts'
 
 /**
- * The annotation that identifies a slice's last writer. Its value is `MEMBERS NAME`, where `MEMBERS` is the number of
- * live members that the importer saw, and `NAME` is the importer's name.
+ * The annotation that names the importer that last wrote a slice. The format is `COUNT NAME`, where `COUNT` is the
+ * number of live members that the importer saw.
  */
 const IMPORTER = 'hearsay/importer'
 
@@ -23,10 +23,7 @@ export interface Rival {
 export class Rivals {
   readonly #node: Pick<HearsayNode, 'name' | 'member' | 'members'>
   readonly #silenceMs: number
-  /**
-   * The latest sync time that each importer has written to a slice. An importer whose sync time advances is known to be
-   * running. Undefined before the first call to `observe()`.
-   */
+  /** The latest sync time that each importer has written to a slice. Undefined before the first `observe()`. */
   #latest: ReadonlyMap<string, string> | undefined
   readonly #active = new Map<string, { readonly members: number; readonly until: number }>()
 
@@ -64,10 +61,7 @@ export class Rivals {
     return this.#node.members().filter(({ status }) => status === 'alive' || status === 'suspect').length
   }
 
-  /**
-   * Returns `writes` with an annotation that names this agent as the importer. Only writes that set a slice's sync time
-   * are annotated.
-   */
+  /** Adds this agent's name, as an annotation, to each write that sets a slice's sync time. */
   sign(writes: readonly Write[]): Write[] {
     const importer = `${this.liveCount} ${this.#node.name}`
     return writes.map(({ object: { metadata, ...rest }, ...write }) => {

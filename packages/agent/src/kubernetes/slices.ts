@@ -67,10 +67,7 @@ export function buildSlices(
   return { slices, problems: [problem('SKIPPED', `${subject}: ${reason}`)] }
 }
 
-/**
- * Packs endpoints into slices. An existing endpoint stays in its slice, because a move takes two writes and the
- * endpoint would be missing between them.
- */
+/** Packs endpoints into slices. An endpoint never moves to another slice, because it would briefly be in neither. */
 function pack(endpoints: readonly Endpoint[], prefix: string, existing: readonly KubeSlice[]): Map<string, Endpoint[]> {
   const order = (a: Endpoint, b: Endpoint): number => Number(a.ready) - Number(b.ready)
   const unplaced = new Map(endpoints.toSorted(order).map((endpoint) => [endpoint.address, endpoint])) // ready duplicates win

@@ -28,9 +28,9 @@ export interface Offer {
 }
 
 /**
- * A source of endpoints to import. It is either a Kubernetes cluster (named `DATACENTER/NODE`) or a datacenter's tagged
- * services (named `DATACENTER/catalog`). A source that is incomplete or out of date is left out, so a missing source
- * may still have endpoints.
+ * A source of endpoints to import: a Kubernetes cluster (`DATACENTER/NODE`), or a datacenter's tagged services
+ * (`DATACENTER/catalog`). Source lists omit incomplete and outdated sources, so absence does not prove that a source is
+ * gone.
  */
 export interface Source {
   readonly name: string
@@ -82,10 +82,7 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
   return { sources: [...clusters, { name: `${datacenter}/catalog`, offers }], problems }
 }
 
-/**
- * Returns the name of an imported Service. The name gets a suffix so that it cannot collide with the cluster's own
- * Service. KEP-1645 uses `clusterset.local` for the same purpose.
- */
+/** Returns the name for an imported Service. A suffix keeps it from colliding with a local Service. */
 function importedName(name: string): string {
   return (name.length + SUFFIX.length <= 63 ? name : `${name.slice(0, 39)}-${shortHash(name)}`) + SUFFIX
 }

@@ -5,10 +5,7 @@ import type { Write } from './import.ts'
 import { keyOf } from './objects.ts'
 import { problem } from './problems.ts'
 
-/**
- * How long a standby importer leaves a write to the active importer. After this time, the standby importer makes the
- * write itself.
- */
+/** How long a standby importer waits for the active importer to make a write, before making the write itself. */
 const STANDBY_MS = 5000
 const MAX_CONCURRENT_WRITES = 32
 const MAX_RETRY_MS = 30_000

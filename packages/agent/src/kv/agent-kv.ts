@@ -50,7 +50,7 @@ export class AgentKv {
     if (this.#node.stores().some(({ name }) => name === KV_STORE)) invitations.spread(KV_STORE)
   }
 
-  /** Stops watching the strong store. Sessions stay valid, because the agent may be restarting. */
+  /** Stops watching the strong store. Does not end this agent's sessions, so that they can survive a restart. */
   close(): void {
     this.#stop.abort()
   }

@@ -4,7 +4,7 @@ import { uint64Param } from '../consul/query.ts'
 import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'
 import type { Listing, Watchable } from './entry.ts'
 
-/** Answers a blocking query on a key range. `render` receives the entries as of the index that the response reports. */
+/** Answers a Consul blocking query on a key range. `render` converts the entries to the response. */
 export function blockingRead<T>(
   blocking: BlockingQueries,
   request: ConsulRequest,

@@ -8,7 +8,7 @@ export class ChangeIndex {
   /** The index of each key's last change, oldest change first. */
   readonly #changes = new Map<string, number>()
   readonly #listeners = new KeyedListeners<string>()
-  /** Any key that has been forgotten was last changed at or before this index. */
+  /** An upper bound on the change index of every key that is no longer tracked. */
   #floor = 0
   #newest = 0
 

@@ -16,8 +16,7 @@ export function toKvEntry({ key, value, modRevision }: StrongEntry): KvEntry {
 }
 
 /**
- * Returns the writes that turn `before` into `after`. Also returns any guards that the transaction needs beyond its
- * per-key guards.
+ * Returns the store operations that turn `before` into `after`, and the guards that prefix deletions need.
  * @param revision - The revision at which `before` was read.
  */
 export function planCommit(
@@ -59,8 +58,8 @@ function moveLock(key: string, from: string, to: string): StrongOperation[] {
 }
 
 /**
- * Returns operations that delete the keys in `deleted`, by prefix where possible. No prefix matches a key in `kept`,
- * because etcd cannot delete a prefix and write a key under that prefix in one transaction.
+ * Returns operations that delete the `deleted` keys, by prefix where possible. The prefixes never match a `kept` key,
+ * because etcd cannot delete and write the same key in one transaction.
  */
 function deleteAround(deleted: readonly string[], kept: readonly string[]): StrongOperation[] {
   const operations = new Map<string, StrongOperation>()

@@ -28,7 +28,7 @@ export interface Watchable<T> {
   readonly read: (range: StrongRange) => Promise<Listing<T>>
   /** Calls a listener when the range may have changed. Returns a function that removes the listener. */
   subscribe(range: StrongRange, listener: () => void): () => void
-  /** The highest index of any key. Undefined if each agent has its own indexes. */
+  /** The highest index of any key. Undefined if indexes are local to each agent, as with the gossip store. */
   readonly newestIndex?: number
 }
 

@@ -27,8 +27,7 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Reads a key or a prefix. If the range is a prefix or the key is missing, first waits for the store's initial sync,
-   * because keys may still be arriving.
+   * Reads a key or a prefix. Waits for the store's first sync, unless the read is for a single key that already exists.
    */
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
     const store = await this.#open()
@@ -46,8 +45,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Writes a key, even if its value is unchanged. The fresh write then wins over any earlier write that is still on its
-   * way from another agent.
+   * Writes a key, even if its value is unchanged. Otherwise an older write from another agent could arrive later and
+   * win.
    */
   async put(key: string, value: Buffer, flags: bigint): Promise<void> {
     const store = await this.#open()

@@ -20,9 +20,7 @@ export function storedKey(key: string): string {
   return `${headOf(key)}\0${createHash('sha256').update(key).digest('base64url')}`
 }
 
-/**
- * Returns the range to read in the gossip store in order to find all keys in `range`. It may include other keys too.
- */
+/** Returns a range of stored keys that covers all keys in `range`, and possibly others. */
 export function storedRange(range: StrongRange): StrongRange {
   return 'key' in range ? { key: storedKey(range.key) } : { prefix: headOf(range.prefix) }
 }

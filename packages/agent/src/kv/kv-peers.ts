@@ -3,7 +3,7 @@ import { HearsayError } from 'hearsay'
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { rpc, type StrongStore } from 'hearsay/plugins'
 
-/** The store identity that an agent reports if it keeps its keys in the gossip store. */
+/** The store id that an agent reports if its KV data is in the gossip store. */
 const GOSSIP = 'gossip'
 const IDENTITY_KEY = 'consul/id'
 const METHOD = 'hearsay.agent.kv'
@@ -12,8 +12,8 @@ const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Detects agents that keep their KV data in different stores. An agent with a strong store compares its store's id with
- * two other agents, its neighbors in name order. If the ids differ, both sides log a warning.
+ * Warns when agents keep their KV data in different stores. Each agent with a strong store compares store ids with its
+ * two neighbors in name order.
  */
 class KvPeers {
   readonly #context: PluginContext
@@ -112,10 +112,7 @@ class KvPeers {
   }
 }
 
-/**
- * Returns the store's random id, creating the id if it is missing. Agents compare ids, because addresses alone cannot
- * show whether two agents use the same store.
- */
+/** Returns the random id that identifies the store. Creates the id if it is missing. */
 async function identify(store: StrongStore): Promise<string> {
   const [entry] = (await store.read({ key: IDENTITY_KEY })).entries
   if (entry !== undefined) return Buffer.from(entry.value).toString()
@@ -126,10 +123,7 @@ async function identify(store: StrongStore): Promise<string> {
   return identify(store)
 }
 
-/**
- * Returns the plugin that reports `ERR_KV_SPLIT` when agents use different KV stores. As a plugin, it can answer other
- * agents as soon as the node has joined.
- */
+/** Returns the plugin that reports `ERR_KV_SPLIT` when agents use different KV stores. */
 export function kvPeers(): Plugin {
   return {
     name: 'kv-peers',

@@ -35,9 +35,8 @@ export function bindingProblem(
  * Invalidates a session when its node is gone or one of its checks is critical. Also releases the locks of expired
  * sessions.
  *
- * Each agent monitors the sessions that it created, and keeps a presence key alive in the strong store. Other agents
- * take over those sessions only after the presence key has expired. An agent that is cut off from gossip therefore
- * cannot end other agents' sessions.
+ * Each agent monitors only its own sessions, and those of agents whose lease in the strong store has expired. Otherwise
+ * a partitioned agent would see every other node as failed, and would end their sessions.
  *
  * If this agent has never seen a session's node, it asks the strong store whether that node is gone.
  */
@@ -53,10 +52,7 @@ export class SessionMonitor {
   readonly #ending = new Set<string>()
   /** The sessions whose node this agent has seen in the catalog. */
   readonly #seen = new WeakSet<Session>()
-  /**
-   * How long each node has been absent from the strong store, in milliseconds. Negative while the node is present. Only
-   * nodes that this agent has not seen in the catalog are tracked.
-   */
+  /** How long each node has been absent from the strong store, in milliseconds. Negative if the node is present. */
   readonly #absences = new Map<string, number>()
   #lease: string | undefined
   #announcing: Promise<void> | undefined
@@ -88,7 +84,7 @@ export class SessionMonitor {
     clearInterval(this.#timer)
   }
 
-  /** Writes this agent's presence key, and keeps it alive from then on. */
+  /** Writes the key that shows that this agent is running, and keeps renewing its lease. */
   async announce(): Promise<void> {
     if (this.#signal.aborted) return
     this.#timer ??= setInterval(() => void this.#renew().catch(() => {}), PRESENCE_INTERVAL_MS).unref()
@@ -175,8 +171,7 @@ export class SessionMonitor {
   }
 
   /**
-   * Ends a session. If this agent created the session, the session ends immediately. Otherwise this agent first waits a
-   * random time, so that several agents do not duplicate the work.
+   * Ends a session. For another agent's session, first waits a random time, so that agents do not all end it at once.
    */
   async #end(session: Session): Promise<void> {
     const isOwn = session.agent === this.#agent

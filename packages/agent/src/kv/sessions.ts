@@ -14,7 +14,7 @@ export interface SessionSettings {
   readonly node: string
   /** The agent that created the session, and that watches its node and checks. */
   readonly agent: string
-  /** The restart grace period of the agent that created the session. */
+  /** The time that the session's agent is allowed for a restart. */
   readonly graceMs: number
   readonly behavior: 'release' | 'delete'
   readonly lockDelayNs: number
@@ -36,18 +36,15 @@ export interface Session extends SessionSettings {
 /** As in Consul, a session lasts for twice its TTL. Some clients, such as Patroni, rely on that. */
 const TTL_MULTIPLIER = 2
 const MAX_LOCK_DELAY_MS = 60_000
-/**
- * Lock delays up to this length are implemented by sleeping before the locks are released. Longer delays use a lease,
- * which lasts at least a second.
- */
+/** The longest lock delay that is implemented with a sleep. Longer delays use a lease. */
 const MAX_SLEPT_DELAY_MS = 250
 const LOCKS_PER_TRANSACTION = 16
 
 /**
  * The sessions in a strong store.
  *
- * A session ends in two steps. First its `valid` key is deleted, so the session can take no more locks. Then any agent
- * that comes across one of the session's locks releases all of them, without waiting for a background task.
+ * A session ends in two steps. First its `valid` key is deleted, so it can take no more locks. Then its locks are
+ * released, by any agent that finds one of them.
  */
 export class Sessions implements Watchable<Session> {
   readonly #store: StrongStore
@@ -106,8 +103,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases any locks on `entries` that invalid sessions hold. Returns true if there were such locks, which means that
-   * `entries` are now out of date.
+   * Releases the locks that invalid sessions hold on `entries`. Returns true if there were any; the caller must then
+   * read the entries again.
    */
   async releaseInvalid(entries: readonly { readonly key: string; readonly session: string }[]): Promise<boolean> {
     const ids = [...new Set(entries.flatMap(({ session }) => (session === '' ? [] : session)))]
@@ -172,8 +169,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Tries to release a session's locks on `keys`. Each lock delay starts in the same transaction as the release, so no
-   * client can take the lock in between.
+   * Tries to release a session's locks on `keys`. The same transaction starts the lock delays, so no client can take a
+   * lock before its delay starts.
    */
   async #tryRelease({ id, behavior, delayMs }: ReleaseRules, keys: readonly string[]): Promise<true | undefined> {
     const { entries } = await readAll(

@@ -61,8 +61,8 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #reader: StrongReader
   readonly #limit = new ConcurrencyLimit()
   /**
-   * The most recently queued transaction for each key. Transactions that start with the same key run one at a time,
-   * which avoids conflicts between this agent's own writes.
+   * The last queued transaction for each key. Transactions with the same first key run one at a time, to avoid
+   * conflicts.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 
@@ -152,7 +152,7 @@ export class StrongKv implements Watchable<KvEntry> {
   }
 }
 
-/** Returns the keys in the strong store on which the result of one KV operation depends. */
+/** Returns the strong store keys that a KV operation needs to read. */
 function dependenciesOf({ verb, key, session = '' }: KvOperation): string[] {
   if (isTreeVerb(verb)) return []
   const usesSession = isUuid(session) && ['lock', 'unlock', 'check-session'].includes(verb)

@@ -67,8 +67,8 @@ export class StrongReader {
   }
 
   /**
-   * Checks that the store is reachable. A watch reports nothing during an outage, so without this check a client would
-   * assume that it still holds its lock.
+   * Periodically checks that the store is reachable, and wakes the blocking queries if it is not. A watch alone stays
+   * silent during an outage, so a client would believe that it still holds its lock.
    */
   async #probe(): Promise<void> {
     this.#isProbing = true
@@ -99,7 +99,7 @@ function within(folder: string, range: StrongRange): StrongRange {
   return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
 }
 
-/** Reads a range of any size without its values. The revision is that of the first page. */
+/** Reads the keys in a range, page by page, without their values. Reports the revision of the first page. */
 export function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
   return readPages(store, range, KEYS_PER_PAGE).catch((error: unknown) => {
     if (!(error instanceof HearsayError) || error.code !== 'ERR_TOO_LARGE') throw error
@@ -121,8 +121,8 @@ async function readPages(store: StrongStore, range: StrongRange, limit: number):
 }
 
 /**
- * Returns the key whose presence shows that `agent` monitors its own sessions. The key exists while that agent is
- * running or restarting.
+ * Returns the key that exists while `agent` is running or restarting. While the key exists, other agents do not monitor
+ * that agent's sessions.
  */
 export function judgeKey(agent: string): string {
   return `${FOLDERS.session}@${agent}`

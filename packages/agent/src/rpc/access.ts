@@ -4,10 +4,7 @@ import type { AgentAccess } from '../access/agent-access.ts'
 /** The only version of Serf's RPC protocol. */
 const VERSION = 1
 
-/**
- * The error message for an unauthenticated client. It is the only error that Serf clients expect without a response
- * body.
- */
+/** The error message for an unauthenticated client. Serf clients expect no response body after this error. */
 export const AUTHENTICATION_REQUIRED = 'Authentication required'
 
 /** A client's progress through the handshake and authentication. */

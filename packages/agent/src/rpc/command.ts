@@ -27,7 +27,7 @@ export interface RpcClient {
 export interface RpcResponse<Body> {
   /** An error message. Default: none. */
   readonly error?: string
-  /** The response body. It is sent even with an error, because clients wait for it. Default: the zero value. */
+  /** The response body. Clients wait for a body even after an error, so it is always sent. Default: Go's zero value. */
   readonly body?: Body
   /** Runs after the response has been written. Start a stream here, so that its records follow the response. */
   readonly after?: () => void

@@ -11,8 +11,8 @@ export interface RpcRequest {
   readonly name: string
   readonly seq: number
   /**
-   * The requested command, or undefined if it is unknown. Nothing after an unknown command can be parsed, because the
-   * reader cannot tell whether a body follows.
+   * The requested command, or undefined if it is unknown. An unknown command may or may not have a body, so parsing
+   * cannot continue after it.
    */
   readonly command: RpcCommand | undefined
   readonly body: object

@@ -176,8 +176,8 @@ export class ServiceRoutes {
   }
 
   /**
-   * Verifies that the client may read the node and service that an alias check mirrors. The returned check may carry
-   * the client's ACL rules, so that access can be verified again if the target changes.
+   * Verifies that the client may read the target of an alias check. May attach the client's ACL rules to the returned
+   * check, in case the target changes later.
    */
   #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
     const { aliasService, aliasNode } = check

@@ -82,8 +82,8 @@ export class AgentServices {
   }
 
   /**
-   * Adds a service, or replaces the service with the same id. A replaced service stays in maintenance mode if it was,
-   * and checks whose ids are unchanged keep their status. Its old checks that `definition` omits are removed, unless
+   * Adds a service, or replaces the service with the same id. Replacing a service does not end its maintenance mode.
+   * Checks with unchanged ids keep their status. Old checks that are missing from `definition` are removed, unless
    * `keepChecks` is set.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` for a script check, unless `scriptChecks` is `'all'`.
@@ -180,8 +180,8 @@ export class AgentServices {
   }
 
   /**
-   * Replaces the `services`, `checks` and `nodeMeta` that the agent was created with, as a reload does. Checks keep
-   * their status, and unchanged entries do not wake watchers.
+   * Replaces the agent's `services`, `checks` and `nodeMeta` options, as a reload does. Checks keep their status.
+   * Watchers are not notified of unchanged entries.
    *
    * @example
    * await agent.services.configure({ services: [{ name: 'web', port: 8080 }], nodeMeta: { rack: 'a' } })

@@ -43,8 +43,8 @@ export interface CheckDefinition {
   /** The id of a service whose health the check mirrors. */
   readonly aliasService?: string | undefined
   /**
-   * The node whose health the check mirrors. If `aliasService` is set, the node that runs that service. Default: this
-   * node.
+   * The node whose health the check mirrors. With `aliasService`, this is the node on which to look for that service.
+   * Default: the local node.
    */
   readonly aliasNode?: string | undefined
   /**
@@ -99,10 +99,7 @@ export interface ServiceOptions {
    * options. `'all'`: any check, so every client that may register a service can run any program as the agent's user.
    */
   readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
-  /**
-   * How often a check's changed output is published if the check's status stays the same, in milliseconds. Default:
-   * 300000.
-   */
+  /** How often a check publishes new output while its status stays the same, in milliseconds. Default: 300000. */
   readonly checkUpdateIntervalMs?: number | undefined
   /** This node's metadata in the catalog: at most 64 pairs. */
   readonly nodeMeta?: Readonly<Record<string, string>> | undefined

@@ -21,18 +21,15 @@ const MAX_SERVICES = 10_000
 const MAX_CHECKS = 10_000
 /** The bytes reserved for the node's id and addresses. */
 const NODE_BYTES = 1024
-/** The bytes reserved for an entry's overhead, and for the node name in its key. */
+/** The bytes reserved per catalog entry for fixed overhead and the node name. */
 const KEY_BYTES = 272
-/**
- * The size limit for all check outputs and notes together. It is in addition to the catalog's regular size limit per
- * node.
- */
+/** The total size limit for check outputs and notes. They do not count toward the catalog's limit per node. */
 const MAX_TEXT_BYTES = LIMITS.catalogBytes / 2
 const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
 
 /**
- * Divides this node's catalog space among its services and the node itself, which has the id `''`. Each registration
- * reserves space for its worst case, so it can always be published, whatever its checks report.
+ * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so a check result
+ * can never make it too large to publish. The id `''` stands for the node itself.
  */
 export class CatalogBudget {
   readonly #reservations = new Map<string, Reservation>()
@@ -69,10 +66,7 @@ export class CatalogBudget {
       else this.#reservations.set(id, reservation)
   }
 
-  /**
-   * Returns `checks` with their outputs and notes truncated to fit the remaining space, and reserves the space that
-   * they use.
-   */
+  /** Truncates the outputs and notes of `checks` to fit the remaining space, and reserves that space. */
   fit(id: string, checks: readonly HealthCheck[]): HealthCheck[] {
     this.#textBytes -= this.#texts.get(id) ?? 0
     this.#texts.delete(id)

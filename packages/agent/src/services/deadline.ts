@@ -5,8 +5,8 @@ const LAG_MS = 250
 const GRACE_MS = 1000
 
 /**
- * Calls `callback` after a delay of any length. If the process was paused meanwhile, the call waits briefly for pending
- * input to be read. This keeps a pause of the agent from making a healthy service time out.
+ * Calls `callback` after a delay of any length. If the process was paused, first waits briefly so that pending input is
+ * read. Otherwise a healthy service could time out while its response sits unread.
  *
  * @returns A function that cancels the call.
  */

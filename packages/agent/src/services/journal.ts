@@ -10,15 +10,12 @@ import type { Faults } from '../faults.ts'
  */
 const FORMAT = 1
 const RETRY_MS = 2000
-/**
- * The journal is compacted when the bytes appended since the last compaction exceed the compacted size plus this
- * amount.
- */
+/** How far the journal may grow beyond twice its compacted size before it is compacted again. */
 const SLACK_BYTES = 1 << 20
 
 /**
  * A durable map, stored as an append-only file. Each line is a JSON object of changes, in which `null` deletes a key. A
- * crash can damage only the last line, and so loses no acknowledged change.
+ * crash can damage only the last line, which has not been acknowledged yet.
  */
 export class Journal {
   readonly #path: string
@@ -28,7 +25,7 @@ export class Journal {
   #changes = new Map<string, unknown>()
   /**
    * How many more bytes may be appended before the whole file is rewritten. It is 0 at startup and after a failed
-   * write, so that the next write gets rid of any damaged last line.
+   * write, because the last line may then be damaged.
    */
   #spareBytes = 0
   #latest: Promise<void> = Promise.resolve()

@@ -24,7 +24,7 @@ export interface RegistryContext {
   readonly faults?: Faults
   /** Resolves when the strong store, if there is one, has all changes. */
   readonly confirmed?: () => Promise<void> | undefined
-  /** The file that holds the registrations, and its records at startup. */
+  /** The path of the file of saved registrations, and the records that it held at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
 }
 
@@ -51,10 +51,7 @@ interface Entries {
   readonly checks: Map<string, RunningCheck | undefined>
 }
 
-/**
- * If the agent has more checks than this, their results are published in batches. With many checks, each catalog update
- * is expensive.
- */
+/** Above this many checks, results are published to the catalog in batches, to save CPU time. */
 const MAX_UNBATCHED_CHECKS = 100
 const MAX_BATCH_MS = 250
 
@@ -68,10 +65,7 @@ export class Registry {
   readonly #unpublished = new Set<string>()
   readonly #budget = new CatalogBudget()
   #nodeMeta: NodeMeta = {}
-  /**
-   * The journal keys of saved records that could not be restored, grouped by service. These records stay in the
-   * journal.
-   */
+  /** The journal keys of the records that could not be restored, by service. These records stay in the journal. */
   readonly #unrestored = new Map<string, readonly string[]>()
   #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
@@ -186,7 +180,7 @@ export class Registry {
   }
 
   /**
-   * Applies a change completely or not at all. A check that replaces a check with the same id keeps its status.
+   * Applies a change completely or not at all. Replacing a check keeps its status.
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   apply(change: Change): void {
@@ -290,10 +284,7 @@ export class Registry {
     return id === '' ? measure({ meta }, checks) : service && measure({ service }, checks)
   }
 
-  /**
-   * Publishes the service `id` to the catalog. If `id` is `''`, publishes the node's own checks instead, along with
-   * `meta` if it is given.
-   */
+  /** Publishes a service to the catalog. The id `''` publishes the node's own checks and `meta` instead. */
   #publish(id: string, meta?: NodeMeta): void {
     const { catalog } = this.#context
     const service = this.service(id)

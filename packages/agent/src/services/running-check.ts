@@ -11,7 +11,7 @@ import type { ProbeScheduler } from './probes/scheduler.ts'
 export interface SavedState extends CheckResult {
   readonly bootId?: string | undefined
   readonly ttlEndsAt?: number | undefined
-  /** The time at which the other members stop listing the instance. Set only after a leave. */
+  /** When the other members stop listing the check's service. Set only after this agent has left the cluster. */
   readonly listedUntil?: number | undefined
 }
 
@@ -29,8 +29,7 @@ export interface CheckHost {
 
 const MIN_DEREGISTER_MS = 60_000
 /**
- * A restored check first runs within this time, even if its interval is longer, because its saved status may be out of
- * date.
+ * The longest delay before a restored check first runs. The delay is capped because the saved status may be outdated.
  */
 const MAX_RESTORED_STAGGER_MS = 10_000
 const UNVERIFIED: CheckResult = { status: 'critical', output: 'No result since the host or the agent was down' }
@@ -46,12 +45,9 @@ export class RunningCheck {
   #published: CheckResult
   #publishedAt = performance.now()
   #ttlEndsAt: number | undefined
-  /** Whether the status was saved before the agent crashed, and no new result has confirmed it yet. */
+  /** Whether the status dates from before an agent crash, and the check has had no result since. */
   #isFromCrash: boolean
-  /**
-   * The number of consecutive successes. As in Consul, a new check's first result sets its status regardless of the
-   * thresholds.
-   */
+  /** The number of consecutive successes. */
   #successes: number
   #failures: number
   readonly #cancel: Partial<Record<'run' | 'ttl' | 'output' | 'deregister', (() => void) | undefined>> = {}
@@ -109,7 +105,7 @@ export class RunningCheck {
     this.start(0)
   }
 
-  /** Restarts the TTL and the time until deregistration, because a client has registered the check again. */
+  /** Restarts the TTL and deregistration timers. Called when a client registers the check again. */
   renew(): void {
     this.#ttlEndsAt = undefined
     this.#restartTimers()
@@ -133,8 +129,8 @@ export class RunningCheck {
   }
 
   /**
-   * Starts the TTL timer with the full TTL. The saved deadline `#ttlEndsAt` stays as it is, so repeated agent restarts
-   * cannot keep a check passing.
+   * Restarts the TTL timer. Does not extend `#ttlEndsAt`: otherwise repeated agent restarts could keep a check passing
+   * forever.
    */
   #restartTtl(): void {
     const { ttlMs } = this.definition

@@ -18,7 +18,7 @@ import type { RegistryContext } from './registry.ts'
 export type SavedServices = RegistryContext['saved']
 
 /**
- * Validates the options and reads the saved registrations. It runs before the node is created, so that the node's first
+ * Validates the options and reads the saved registrations. Call it before creating the node, so that the node's first
  * message can announce the services.
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, `ERR_CORRUPT` or `ERR_FILE`
  */
@@ -29,14 +29,11 @@ export async function loadServices(options: AgentOptions): Promise<SavedServices
   return { path, records: await readJournal(path) }
 }
 
-/** The agent's own services, the external nodes, and the routes of both. */
+/** Manages the agent's own services and the external nodes, and provides their HTTP routes. */
 export class ServiceFeature {
   readonly local: AgentServices
   readonly external: ExternalNodes
-  /**
-   * Functions that copy changes to the strong store. A change is not acknowledged until the matching function resolves.
-   * Undefined if there is no strong store.
-   */
+  /** Functions that copy a change to the strong store before it is acknowledged. Undefined without a strong store. */
   writeThrough: { readonly local: () => Promise<void>; readonly external: ExternalNodes['update'] } | undefined
   readonly #node: AgentNode
 

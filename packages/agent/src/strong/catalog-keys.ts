@@ -22,8 +22,8 @@ export const KEYS = {
   /** A marker key. It exists once the existing external nodes have been copied into this strong store. */
   externalCopied: 'consul/external-copied',
   /**
-   * The prefix of the presence keys. `presence/AGENT` holds the boot id of the agent's host, and expires with the
-   * agent's lease. Each of the agent's transactions checks the key's revision and rewrites the key.
+   * The prefix of the keys that show which agents are running. `presence/AGENT` holds the boot id of the agent's host,
+   * and expires with the agent's lease.
    */
   presence: 'presence/',
 } as const
@@ -48,7 +48,7 @@ export function removal(agent: string): StrongOperation[] {
   ]
 }
 
-/** Returns this agent's restart grace period, and whether its next leave keeps its services listed. */
+/** Returns the time that this agent is allowed for a restart, and whether its services stay listed when it leaves. */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
   const value = catalogHooks(catalog).ownEntries().entries.get('')?.value
   const record = value && decodeRecord('', textOf(value))

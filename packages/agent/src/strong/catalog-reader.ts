@@ -9,10 +9,10 @@ import { CONFIRM_TIMEOUT_MS, KEYS, textOf } from './catalog-keys.ts'
 import { decodeParts } from './external-writer.ts'
 
 const RETRY_MS = 200
-/** The owner name for nodes that were registered through `/v1/catalog/register`. No agent has this name. */
+/** The placeholder owner of external nodes, which clients register through `/v1/catalog/register`. */
 const EXTERNAL = ''
 
-/** A node and its services, as one owner has registered them. An owner is an agent, or the external node API. */
+/** One owner's registration of a node and its services. The owner is an agent or {@link EXTERNAL}. */
 interface Claim {
   node: NodeDescription | undefined
   readonly services: Map<string, Service>
@@ -43,8 +43,7 @@ export class CatalogReader {
   }
 
   /**
-   * Returns the local copy of the catalog. First waits until the copy includes every change that was acknowledged
-   * before this call.
+   * Returns the local copy of the catalog, once it includes every change acknowledged before this call.
    * @throws {HearsayError}
    */
   async current(signal: AbortSignal): Promise<CatalogView> {
@@ -138,8 +137,7 @@ export class CatalogReader {
   }
 
   /**
-   * Updates the node `name` in the local catalog. If several owners have registered the node, one is chosen in this
-   * order: the node itself, the external node API, a live agent, a failed agent.
+   * Updates the node `name` in the local catalog. If the node was registered several times, uses the best-ranked owner.
    */
   #list(name: string): void {
     const rank = (owner: string): number =>

@@ -19,7 +19,7 @@ const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432
 const RETRY_MS = 500
 
-/** What the strong store is known to hold for this agent. A failed write invalidates this knowledge. */
+/** This agent's data in the strong store, as last known. Discarded after a failed write. */
 interface Stored {
   readonly entries: Map<string, string>
   /**
@@ -30,7 +30,7 @@ interface Stored {
   isAnnounced: boolean
 }
 
-/** Copies the entries that this agent gossips to the strong store, and keeps its presence key alive. */
+/** Copies this agent's catalog entries to the strong store, and keeps renewing the agent's lease there. */
 export class CatalogWriter {
   readonly #node: AgentNode
   readonly #store: StrongStore
@@ -44,7 +44,7 @@ export class CatalogWriter {
   #confirmedVersion = 0
   #isCheckDue = false
   #problem: unknown = 'no response'
-  /** The keys that this agent wrote before it restarted, and the time until which they stay listed. */
+  /** The keys that this agent wrote before it restarted. They are not deleted from the store before `until`. */
   #inherited: { readonly keys: Set<string>; readonly until: number } | undefined
 
   constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {
@@ -94,8 +94,8 @@ export class CatalogWriter {
   }
 
   /**
-   * Stops the writer, and removes this agent from the store. A restarting agent is not removed, and stays listed as
-   * alive for the grace period.
+   * Stops the writer, and removes this agent from the store. If the agent is restarting, it instead stays listed as
+   * alive for its restart grace period.
    */
   async leave(signal: AbortSignal): Promise<void> {
     const { graceMs, isAnnounced } = restartPolicy(this.#node.catalog)
@@ -161,8 +161,8 @@ export class CatalogWriter {
   }
 
   /**
-   * Commits one batch of the `pending` changes. The agent is marked alive only with the last batch, so that outdated
-   * check statuses never appear as current.
+   * Commits one batch of `pending`. Only the last batch marks the agent as alive. Otherwise readers would trust old
+   * check statuses that a later batch replaces.
    */
   async #write(stored: Stored, pending: [string, string | undefined][]): Promise<void> {
     const { name } = this.#node

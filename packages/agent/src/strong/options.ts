@@ -4,9 +4,7 @@ import { checkOptions } from 'hearsay-common'
 import type { AnyPlugin, Plugin } from 'hearsay/plugin-api'
 import { embeddedStore } from 'hearsay/plugins'
 
-/**
- * The strong store's folder. It cannot collide with a replicated store's folder, whose name never starts with a dot.
- */
+/** The strong store's folder. The leading dot keeps it from colliding with a replicated store's folder. */
 const FOLDER = '.strong-store'
 
 /**

@@ -11,9 +11,7 @@ import { CatalogWriter } from './catalog-writer.ts'
 import { copyExternalNodes, writeExternalNode } from './external-writer.ts'
 
 const TICK_MS = 2500
-/**
- * How many agents in the cluster run a sweep in each tick, on average. A sweep looks for failed and departed agents.
- */
+/** The average number of agents that scan the store for failed and departed agents in each timer interval. */
 const SWEEPERS = 3
 const LEAVE_TIMEOUT_MS = 1000
 
@@ -92,8 +90,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Marks each agent whose lease has expired as failed, and removes that agent once it is no longer a gossip member
-   * either. If the strong store is new, also copies the external nodes into it.
+   * Marks agents with expired leases as failed, and removes them once they are no longer cluster members. Also copies
+   * the external nodes into a new strong store.
    */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return

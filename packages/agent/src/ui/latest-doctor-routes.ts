@@ -11,7 +11,7 @@ export interface LatestDoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
-  /** Whether a member's status or the partition view has changed since these checks started. */
+  /** Whether a member's status or the network partition state has changed since this `doctor` run started. */
   readonly isOutdated: boolean
   readonly isRunning: boolean
 }
@@ -22,10 +22,7 @@ const MAX_AGE_MS = 60_000
  */
 const MAX_AGE_OF_PROBLEM_MS = 15_000
 const MAX_AGE_AFTER_CHANGE_MS = 5000
-/**
- * In a cluster with more members than this, `doctor` results are cached longer, in proportion to the cluster size. Each
- * `doctor` run queries every member.
- */
+/** Above this many members, `doctor` results are cached longer, because each run queries every member. */
 const SMALL_CLUSTER = 50
 
 /**

@@ -45,15 +45,12 @@ const MAX_TRANSITIONS = 100
 const MAX_REMOVED = 2000
 const MAX_PAGE_BYTES = 524_288
 
-/**
- * Reports changes to the member list in pages, using a cursor instead of per-client state. Each member appears at most
- * once per pass over the list, so a flapping member cannot delay the others.
- */
+/** Reports changes to the member list, one page at a time. Each client tracks its position with a cursor. */
 export class MemberFeed {
   readonly #node: HearsayNode
   /**
-   * The last seen state of each member, by name. The map is empty until the first read. Cursors rely on the order of
-   * the entries, which stays the same until the map is cleared.
+   * The last seen state of each member, by name. Cursors hold positions in this map, so the order of its entries must
+   * not change.
    */
   readonly #entries = new Map<string, Entry>()
   readonly #transitions: MemberTransition[] = []
@@ -101,10 +98,7 @@ export class MemberFeed {
     return page
   }
 
-  /**
-   * Updates the entries from the node's member list, and returns the member counts by status. Changed members are
-   * detected by object identity.
-   */
+  /** Updates the entries from the node's member list, and returns the member counts by status. */
   #refresh(): MemberChanges['counts'] {
     const members = new Map(this.#node.members().map((member) => [member.name, member]))
     if (this.#epoch === '' || this.#entries.size > members.size + MAX_REMOVED) {

@@ -6,8 +6,8 @@ type Listener = ((...args: unknown[]) => unknown) & { listener?: unknown }
 /** Node's `AsyncResource` class. Undefined in a browser. */
 const AsyncResource = globalThis.process?.getBuiltinModule?.('async_hooks')?.AsyncResource
 /**
- * The asynchronous context in which this module was loaded. It is used as a neutral context, because Node.js cannot
- * create an empty one.
+ * The asynchronous context in which this module was loaded. It stands in for an empty context, which Node.js cannot
+ * create.
  */
 const root = AsyncResource && new AsyncResource('hearsay')
 
@@ -19,7 +19,7 @@ export function detached<T>(action: () => T): T {
   return root === undefined ? action() : root.runInAsyncScope(action)
 }
 
-/** Returns a function that calls `callback` in the current asynchronous context. `AsyncResource.bind` is much slower. */
+/** Binds `callback` to the current asynchronous context. A faster alternative to `AsyncResource.bind`. */
 export function bindContext<F extends Callback>(callback: F): F {
   if (AsyncResource === undefined) return callback
   const scope = new AsyncResource('hearsay', { requireManualDestroy: true })
@@ -38,8 +38,8 @@ export function bindCallbacks<Options extends object>(options: Options): Options
 }
 
 /**
- * An `EventEmitter` that runs each listener in the asynchronous context in which the listener was added. A subclass may
- * define `wrapListener(event, listener)` to wrap each listener. The wrapper runs in the listener's context.
+ * An `EventEmitter` whose listeners keep the asynchronous context that they were added in. A subclass may define
+ * `wrapListener(event, listener)`; its wrapper runs in that context too.
  */
 export const ContextEmitter = class extends EventEmitter {
   override addListener(event: string | symbol, listener: Listener): this {

@@ -1,9 +1,8 @@
 const forks = new WeakMap<AbortSignal, AbortController[]>()
 
 /**
- * Returns a new signal that aborts when `signal` does. Use it to avoid the Node.js warning about more than ten
- * listeners on one signal. `AbortSignal.any` is unsuitable, because its result is not garbage-collected with `signal`
- * while it has listeners.
+ * Returns a new signal that aborts when `signal` does. This avoids Node's warning about too many listeners on one
+ * signal. `AbortSignal.any` would leak memory here, because its result is not garbage-collected while it has listeners.
  */
 export function forkSignal(signal: AbortSignal): AbortSignal {
   if (signal.aborted) return AbortSignal.abort()

@@ -11,8 +11,8 @@ export interface SocketLimits {
 }
 
 /**
- * The limits on inbound sockets from peers that have not yet proven that they have the cluster key. The limits allow a
- * thousand members to connect at once, and fit the largest request (40 MiB).
+ * The limits on inbound sockets whose peers have not authenticated yet. They leave room for a thousand members to
+ * connect at once, and for the largest request (40 MiB).
  */
 export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   name: 'unauthenticated connections',
@@ -21,10 +21,7 @@ export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   maxBytes: 48 * 2 ** 20,
 }
 
-/**
- * When a socket must be evicted, a host that has authenticated before has its memory use divided by this factor.
- * Unknown hosts therefore lose their sockets first.
- */
+/** The memory use of a previously authenticated host is divided by this factor, so its sockets are evicted last. */
 const KNOWN_HOST_DISCOUNT = 1024
 const MAX_KNOWN_HOSTS = 4096
 
@@ -44,7 +41,7 @@ export interface Slot {
 export class SocketBudget {
   readonly #limits: SocketLimits
   readonly #now: () => number
-  /** Each host's slots. Hosts and slots are ordered by their last activity. */
+  /** The sockets of each host. Both the hosts and their sockets are ordered by last activity. */
   readonly #hosts = new Map<string, Set<Slot>>()
   readonly #knownHosts = new BoundedMap<string, true>(MAX_KNOWN_HOSTS)
   #size = 0
@@ -58,7 +55,7 @@ export class SocketBudget {
 
   /**
    * Makes room for a socket and adds it.
-   * @param evict - Closes the socket. Its slot has been released by then.
+   * @param evict - Called to close the socket, after it has been removed from the budget.
    */
   add(host: string, evict: (reason: string) => void): Slot {
     const { name, maxSockets, maxSocketsPerHost } = this.#limits
@@ -76,8 +73,8 @@ export class SocketBudget {
   }
 
   /**
-   * Records how much memory a socket holds. If the budget is exceeded, evicts sockets, possibly including this one.
-   * Sockets with the highest product of bytes and age go first, which targets stalled requests.
+   * Records how much memory a socket holds. If that exceeds the budget, evicts sockets, possibly including this one.
+   * Large, old sockets are evicted first.
    */
   charge(slot: Slot, bytes: number): void {
     if (!this.has(slot)) return

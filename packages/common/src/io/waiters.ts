@@ -219,7 +219,7 @@ export async function awaitReady(
  * Adds `timeoutMs` to an action that takes only a signal.
  *
  * @param call - Names the call in the error, such as `publish()`.
- * @throws {HearsayError} `ERR_TIMEOUT` in place of the action's `ERR_ABORTED`, if the time was up.
+ * @throws {HearsayError} `ERR_TIMEOUT` if the timeout aborts the action.
  */
 export function withWaitLimits<T>(
   host: Scheduler,

@@ -60,9 +60,7 @@ export class ByteCounter implements Sink {
   }
 }
 
-/**
- * Returns the header size for a value of `length`. This msgpack dialect has no str8, so a header has 1, 3 or 5 bytes.
- */
+/** Returns the header size for a value of `length`. Lengths below `short` fit in a one-byte header. */
 function headerSize(length: number, short: number): number {
   if (length < short) return 1
   return length < 0x10000 ? 3 : 5

@@ -3,20 +3,20 @@ import type { GoCodec } from './go-codecs.ts'
 import { isMap, type MsgpackReader, truncated } from './reader.ts'
 
 /**
- * An absent or nil list field decodes to this empty list. This constant is encoded as nil, whereas any other empty list
- * is encoded as an empty array.
+ * The empty list that stands for Go's nil slice. Unlike other empty lists, it is encoded as nil. An absent or nil field
+ * decodes to it.
  */
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**
- * An absent or nil map field decodes to this empty map. This constant is encoded as nil, whereas any other empty map is
- * encoded as an empty map.
+ * The empty map that stands for Go's nil map. Unlike other empty maps, it is encoded as nil. An absent or nil field
+ * decodes to it.
  */
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 
 /**
- * The maximum total number of list items in one message. The value is memberlist's limit on push/pull rows. A byte
- * limit alone is not enough, because an item can take one byte on the wire and a hundred in memory.
+ * The maximum number of list items in one message, as in memberlist. A byte limit alone is not enough: an item can take
+ * one byte on the wire but a hundred in memory.
  */
 export const MAX_ITEMS = 1_048_576
 

@@ -10,7 +10,7 @@ export interface CoordinateBody {
   Height: number
 }
 
-/** The codec for a network coordinate. Serf's acks carry the coordinate after a version byte of 1. */
+/** The codec for a network coordinate. */
 export const COORDINATE: Struct<CoordinateBody> = struct<CoordinateBody>([
   ['Vec', listOf(float)],
   ['Error', float],

@@ -8,7 +8,7 @@ export interface GoCodec<T> {
   /** @throws WireError */
   read(reader: MsgpackReader): T
   write(sink: Sink, value: T): void
-  /** Returns whether `value` counts as empty, so that an omit-empty field is left out. */
+  /** Returns whether `value` counts as empty. An `omit-empty` field is not encoded when it is empty. */
   isEmpty(value: T): boolean
 }
 
@@ -67,10 +67,7 @@ export const blob: GoCodec<Uint8Array> = {
   isEmpty: (value) => value.length === 0,
 }
 
-/**
- * Like {@link blob}, for values that recur and are never modified. Decoding may return the same object for equal
- * values.
- */
+/** Like {@link blob}, but equal values may decode to one shared array. Do not modify that array. */
 export const sharedBlob: GoCodec<Uint8Array> = { ...blob, read: (reader) => reader.blob(true) }
 
 function unsigned(max: number): GoCodec<number> {

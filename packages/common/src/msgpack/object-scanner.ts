@@ -1,6 +1,5 @@
 /**
- * Finds the end of one msgpack value incrementally. It keeps its position between calls, so each byte is scanned once
- * even if a slow or hostile peer sends tiny chunks.
+ * Finds the end of a msgpack value that arrives in chunks. It scans each byte only once, however small the chunks are.
  */
 export class ObjectScanner {
   /** The number of values still to scan. */
@@ -49,9 +48,9 @@ export class ObjectScanner {
   }
 }
 
-/** For each lead byte, the size of the length or count field that follows it. */
+/** The size of a value's length or count field, indexed by the value's first byte. */
 const SIZE_BYTES: Uint8Array = new Uint8Array(256)
-/** For each lead byte, the length or count that it implies without a separate field. */
+/** The length or count that a value's first byte implies, indexed by that byte. */
 const FIXED_SIZE: Uint8Array = new Uint8Array(256)
 /** The number of nested values per entry, indexed by lead byte: 1 for arrays, 2 for maps and 0 for other types. */
 const VALUES_PER_UNIT: Uint8Array = new Uint8Array(256)

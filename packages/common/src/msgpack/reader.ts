@@ -3,15 +3,15 @@ import { decodeUtf8 } from '../utf8.ts'
 import { BytesCache, TextCache } from './text-cache.ts'
 
 /**
- * An absent or nil bytes field decodes to this empty array. This constant is encoded as nil, whereas any other empty
- * array is encoded as an empty string.
+ * The decoded value of an absent or nil bytes field. It is encoded as nil. Any other empty array is encoded as an empty
+ * string.
  */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 /** The msgpack encoding of nil. */
 export const NIL = 0xc0
 const TWO_32 = 0x100000000
-/** The string cache. All readers in the process share it, because they decode the same names. */
+/** The cache of decoded strings, shared by all readers in the process. */
 const texts = new TextCache()
 const sharedBlobs = new BytesCache()
 
@@ -123,9 +123,9 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a copy of a byte string from any raw, str or bin form, or from an array or map of byte values. nil is
+   * Reads a byte string and returns a copy. Accepts raw, str, bin, and an array or map of byte values. nil yields
    * {@link NO_BYTES}.
-   * @param isShared - Whether the result may be shared with an earlier call, in which case it must not be modified.
+   * @param isShared - Allows returning a cached array, which the caller must not modify.
    */
   blob(isShared = false): Uint8Array {
     if (this.nil()) return NO_BYTES
@@ -280,8 +280,7 @@ const FIXED: Uint8Array = new Uint8Array(256)
 FIXED.set([4, 8, 1, 2, 4, 8, 1, 2, 4, 8], 0xca)
 
 /**
- * Copies bytes. A loop is three times faster for short values such as addresses. `slice` is avoided because on a Buffer
- * it returns a view.
+ * Copies bytes. Short values use a loop, which is three times faster. Do not use `slice()`: it does not copy a Buffer.
  */
 function copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
   if (length > 32) return new Uint8Array(bytes.subarray(start, start + length))
@@ -310,8 +309,5 @@ export function badValue(message: string): WireError {
   return new WireError('ERR_BAD_VALUE', message)
 }
 
-/**
- * A reusable buffer for float conversion. An ack has about a dozen floats, so a new DataView per float would create
- * garbage.
- */
+/** A reusable buffer for float conversion, to avoid allocating a DataView per float. */
 const FLOAT = new DataView(new ArrayBuffer(8))

@@ -3,8 +3,8 @@ import { badValue, isArray, NIL, type MsgpackReader } from './reader.ts'
 import { MsgpackWriter } from './writer.ts'
 
 /**
- * One field of a Go struct: its name, its codec, and whether it is omitted when empty. `'extension'` marks a field that
- * hearsay adds. Extensions are omitted when empty, and are not read from a struct that was encoded as an array.
+ * One field of a Go struct: its name, its codec, and whether it is omitted when empty. An `'extension'` field exists
+ * only in hearsay. It is omitted when empty, and is never read from an array-encoded struct.
  */
 export type StructField<T> = {
   [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty' | 'extension']
@@ -15,7 +15,7 @@ export type Struct<T> = GoCodec<T>
 
 interface Slot<T, V> {
   readonly name: string
-  /** The canonical encoding of the key, including its header. Most peers send exactly these bytes. */
+  /** The field name in canonical msgpack encoding, including its header. */
   readonly key: Uint8Array
   readonly codec: GoCodec<V>
   readonly omitEmpty: boolean
@@ -118,10 +118,7 @@ function readMap<T>(reader: MsgpackReader, value: T, sorted: readonly Slot<T, un
   }
 }
 
-/**
- * Reads a field name and returns its index in `sorted`, or −1. It is fastest if the peer sends the names in sorted
- * order and canonical encoding.
- */
+/** Reads a field name and returns its index in `sorted`, or −1 if the name is unknown. */
 function findKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[], expected: number): number {
   const { length } = sorted
   for (let tried = 0; tried < length; tried++) {

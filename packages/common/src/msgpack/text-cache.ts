@@ -46,10 +46,7 @@ function isSame(text: string, bytes: Uint8Array, start: number, length: number):
 const MAX_SHARED_BYTES = 256
 const MAX_SHARED_VALUES = 4096
 
-/**
- * Interns byte strings that are never modified, as {@link TextCache} does for text. This lets the nodes of a virtual
- * cluster share one copy of each member's metadata.
- */
+/** Interns immutable byte strings, so that simulated nodes share one copy of each member's metadata. */
 export class BytesCache {
   readonly #slots = new BoundedMap<number, Uint8Array>(MAX_SHARED_VALUES)
 

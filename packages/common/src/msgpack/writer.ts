@@ -80,8 +80,8 @@ export class MsgpackWriter implements Sink {
   }
 
   /**
-   * Writes an integer in [−2^63, 2^64) in its shortest form. Non-negative values are written as unsigned. Both versions
-   * of the Go codec accept that, even for a signed field.
+   * Writes an integer in [−2^63, 2^64) in its shortest form. Non-negative values are written as unsigned, which Go
+   * peers accept even for a signed field.
    * @throws RangeError if the value is not an integer, so that a bug does not produce corrupt output
    */
   int(value: number): void {
@@ -185,8 +185,5 @@ export class MsgpackWriter implements Sink {
   }
 }
 
-/**
- * A reusable buffer for float conversion. An ack has about a dozen floats, so a new DataView per float would create
- * garbage.
- */
+/** A reusable buffer for float conversion, to avoid allocating a DataView per float. */
 const FLOAT = new DataView(new ArrayBuffer(8))

@@ -21,8 +21,8 @@ export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
   readonly context: SecureContext
   readonly certFile: string
   /**
-   * When renewal becomes overdue: 14 days before expiry, or when a fifth of the certificate's lifetime remains,
-   * whichever is later.
+   * When the certificate's renewal becomes overdue. This is 14 days before expiry, or later for a short-lived
+   * certificate.
    */
   readonly overdueAt: number
   /** When the certificate expires, in milliseconds since the Unix epoch. */
@@ -112,7 +112,7 @@ function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey
   }
 }
 
-/** The size limit of a PEM file. A system's CA bundle fits, but a huge file named by mistake cannot exhaust memory. */
+/** The size limit of a PEM file, in bytes. It is large enough for a system's CA bundle. */
 const MAX_PEM_BYTES = 4 << 20
 
 function readPem(file: string): string {

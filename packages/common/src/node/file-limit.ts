@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 type Group = 'gossip' | 'handshakes' | 'anonymous' | 'authenticated' | 'checks'
 
 /**
- * The fraction of the process's open-file limit that each group of sockets may use. Even if all groups are full on a
- * gateway, which has two gossip ports, a quarter of the limit remains for member connections and files.
+ * The fraction of the process's open-file limit that each group of sockets may use. A quarter of the limit must remain
+ * for member connections and files, even with two gossip ports.
  */
 const SHARES: Record<Group, number> = {
   gossip: 1 / 24,

@@ -3,10 +3,7 @@ import { performance } from 'node:perf_hooks'
 import { type Slot, SocketBudget, UNAUTHENTICATED_LIMITS } from '../io/socket-budget.ts'
 import { socketShare } from './file-limit.ts'
 
-/**
- * The number of failed handshakes allowed per time window. Each handshake costs about a millisecond of CPU time before
- * the client is authenticated.
- */
+/** The number of failed handshakes allowed per time window. Each handshake costs about a millisecond of CPU time. */
 const MAX_FAILURES_PER_WINDOW = 100
 const WINDOW_MS = 1000
 
@@ -17,10 +14,7 @@ const WINDOW_MS = 1000
 export class HandshakeGate {
   readonly #budget: SocketBudget
   readonly #onRejected: (reason: string, host: string) => void
-  /**
-   * The slot of each running handshake, keyed by the connection's addresses. A TCP socket and its TLS socket therefore
-   * have the same key.
-   */
+  /** The running handshakes. They are keyed by address, so a TCP socket and its TLS socket find the same entry. */
   readonly #slots = new Map<string, Slot>()
   readonly #failedHosts = new Set<string>()
   #failures = 0

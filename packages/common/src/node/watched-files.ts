@@ -2,7 +2,7 @@ import { unwatchFile, watchFile } from 'node:fs'
 import { errorMessage, type NodeWarning } from '../errors.ts'
 
 const POLL_INTERVAL_MS = 2000
-/** The delay between a file change and the reload. A certificate and its key are rarely replaced at the same instant. */
+/** The delay between a file change and the reload. It leaves time to replace both the certificate and its key. */
 const RELOAD_DELAY_MS = 1000
 
 /**

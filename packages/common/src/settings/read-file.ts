@@ -8,9 +8,7 @@ const POLL_MS = 10
 const pipes = new Map<string, string>()
 let isRunning = false
 
-/**
- * Makes later reads fail for any pipe that is not cached yet. Waiting for a pipe's writer would block a running agent.
- */
+/** From now on, reading an uncached pipe fails. Such a read would block the running agent until the pipe is written. */
 export function refuseNewPipes(): void {
   isRunning = true
 }
@@ -26,7 +24,7 @@ export function readConfiguredFile(path: string): string {
 }
 
 /**
- * @param needsWriter - If true, an empty pipe means that no writer has opened it yet, so the function keeps waiting.
+ * @param needsWriter - Whether to keep waiting if the pipe is empty and no writer has it open.
  */
 function readPipe(path: string, needsWriter: boolean): string {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)

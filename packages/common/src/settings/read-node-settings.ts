@@ -2,19 +2,16 @@ import { errorMessage } from '../errors.ts'
 import { readConfiguredFile } from './read-file.ts'
 import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type SettingsMap, settingValue } from './values.ts'
 
-/**
- * Matches a private key, or a cluster key in base64. It must not match a path such as `run/secrets/key`, which
- * resembles unpadded base64.
- */
+/** Matches a private key or a base64 cluster key. It must not match a path such as `run/secrets/key`. */
 const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
 
-/** The library's allowed values and defaults. The defaults supply the key names and value types of each map setting. */
+/** The library's allowed values and defaults, against which settings are parsed. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
   Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
 
 /**
- * Converts the node's settings to options for `createNode()`. In the result, each option comes after the options that
- * are needed to validate it.
+ * Converts the node's settings to options for `createNode()`. Their order matters: if validating option B needs
+ * option A, then A must come first.
  * @throws {ConfigError}
  */
 export function readNodeSettings(settings: SettingsMap, known: KnownValues): Record<string, unknown> {
@@ -54,10 +51,7 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
   }
 }
 
-/**
- * Reads the settings of the accrual failure detector. Setting a key such as `adaptive.max` also enables the adaptive
- * threshold.
- */
+/** Reads the settings of the accrual failure detector. */
 function readAccrual(settings: SettingsMap, defaults: object): object | undefined {
   const prefix = 'adaptive.'
   const overrides = ['targetIntervalMs', 'min', 'max', 'step'].map((key) => [prefix + key, 1] as const)
@@ -152,10 +146,7 @@ function readStrict(settings: SettingsMap): object | undefined {
   }
 }
 
-/**
- * Reads the file that a setting names. Errors never quote the file's contents. If the setting holds a private key
- * instead of a path, errors do not quote the key either.
- */
+/** Reads the file that a setting names. Errors never quote the file's contents, or a private key given as the path. */
 function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
   const { value, origin = '' } = settings.get(key) ?? {}
   if (typeof value !== 'string') return undefined

@@ -19,10 +19,7 @@ export interface ClockOptions {
   readonly minMembers: number
 }
 
-/**
- * The factor by which requests are sped up until every reference member's clock has been read. The speedup lasts at
- * most `MAX_FAST_ROUNDS` rounds.
- */
+/** How many times more often time requests are sent until every reference clock has been read. */
 const SPEEDUP = 5
 const MAX_FAST_ROUNDS = 50
 /** The resolution of `Date.now()`, which counts whole milliseconds. */
@@ -31,12 +28,12 @@ const RESOLUTION_MS = 1
 const MAX_TIME_MS = 8.64e15
 
 /**
- * Estimates the cluster time, which is the median wall clock of the reference members (the live members with the lowest
- * name hashes). Nodes relay their readings of the reference clocks, so reference members get no extra requests. In
- * strict mode, a node asks each reference member directly, because a relayed reading could be forged.
+ * Estimates the cluster time: the median wall clock of the reference members. These are the live members with the
+ * lowest name hashes. Nodes relay their readings of these clocks to each other. In strict mode, nodes ask the reference
+ * members directly, because a relayed reading could be forged.
  */
 export class ClockLayer implements Layer<ClockMessage> {
-  /** The names of the members whose clocks define the cluster time, by name hash. */
+  /** The members whose clocks define the cluster time, as a map from name hash to name. */
   references: ReadonlyMap<number, string> = new Map()
   /** Whether the cluster time is up to date with the current reference members. */
   isSynchronized = false
@@ -74,10 +71,7 @@ export class ClockLayer implements Layer<ClockMessage> {
     this.#keys.set(name, keyOf(name))
   }
 
-  /**
-   * Returns a reading of this node's wall clock and one of the cluster time. `cluster` is undefined until the first
-   * synchronization.
-   */
+  /** Reads this node's wall clock and the cluster time. `cluster` is undefined until the first synchronization. */
   read(): { readonly own: ClockReading; readonly cluster: ClockReading | undefined } {
     const now = this.#host.elapsed()
     const own = { offsetMs: this.#host.wallClock() - now, errorMs: RESOLUTION_MS, takenAt: now, readAt: now }
@@ -95,10 +89,7 @@ export class ClockLayer implements Layer<ClockMessage> {
     return { own, cluster: this.#cluster }
   }
 
-  /**
-   * Called when the node has its first member list. Before that, the node would mistake its own clock for the cluster
-   * time.
-   */
+  /** Called when the node has joined. Until then, the node must not treat its own clock as the cluster time. */
   onJoined(): void {
     this.#hasJoined = true
     this.#update()

@@ -8,7 +8,7 @@ export interface ClockReading {
   readonly errorMs: number
   /** The monotonic time at which this node took or received the reading. */
   readonly takenAt: number
-  /** A lower bound for when the measured clock was read, on this node's monotonic clock. */
+  /** The earliest time at which the other clock may have been read, on this node's monotonic clock. */
   readonly readAt: number
 }
 
@@ -29,8 +29,7 @@ export function betterReading(held: ClockReading | undefined, received: ClockRea
 }
 
 /**
- * Returns a reading of the median of `count` clocks. Its error bound covers the medians of the readings' lower and
- * upper bounds. If there are fewer than `count` readings, the error bound may be infinite.
+ * Returns the median of `count` clocks, with an error bound. If some clocks have no reading, the bound may be infinite.
  */
 export function medianReading(readings: readonly ClockReading[], count: number, now: number): ClockReading {
   const ends = (sign: number): number[] => [

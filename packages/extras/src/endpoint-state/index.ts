@@ -52,7 +52,7 @@ export interface MemberState {
   readonly values: ReadonlyMap<string, VersionedValue>
 }
 
-/** A change to one of a member's keys. A value that is soon overwritten may never be reported. */
+/** A change to one of a member's keys. If a key changes in quick succession, intermediate values may be skipped. */
 export interface EndpointChange extends VersionedValue {
   /** The name of the member, which may be this node. */
   readonly member: string
@@ -88,14 +88,14 @@ export interface EndpointStateApi {
 /** A detector that does nothing, because the node's own failure detector decides which members are live. */
 const NO_DETECTOR: EndpointDetector = { heartbeat() {}, isAvailable: () => true, resume() {} }
 /**
- * The size limit for all of a member's values. It leaves room for the keys within
+ * The size limit for all of a member's values together. Values plus keys must fit in
  * `ENDPOINT_WIRE_LIMITS.maxEndpointBytes`.
  */
 const MAX_STATE_BYTES = 1_572_864
 
 /**
- * Adds `node.endpointState`: each member publishes versioned key-value pairs about itself, and every other member with
- * this plugin keeps a copy, as with Cassandra's application state.
+ * Adds `node.endpointState`, which works like Cassandra's application state. Each member publishes versioned key-value
+ * pairs about itself. Every other member with this plugin keeps a copy.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example

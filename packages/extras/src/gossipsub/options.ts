@@ -44,10 +44,7 @@ export interface GossipsubSettings {
   readonly topicScoreOf: (topic: string) => TopicScoreOptions
 }
 
-/**
- * Overrides for libp2p's topic score defaults. libp2p assumes dozens of messages per second, so its defaults would
- * prune the mesh of a quiet topic.
- */
+/** Overrides for libp2p's topic score defaults, which would penalize the mesh peers of a topic with little traffic. */
 const TOPIC_SCORE: Partial<TopicScoreOptions> = {
   timeInMeshWeight: 1 / 1800,
   timeInMeshQuantumMs: 1000,

@@ -40,8 +40,7 @@ import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage 
 
 const MAX_PUBLISHERS = 4096
 /**
- * The maximum number of ranges in which one publisher's sequence numbers are stored. If there are more, the ranges are
- * discarded and tracking starts over.
+ * The maximum number of sequence number ranges per publisher. Beyond that, all of the publisher's ranges are forgotten.
  */
 const MAX_RUNS = 256
 /**
@@ -50,8 +49,8 @@ const MAX_RUNS = 256
 const COUNTER_BYTES = 4
 
 /**
- * Stores the received sequence numbers of each publisher as ranges, to detect duplicates for longer than the duplicate
- * cache does. If only the highest number were stored, one forged number could suppress many messages.
+ * Detects duplicates by storing each publisher's received sequence numbers as ranges. Storing only the highest number
+ * would be unsafe: one forged high number would make real messages look like duplicates.
  */
 class ReceivedNumbers {
   readonly #byPublisher = new BoundedMap<string, IntervalSet>(MAX_PUBLISHERS)
@@ -82,9 +81,7 @@ export interface GossipsubReceipt {
   readonly isQueued: boolean
 }
 
-/**
- * How long a leaving node waits after publishing its last message: one default heartbeat, plus time to answer requests.
- */
+/** How long a leaving node waits after its last publish, so that peers can still request the message. */
 const LINGER_MS = 1500
 const EMPTY = new Uint8Array(0)
 
@@ -210,6 +207,7 @@ export class Gossipsub {
   }
 
   /**
+   * @internal Called by the GossipSub layer to validate a message. The application's validator runs asynchronously.
    * @internal Called by the GossipSub layer to validate a message. The application's validator runs later, after the
    * layer has returned.
    */

@@ -6,16 +6,16 @@ export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'sign
   /** Converts the values that you send to payloads, and payloads to `message.value`. Default: `'bytes'`. */
   readonly codec?: CodecOption | undefined
   /**
-   * The number of nodes, including this one, that must store a message or an acknowledgment before `send()` or `ack()`
-   * resolves. Default: 2, so a cluster of one node needs `replicas: 1`.
+   * How many nodes must store a write before `send()` or `ack()` resolves. The count includes this node. Default: 2, so
+   * a cluster of one node needs `replicas: 1`.
    */
   readonly replicas?: number | undefined
   /** The default and maximum time to live of a message, in milliseconds. Default: 7 days. */
   readonly ttlMs?: number | undefined
   /**
-   * How long the id of an acknowledged or discarded message is remembered to detect retries, in milliseconds. The
-   * period starts at the message's expiry time. It must exceed the senders' retry period plus the clock skew between
-   * nodes. Default: 1 day.
+   * How long a message's id is remembered after the message's expiry time, in milliseconds. This detects a retried
+   * `send()` of an acknowledged or discarded message. It must exceed the senders' retry period plus the clock skew
+   * between nodes. Default: 1 day.
    */
   readonly dedupeMs?: number | undefined
   /** The maximum payload size in bytes, up to 1 MiB. Default: 64 KiB. */

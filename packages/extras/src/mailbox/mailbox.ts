@@ -45,10 +45,12 @@ export type MailboxSettings = Readonly<
 
 type Abortable = { readonly signal?: AbortSignal | undefined }
 
-/** How often to check for expired messages. A timer per message would be wrong after the wall clock jumps. */
+/**
+ * How often to check for expired messages. Polling still works when the wall clock jumps, unlike a timer per message.
+ */
 const EXPIRY_POLL_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
-/** How long an expired message may wait for `discard()` before it is reported as a finding. */
+/** An expired message is reported as a finding if the application has not discarded it after this long. */
 const OVERDUE_MS = 600_000
 
 /**
@@ -202,8 +204,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 
   /**
    * Marks a message as delivered, and deletes its payload. Resolves when `replicas` nodes hold the acknowledgment. You
-   * can call it more than once, and on any node. If the message has not reached this node yet, the call waits for it.
-   * This keeps a wrong id from canceling a future message.
+   * can call it more than once, and on any node. If the message has not reached this node yet, the call waits for it. A
+   * wrong id therefore causes a timeout.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE` or `ERR_CLOSED`: the acknowledgment may or may not
    *   take effect. Also throws `ERR_CORRUPT` and `ERR_BAD_OPTION`.
@@ -287,8 +289,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Resolves when this node has joined the cluster and caught up. To catch up, the node must either sync with a
-   * complete replica, or hear from every member that may have a replica.
+   * Resolves when this node has joined the cluster and caught up with the mailbox. Syncing with one complete replica is
+   * enough. Otherwise, the node must hear from every member that may have a replica.
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */
@@ -334,8 +336,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Reads a key. If the record is unreadable, returns `undefined`. In that case the store emits a warning, and later a
-   * change once it has repaired the record.
+   * Reads a key, or returns `undefined` if its record is unreadable. The store reports and repairs such records itself.
    */
   #tryGet(key: string): StoredEntry<MailboxRecord> | undefined {
     try {
@@ -354,8 +355,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Removes a leftover copy of an acknowledged or discarded message, so that the copy is not delivered later. Errors
-   * are ignored, because the peers also remove the copy.
+   * Removes a leftover copy of an acknowledged or discarded message. Errors are ignored, because peers remove it too.
    */
   #repair(key: string): void {
     const entry = this.#tryGet(key)
@@ -384,7 +384,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
     return new MessageStream({ ready, scan, subscribe }, this.isClosed ? AbortSignal.abort() : signal)
   }
 
-  /** Reads messages lazily, so that a message that is acknowledged during the scan is skipped. */
+  /** Yields messages one at a time, skipping any that have been acknowledged in the meantime. */
   *#scan(
     entries: Iterable<PendingEntry>,
     yielded: WeakSet<PendingEntry>,
@@ -429,7 +429,9 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 }
 
-/** Returns whether a key holds both a receipt and a copy of the message. A concurrent retry of `send()` causes this. */
+/**
+ * Returns whether a key holds a message that is already acknowledged or discarded. A retried `send()` can cause this.
+ */
 function hasStaleCopy(entry: StoredEntry<MailboxRecord> | undefined): boolean {
   const copies = entry?.values.filter(({ state }) => state === 'pending').length ?? 0
   return copies > 0 && copies !== entry?.values.length

@@ -1,7 +1,7 @@
 import { KeyedListeners } from 'hearsay-common'
 import type { MessageRecord } from './records.ts'
 
-/** A pending message without its payload. A message keeps the same entry object for as long as it is pending. */
+/** A pending message without its payload. The object's identity stays the same while the message is pending. */
 export interface PendingEntry {
   readonly key: string
   readonly to: string

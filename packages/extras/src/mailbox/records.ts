@@ -2,22 +2,19 @@ import type { Codec } from 'hearsay'
 import { checkName, isUint8Array } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from 'hearsay/plugin-api'
 
-/** A stored message. The record has no TTL, because the store would then delete it without reporting the expiry. */
+/** A stored message. It is stored without a TTL, so that the store cannot delete it before its expiry is reported. */
 export interface MessageRecord {
   readonly state: 'pending'
   readonly expiresAt: number
   readonly sentAt: number
-  /** The sort key: `sentAt`, increased if necessary so that the message follows the recipient's earlier messages. */
+  /** The sort key. It is `sentAt`, raised if necessary to sort after the recipient's earlier messages. */
   readonly position: number
   readonly to: string
   readonly id: string
   readonly payload: Uint8Array
 }
 
-/**
- * The record that replaces an acknowledged or discarded message. It is kept beyond the message's expiry time, so that
- * retries of `send()` are recognized.
- */
+/** The record that replaces an acknowledged or discarded message. It is used to recognize retries of `send()`. */
 interface Receipt {
   readonly state: 'acknowledged' | 'expired'
   readonly expiresAt: number
@@ -69,8 +66,7 @@ export function keyOf(to: string, id: string): string {
 
 /**
  * Returns the winner among concurrent records. An acknowledgment beats an expiry, and an expiry beats a message. Of two
- * messages, the one that expires first wins. If an id was reused after `dedupeMs`, the records of its earlier use are
- * ignored.
+ * messages, the one that expires first wins. Records from an earlier use of the same id are ignored.
  */
 export function prevailing(records: readonly MailboxRecord[], dedupeMs: number): MailboxRecord {
   const isOutdated = (record: MailboxRecord): boolean =>

@@ -32,8 +32,5 @@ export class AnyResponder implements Responder {
   }
 }
 
-/**
- * The maximum size of one range-based message: 4 MiB, slightly more than the largest reply of coded symbols. Ranges
- * that do not fit are requested again. For a set of 128 MiB, those repeats add about 50% to the cost.
- */
+/** The maximum size of a message in range-based reconciliation: 4 MiB. Ranges that do not fit are requested again. */
 export const FRAME_BYTES = 4_194_304

@@ -5,10 +5,7 @@ import { eachId } from './items/item-set.ts'
 export class DifferenceCollector {
   readonly have: Uint8Array[] = []
   readonly need: Uint8Array[] = []
-  /**
-   * The ids recorded so far, to skip duplicates. Duplicates occur when a message is full, because the remaining ranges
-   * are then merged and compared again.
-   */
+  /** The ids recorded so far. A range may be compared twice, so duplicates must be skipped. */
   readonly #found = new Set<string>()
 
   /** Compares the local and remote ids of one range. Each argument holds concatenated ids. */

@@ -36,18 +36,14 @@ export interface RelayApi {
   readonly relay: Relay
 }
 
-/**
- * The relay's own overlay protocol. The relay cannot use the node's shared overlay, because members without this plugin
- * do not relay items.
- */
+/** The protocol of the relay's own overlay. The node's shared overlay would include members that do not relay items. */
 const OVERLAY_PROTOCOL = { ...HYPARVIEW_PROTOCOL, id: 24, name: 'relay-overlay' }
 /** The overlay options. There are eight neighbors, as Bitcoin Core makes eight outbound connections. */
 const OVERLAY = { activeSize: 8, maxShuffleIntervalMs: 600_000 }
 
 /**
  * Adds `node.relay`, a broadcast modeled on Bitcoin. Members announce each item by its hash, and request only the items
- * that they lack, like Bitcoin's transactions. A batch of items is sent as a list of short ids, like Bitcoin's compact
- * blocks (BIP152).
+ * that they lack. A batch of items is sent as a list of short ids, like Bitcoin's compact blocks (BIP152).
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
@@ -108,8 +104,7 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
 }
 
 /**
- * Runs an application's validator. The result must be a boolean, because a promise would be truthy and accept
- * everything.
+ * Runs an application's validator. Only `true` passes, so that an async validator cannot accept everything by mistake.
  */
 function passes(context: Context, option: string, validate: () => unknown): boolean {
   return guarded(context, option, false, () => {

@@ -16,19 +16,19 @@ export interface RelayPluginOptions extends Partial<AnnounceOptions> {
    */
   readonly validate?: (payload: Uint8Array, via: string) => boolean
   /**
-   * Checks the header of a batch before any of its items is fetched. The result and exceptions are handled as for
-   * `validate`.
+   * Checks the header of a batch before any of its items is fetched. Return `true` to accept the batch. If the function
+   * throws, the node emits an `ERR_CALLBACK` warning.
    */
   readonly validateBatch?: (header: Uint8Array) => boolean
   /**
-   * Checks a complete batch, for example against a Merkle root in its header. The result and exceptions are handled as
-   * for `validate`.
+   * Checks a complete batch, for example against a Merkle root in its header. Return `true` to accept the batch. If the
+   * function throws, the node emits an `ERR_CALLBACK` warning.
    */
   readonly validateBatchItems?: (header: Uint8Array, items: readonly Uint8Array[]) => boolean
   /**
-   * Whether to hide the origin of this node's items by first sending them along a random path, called the stem
-   * (Dandelion++). Pass an object to configure the stem. A member forwards items along other members' stems even if
-   * this option is off. Default: `false`.
+   * Whether to hide the origin of this node's items (Dandelion++). Each item first follows a random path, called the
+   * stem, and is then broadcast. Pass an object to configure the stem. The node takes part in other members' stems even
+   * if this option is off. Default: `false`.
    */
   readonly stem?: boolean | Partial<Omit<StemOptions, 'maxPayloadBytes'>>
   /** The limits and timing of batches. `maxBatchBytes` can be at most 4 MiB. */

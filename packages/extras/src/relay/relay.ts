@@ -17,8 +17,7 @@ import type { BatchEvent } from './protocol/batch/messages.ts'
 import type { StemRelay } from './protocol/stem/stem-relay.ts'
 
 /**
- * The longest that a leaving node waits for neighbors to fetch its items. It is well below the default timeout of a
- * leave.
+ * How long a leaving node waits at most for neighbors to fetch its items. Keep it well below the default leave timeout.
  */
 const MAX_LINGER_MS = 4000
 
@@ -130,8 +129,8 @@ export class Relay extends ContextEmitter<RelayEvents> {
 
   /**
    * Sends an ordered list of items, and resolves with the id of the batch. Each item is sent as a 6-byte id, and
-   * members fetch only the items that they lack. Publishing an identical batch again has no effect. The call waits if
-   * this node has already published half of `batch.maxRetained` (5 batches) within a second.
+   * members fetch only the items that they lack. Publishing an identical batch again has no effect. A node may publish
+   * 5 batches per second (half of `batch.maxRetained`). Further calls wait.
    *
    * @param header - At most `batch.maxHeaderBytes` (default: 256).
    * @param items - At most `batch.maxItems` (65,536), of `batch.maxBatchBytes` (4 MiB) in total.
@@ -190,7 +189,7 @@ export class Relay extends ContextEmitter<RelayEvents> {
   }
 }
 
-/** Limits how much is published per time window, so that nothing is evicted before the neighbors have requested it. */
+/** Rate limits publishing, so that items and batches are not evicted before the neighbors request them. */
 class Pacer {
   readonly #context: Context
   readonly #drain: BestEffortDrain

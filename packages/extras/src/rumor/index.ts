@@ -26,9 +26,9 @@ const LINGER_CYCLES = 4
 /** Options for {@link rumor}. All members should use the same `mode`, `stop` and `maxPayloadBytes` (at most 1 MiB). */
 export interface RumorPluginOptions extends Partial<RumorOptions> {
   /**
-   * Returns how strongly to prefer a member as a gossip partner, relative to the others. It is called for every member
-   * in every cycle. A result that is not a positive finite number counts as 0. An exception also counts as 0, and emits
-   * an `ERR_CALLBACK` warning. Default: partners are chosen uniformly.
+   * Returns a member's weight. Members with a higher weight are chosen more often as gossip partners. The function is
+   * called for every member in every cycle. A result that is not a positive finite number counts as 0. If the function
+   * throws, the weight is 0 and the node emits an `ERR_CALLBACK` warning. Default: equal weights.
    */
   readonly weight?: (member: Member) => number
   /** The fraction of partners chosen regardless of `weight`, so that every member is reached. Default: 0.2. */

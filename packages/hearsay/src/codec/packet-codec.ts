@@ -81,7 +81,7 @@ export class PacketCodec {
     return this.#reader.rejectedParts
   }
 
-  /** Why a part of the last decoded datagram was dropped, or `undefined` if no part was dropped. */
+  /** The error that caused a part of the last compound datagram to be dropped, if any. */
   get partError(): WireError | undefined {
     return this.#reader.partError
   }
@@ -116,8 +116,8 @@ export class PacketCodec {
   }
 
   /**
-   * Like `encode`, but pads the datagram to `bytes` bytes. The message is wrapped in a compound message, because
-   * receivers ignore trailing bytes after a compound message.
+   * Like `encode`, but pads the datagram to `bytes` bytes. The padding follows a compound message, where receivers
+   * ignore it.
    */
   encodePadded(message: Message, bytes: number, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
     const writer = this.#writer
@@ -233,10 +233,7 @@ export class PacketCodec {
   }
 }
 
-/**
- * Returns whether to add a checksum. Only a {@link Packet} gets one, and only if its receiver is known to support
- * checksums.
- */
+/** Returns whether a message needs a checksum. Only a {@link Packet} for a peer with checksum support does. */
 function needsChecksum(message: Message): boolean {
   return message.tag === PACKET && (message as Packet).allowsChecksum
 }

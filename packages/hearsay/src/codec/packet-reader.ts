@@ -20,7 +20,7 @@ const MIN_ENCRYPTED_BYTES = 29
 export class PacketReader {
   truncatedParts = 0
   rejectedParts = 0
-  /** Why a part of the last datagram was dropped, if any was. Only the first error is kept. */
+  /** The first error that caused a part of the last compound datagram to be dropped, if any. */
   partError: WireError | undefined
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
@@ -113,10 +113,7 @@ export class PacketReader {
   }
 }
 
-/**
- * Throws a clear error if a datagram looks encrypted but no key is configured. In that case, memberlist misleadingly
- * reports a malformed ping.
- */
+/** Throws if a datagram looks encrypted. It is called only when no key is configured. */
 function rejectEncrypted(bytes: Uint8Array): Uint8Array {
   const looksEncrypted =
     bytes.length >= MIN_ENCRYPTED_BYTES && (bytes[0] as number) <= 1 && !beginsStruct(bytes[1] as number)
@@ -124,10 +121,7 @@ function rejectEncrypted(bytes: Uint8Array): Uint8Array {
   return bytes
 }
 
-/**
- * Guesses whether bytes are plaintext. The guess only selects an error message. Ciphertext starts with 0 or 1, followed
- * by random bytes.
- */
+/** Guesses whether bytes are plaintext, in order to choose an error message. */
 function looksPlain(bytes: Uint8Array): boolean {
   if (bytes.length < MIN_ENCRYPTED_BYTES || (bytes[0] as number) > 1) return true
   const [, map = 0, key = 0, letter = 0] = bytes

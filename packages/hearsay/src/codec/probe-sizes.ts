@@ -8,8 +8,7 @@ type SizeOf = (message: Message) => number
 const counter = new ByteCounter()
 
 /**
- * Wraps `sizeOf` with a fast path for pings and acks, which are almost all the traffic of a stable cluster. The fast
- * path measures their overhead only once, so it assumes that every IP address has the same length as that of `source`.
+ * Wraps `sizeOf` with a fast path for pings and acks. It assumes that all peers use the same IP version as `source`.
  */
 export function withProbeSizes(sizeOf: SizeOf, source: PeerId): SizeOf {
   const ping: Ping = { tag: SWIM_TAGS.ping, sequence: 0, node: 'a', source, sourceNode: 'b' }

@@ -19,10 +19,7 @@ type WireSimOptions = Required<Pick<SimOptions, 'wire' | 'sizeOf' | 'packetBudge
 /** The port of every virtual node. */
 export const VIRTUAL_PORT = 7946
 
-/**
- * Returns the IP address of the virtual node `index`. If the addresses are added to an address book in order, each
- * PeerId equals its index.
- */
+/** Returns the IP address of the simulated node `index`. */
 export function virtualAddress(index: number): Uint8Array {
   return Uint8Array.of(10, (index >> 16) & 255, (index >> 8) & 255, index & 255)
 }
@@ -100,10 +97,7 @@ const KINDS = { packet: 0, request: 1, response: 2, envelope: 3 } as const
 /** Placeholder bytes for an envelope's checksum and type byte. The transport's own headers are not simulated. */
 const ENVELOPE_HEADER = new Uint8Array(CHECKSUM_SIZE + 1)
 
-/**
- * Encodes and decodes envelopes. The codec learns protocols while encoding, so it can decode only the protocols that it
- * has encoded before.
- */
+/** Encodes and decodes envelopes. It can decode a protocol only after it has encoded an envelope of that protocol. */
 class EnvelopeCodec {
   readonly #addresses: Addresses
   readonly #protocols = new Map<number, Protocol>()

@@ -24,8 +24,8 @@ export interface WireCipher {
   /** Returns the plaintext, or `undefined` if no key matches. */
   decrypt(encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
   /**
-   * A cipher for replying to the most recently decrypted message. It uses that message's key, so the sender can read
-   * the response even without the primary key. If absent, responses use the primary key.
+   * A cipher for replying to the most recently decrypted message. It uses that message's key, because the sender may
+   * lack this node's primary key. If this cipher is absent, responses use the primary key.
    */
   readonly responseCipher?: WireCipher
 }
@@ -34,7 +34,10 @@ export interface WireCipher {
 export interface WireOptions {
   /** Maps wire addresses to peer ids and back. */
   readonly book: AddressBook
-  /** Returns the port that this node listens on. As in memberlist, this port replaces port 0 in received addresses. */
+  /**
+   * Returns the port that this node listens on. As in memberlist, a received address with port 0 gets this port
+   * instead.
+   */
   readonly bindPort: () => number
   /** The cluster name sent in the label header, at most 255 bytes. Empty or `undefined` for no label. */
   readonly label?: string | undefined

@@ -51,9 +51,9 @@ export interface Env<M extends Message = Message, E extends LayerEvent = LayerEv
   /**
    * Sends a message to a peer.
    *
-   * If the peer is waiting for a response from this node, a stream message is sent as that response and completes the
-   * exchange. If this node is handling a packet that arrived over a connection, datagrams to the packet's sender go
-   * over that connection too.
+   * Replies go back the way the request came:
+   * - If the peer is waiting for a response on a stream, a `'stream'` message is sent as that response.
+   * - While this node handles a packet from a connection, datagrams to the packet's sender use that connection.
    */
   send(to: PeerId, message: M, channel: Channel): void
   /** Calls `onTimer(kind, key)` after `delayMs` (at least 0). `kind` is a layer-defined number from 0 to 255. */

@@ -34,8 +34,8 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
 }
 
 /**
- * Emitted by the runtime when a peer opens or closes a connection to this node. Until UDP is known to work, the peer
- * expects this node to send packets over that connection.
+ * Emitted by the runtime when a peer opens or closes a connection to this node. This node should send the peer's
+ * packets over that connection until UDP is known to work.
  */
 export interface ConnectionEvent extends LayerEvent {
   readonly type: 'connection'

@@ -2,10 +2,7 @@ import { type Field, UINT } from './fields.ts'
 
 const MAX_HOPS = 0xffff
 
-/**
- * The codec for a hop count. Reading clamps the value. Otherwise a node could increment a huge count and forward a
- * value that its peers cannot decode.
- */
+/** The codec for a hop count. Reading caps the count, so that incrementing it cannot produce an invalid number. */
 export const HOP_COUNT: Field<number> = {
   write: (sink, hops, addresses) => UINT.write(sink, hops, addresses),
   read: (reader, addresses) => Math.min(MAX_HOPS, UINT.read(reader, addresses)),

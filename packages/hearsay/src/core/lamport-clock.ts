@@ -4,9 +4,8 @@ export const MAX_WITNESSED_TIME = 0x10000000000000
 export const MAX_TIME_STEP = 0x100000
 
 /**
- * Returns the highest Lamport time that is accepted from any source: 2^50, plus one per microsecond since 1970. With a
- * fixed limit, a clock that reached the limit could never advance again. This limit is the same on all nodes, and rises
- * faster than any cluster can send messages.
+ * Returns the highest acceptable Lamport time: 2^50, plus one per microsecond since 1970. The limit must keep rising,
+ * because a clock that reached a fixed limit could never advance again.
  */
 export function maxLamportTime(wallMs: number): number {
   return Math.min(0x4000000000000 + 1000 * Math.floor(Math.max(0, wallMs)), MAX_WITNESSED_TIME)

@@ -15,8 +15,9 @@ export interface Layer<M extends Message = Message> {
   /** Called once, after every layer of the stack has been created. */
   start(): void
   /**
-   * In strict mode, checks the signatures of a large message in steps, so that other input can be handled in between.
-   * The runtime calls `onMessage` after the last step. This method must not send, emit or change the protocol's state.
+   * Checks the signatures of a large message before `onMessage` is called. Used only in strict mode. The work is split
+   * into steps, and the runtime can handle other input between steps. This method must not send, emit or change the
+   * protocol's state.
    */
   prepare?(from: PeerId, message: M): Steps | undefined
   onMessage(from: PeerId, message: M): void

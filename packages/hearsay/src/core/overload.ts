@@ -1,6 +1,4 @@
-/**
- * Rules that reduce optional traffic while a node is overloaded. They keep no state, so reductions never accumulate.
- */
+/** Functions that reduce optional traffic while a node is overloaded. */
 import type { Env } from './env.ts'
 
 /**

@@ -53,8 +53,8 @@ export interface Membership {
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
   /**
-   * Counts a discarded input. If the code is `ERR_TOO_FAR_AHEAD`, this node may have fallen behind. In that case, it
-   * also exchanges state with the sender or another member.
+   * Counts an input that was discarded. The code `ERR_TOO_FAR_AHEAD` suggests that this node has fallen behind, so that
+   * code also triggers a state exchange with a member.
    */
   reject(from: PeerId, code: RejectionCode): void
   /**
@@ -65,8 +65,8 @@ export interface Membership {
   /** The Lifeguard local health score. 0 is healthy; at higher scores the node trusts its own probe results less. */
   readonly health: number
   /**
-   * Piggybacks a message on membership gossip until it reaches the retransmit limit. A message larger than a packet is
-   * not sent.
+   * Piggybacks a message on membership gossip, repeating the message up to the retransmit limit. A message larger than
+   * a packet is not sent.
    * @param onSent - Called once, after the last transmission.
    */
   broadcast(message: Message, lane: Lane, onSent?: () => void): void
@@ -112,8 +112,8 @@ export interface PeerSampler {
   /** Returns whether `sample` may return this peer. A sampler that cannot tell omits this method. */
   includes?(peer: PeerId): boolean
   /**
-   * Reports that a peer treats this node as its neighbor. If the relationship is not mutual, this node notifies the
-   * peer.
+   * Reports that a peer treats this node as a neighbor. If the peer is not in `neighbors`, the sampler tells the peer
+   * so.
    */
   reportActive?(peer: PeerId): void
 }
@@ -132,8 +132,8 @@ export interface Peers extends PeerSampler {
 }
 
 /**
- * A short-lived lease granted by a majority of the voters. If two nodes hold a lease at the same time, at least one of
- * them knows about the other.
+ * A short-lived lease granted by a majority of the voters. Two nodes can hold leases at once, but then at least one
+ * holder knows about the other.
  */
 export interface QuorumLease {
   /**
@@ -158,8 +158,7 @@ export interface PeerDiscovery {
   /** Returns whether a peer supports discovery. */
   includes(peer: PeerId): boolean
   /**
-   * Registers an interest. From then on, this node and the other members with that interest periodically learn about
-   * each other.
+   * Registers an interest. From then on, the members that share the interest periodically discover each other.
    * @param hasState - Returns false while this node has nothing to offer to the others. Default: always true.
    */
   register(interest: Uint8Array, hasState?: () => boolean): void
@@ -377,8 +376,8 @@ export interface StateEvent extends LayerEvent {
   /** Whether this node started the exchange, which means that it chose the peer itself. */
   readonly isSolicited: boolean
   /**
-   * Whether the message may be a replay. True if the peer started the exchange and has not shown that it knows this
-   * node's current instance.
+   * Whether an attacker may have replayed the message. True if the peer started the exchange and the message lacks this
+   * node's current instance id.
    */
   readonly mayBeReplay?: boolean
   readonly state: Message
@@ -414,8 +413,8 @@ export interface InputRejectedEvent extends LayerEvent {
 }
 
 /**
- * Emitted when many members in the list have never answered this node, and so may be fake. From then on, this node
- * counts a member only after the member has answered.
+ * Emitted when the member list may contain fake members, because many have never answered this node. From then on, a
+ * member must answer before this node counts it.
  */
 export interface AdmissionRestrictedEvent extends LayerEvent {
   readonly type: 'admission-restricted'

@@ -16,7 +16,7 @@ export const DEFAULT_MAX_MESSAGE_BYTES = 131_072
  */
 export type TrafficClass = 'control' | 'messages' | 'bulk'
 
-/** Maps each message tag of a protocol to the codec for the message's remaining fields. */
+/** The codecs of a protocol, by message tag. Each codec encodes all fields of a message except the tag. */
 export type Codecs<M extends Message> = { readonly [T in M['tag']]: Field<Omit<Tagged<M, T>, 'tag'>> }
 /** Selects the type in the message union `M` that has the tag `T`. One message type may have several tags. */
 type Tagged<M extends Message, T> = M extends unknown ? (T extends M['tag'] ? M : never) : never
@@ -45,8 +45,8 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   trafficClass?(message: M): TrafficClass
   /**
-   * Returns whether a datagram tests the direct link to a member. If so, the datagram is never relayed around a broken
-   * link. Default: `false`.
+   * Returns whether a datagram is a test of the direct link to a member. Test datagrams are never relayed through other
+   * members. Default: `false`.
    */
   testsLink?(message: M): boolean
   /**
@@ -65,9 +65,9 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   readonly bypassesQuarantine?: boolean
   /**
-   * Returns whether a message makes claims only on behalf of its sender. In strict mode, a message that fails this
-   * check is dropped before it reaches the layer, and counted as `ERR_WRONG_SENDER`. Implement this method if a message
-   * names its sender. Default: every message passes.
+   * Returns whether a message speaks only for its sender, and not for other members. Implement this method if a message
+   * contains its sender's name. In strict mode, a message that fails the check is dropped and counted as
+   * `ERR_WRONG_SENDER`. The layer never sees that message. Default: every message passes.
    */
   isFirstHand?(message: M, sender: Pick<Signer, 'name' | 'instance'>): boolean
   /** A placeholder that lets TypeScript infer the event type `E`. It is never set. */
@@ -108,9 +108,8 @@ export function defineProtocol<M extends Message, E extends LayerEvent = never>(
 }
 
 /**
- * A wrapper that carries a protocol's message through the stack and the transport. The envelope's tag combines the
- * protocol id with the message's tag, and is always above 255. Lower tags belong to memberlist and Serf messages, which
- * have no envelope.
+ * Wraps a protocol's message for the stack and the transport. The envelope's tag combines the protocol id and the
+ * message's tag, and is always above 255. Memberlist and Serf messages use the lower tags and have no envelope.
  */
 export interface Envelope extends Message {
   readonly protocol: Protocol

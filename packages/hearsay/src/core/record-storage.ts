@@ -7,10 +7,11 @@ export type StorageWrite = readonly [key: string, record: Uint8Array | undefined
  * An implementation must meet this contract:
  * - Keys are well-formed strings of up to 520 UTF-8 bytes, and may contain U+0000.
  * - `get` and `entries` reflect a write immediately, even before it is durable.
- * - Each write is atomic, and a write that survives a crash implies that all earlier writes do.
- * - `onDurable` is called once the write would survive a crash, in write order, either during `write` or later between
- *   two of the node's handlers. After a failure it is not called until that write has been repeated successfully: no
- *   further write is acknowledged or pushed to peers meanwhile.
+ * - Each write is atomic. If a write survives a crash, all earlier writes survive too.
+ * - `onDurable` is called once the write would survive a crash. The calls happen in write order, either during `write`
+ *   or later, between two of the node's handlers.
+ * - If a write fails, no `onDurable` is called until a retry of that write succeeds. Meanwhile, no further write is
+ *   acknowledged or pushed to peers.
  * - `write` copies the bytes that it retains. Bytes returned by `get` and `entries` never change afterward, and the
  *   caller does not modify them.
  */

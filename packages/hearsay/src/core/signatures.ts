@@ -18,14 +18,14 @@ export interface Signer {
  * The result of checking a signature.
  *
  * - `invalid`: the signature is missing, malformed or wrong. No honest member passes it on.
- * - `untrusted`: the signature is right, but this node has no certificate or allow-list entry that binds its key to its
- *   name. An honest member with another configuration may pass it on.
+ * - `untrusted`: the signature is correct, but no certificate or allow-list entry binds the signer's key to the
+ *   signer's name. An honest member with a different configuration may pass it on.
  */
 export type Verification = Signer | 'invalid' | 'untrusted'
 
 /**
- * A member's claim about the content at positions `first` to `last` in one of its streams. A member that signs two
- * conflicting statements about the same position, under one instance id, has equivocated.
+ * A member's claim about the content of one of its streams, from position `first` to `last`. Signing two conflicting
+ * statements for the same position and instance id is called equivocation.
  */
 export interface Statement {
   /** A name that is unique among all protocols, such as `topic:orders`. */
@@ -42,8 +42,8 @@ export interface SignedStatement extends Statement {
 }
 
 /**
- * Creates this node's signatures and verifies other members' signatures in strict mode. A signature contains the
- * signer's name, instance id, key and certificate, so it can be verified at any time, even if the signer is unknown.
+ * Signs and verifies content in strict mode. A signature includes the signer's name, instance id, key and certificate.
+ * A node can therefore verify a signature at any time, even without knowing the signer.
  */
 export interface Signatures {
   /** Returns a collision-resistant hash of 32 bytes. */
@@ -64,7 +64,10 @@ export interface Signatures {
    */
   verify(purpose: string, content: Uint8Array, signature: Uint8Array | undefined): Verification
   signStatement(statement: Statement): Uint8Array
-  /** Checks a statement's signature. A valid statement is also compared with others, to detect equivocation. */
+  /**
+   * Checks a statement's signature. If the signature is valid, also checks whether the signer has made a conflicting
+   * statement.
+   */
   verifyStatement(statement: SignedStatement): Verification
   /**
    * Counts a message that was dropped as a forgery, and penalizes the sender. A forgery has an invalid signature, or

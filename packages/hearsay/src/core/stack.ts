@@ -22,16 +22,13 @@ type EventSink = (event: LayerEvent) => void
  */
 export class Stack implements Layer {
   readonly #env: Env
-  /**
-   * The bottom layer, which receives most messages and timers. A separate field saves a cache miss in large
-   * simulations.
-   */
+  /** The bottom layer. It is used most often, so it has its own field for speed. */
   #bottom: Layer | undefined
   #layers: readonly Layer[] = []
   /** Maps memberlist and Serf tags to the layers that own them. The bottom layer's tags are not included. */
   #byTag: Map<number, Layer> | undefined
   #byProtocol: Map<number, Layer> | undefined
-  /** The indexes of the layers that listen to each event type. Cached because one message can cause many events. */
+  /** A cache of the indexes of the layers that listen to each event type. */
   #listeners: Map<string, readonly number[]> | undefined
 
   constructor(env: Env) {
@@ -115,8 +112,8 @@ export class Stack implements Layer {
   }
 
   /**
-   * Tells the layers that a peer is unreachable. A protocol's layer sees the undelivered message only if it sent that
-   * message.
+   * Tells the layers that a message could not be delivered. Protocols that did not send the message get only an
+   * `unreachable` event.
    */
   #onUndeliverable(event: UndeliverableEvent, byProtocol: ReadonlyMap<number, Layer>): void {
     const wrapped = isEnvelope(event.message) ? event.message : undefined

@@ -15,8 +15,8 @@ const TRACESTATE = /^[\x20-\x7e]{1,512}$/
 const MAX_BYTES = TRACEPARENT_LENGTH + 512
 
 /**
- * The wire field for a packed trace context. Decoding does not validate the context, so an invalid context cannot cause
- * a message to be dropped.
+ * The wire field for a packed trace context. Decoding accepts an invalid context, so that the message is still
+ * delivered.
  */
 export const PACKED_TRACE_CONTEXT: Field<string> = {
   write: (sink, packed, addresses) => TEXT.write(sink, packed, addresses),

@@ -16,8 +16,9 @@ export interface Host {
   /** Returns a monotonic time in milliseconds that also advances while a handler runs, for time budgets. */
   elapsed(): number
   /**
-   * If the process has just resumed from a pause, sends the layers a `lag` event now instead of with the next input or
-   * timer. Call it before a decision that must take the pause into account.
+   * Checks whether the process has just resumed from a pause, and if so, sends the layers a `lag` event at once.
+   * Normally that event waits for the next input or timer. Call this method before a decision that a pause could
+   * affect.
    */
   reportLag(): void
   /** Returns a random uint32. Not for secrets: use `crypto.randomBytes`. */
@@ -32,8 +33,8 @@ export interface Host {
   /** Calls `action` when the current callback has returned, before any further I/O. Use it to combine writes. */
   afterCallback(action: () => void): void
   /**
-   * Tells the host about I/O that bypasses it, such as a database call, and returns the result of `work`. Virtual time
-   * does not advance until `work` settles.
+   * Tells the host about external I/O, such as a database call, and returns the result of `work`. Virtual time does not
+   * advance until `work` settles.
    */
   track<T>(work: Promise<T>): Promise<T>
   readonly crypto: HostCrypto
@@ -87,7 +88,7 @@ export interface TimerTarget {
   onError(error: unknown): void
 }
 
-/** Cryptographic primitives. The virtual cluster checks that keys match, but does not hide any data. */
+/** Cryptographic primitives. The virtual cluster's implementation only checks that keys match, and does not encrypt. */
 export interface HostCrypto {
   randomBytes(length: number): Uint8Array
   /**
@@ -150,10 +151,7 @@ export interface Handshake {
 
 /** Encrypts the records of one connection, in order. A record has at most 65,535 bytes, including a 16-byte tag. */
 export interface RecordCipher {
-  /**
-   * Encrypts a record. Returns the ciphertext in several parts, because concatenating large parts costs more than
-   * encrypting them.
-   */
+  /** Encrypts a record. Returns the ciphertext in several parts, to avoid a costly copy. */
   encrypt(plain: Uint8Array): readonly Uint8Array[]
   /**
    * Decrypts into new bytes, so `record` may be reused. Returns `undefined` if the record is forged, replayed or out of

@@ -21,8 +21,8 @@ export interface Network {
   /** Problems with the TLS files that have not been fixed yet. */
   readonly findings?: readonly (NodeWarning & { readonly advice: string })[] | undefined
   /**
-   * The limit on inbound sockets of each kind that a non-member can open, such as unauthenticated connections. Set only
-   * if the host limits open files.
+   * The maximum number of inbound sockets per group, such as unauthenticated connections. Set only if the host limits
+   * open files.
    */
   readonly maxSocketsPerGroup?: number
   /** Starts delivering input. */

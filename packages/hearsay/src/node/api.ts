@@ -164,9 +164,10 @@ export interface BaseNodeOptions {
   readonly profile?: ProfileName | undefined
   /**
    * The longest pause that a member survives, in milliseconds. A pause can be a blocked event loop, a frozen host or a
-   * network outage. With the `lan` profile, all members detect a longer silence at most 2 s after this limit, whatever
-   * the cluster size. Use the same value on all members. The option has no effect while a Serf or memberlist agent is a
-   * member. Default: 4000 with the `lan` profile, 30,000 with `wan` and 3000 with `local`.
+   * network outage. A member that stays silent for longer is declared failed. With the `lan` profile, all members
+   * detect the failure within another 2 s, whatever the cluster size. Use the same value on all members. The option has
+   * no effect while a Serf or memberlist agent is a member. Default: 4000 with the `lan` profile, 30,000 with `wan` and
+   * 3000 with `local`.
    */
   readonly pauseToleranceMs?: number | undefined
   /** Overrides for individual SWIM settings of the profile. */
@@ -181,14 +182,14 @@ export interface BaseNodeOptions {
   readonly storm?: boolean | Overrides<StormOptions> | undefined
   /**
    * The protocol to run on top of memberlist. `'serf'` (default) adds tags, user events and queries. `'memberlist'` is
-   * plain membership. `'alertmanager'` joins an Alertmanager cluster, whose silences the `alertmanager()` plugin
-   * replicates.
+   * plain membership. `'alertmanager'` joins an Alertmanager cluster. Add the `alertmanager()` plugin to replicate that
+   * cluster's silences.
    */
   readonly dialect?: Dialect | undefined
   /**
-   * Whether to defend against invented members. The node pings a sample of its unproven members, which are those that
-   * have never answered it. If most of the sample stays silent, the node ignores each unproven member until it answers,
-   * and removes those that never answer. Only known members can confirm a suspicion. Default: `true`.
+   * Whether to defend against fake members. A member is unproven until it has answered this node. The node pings a
+   * sample of the unproven members. If most of the sample stays silent, the node ignores each unproven member until it
+   * answers. Members that never answer are then removed. Only known members can confirm a suspicion. Default: `true`.
    */
   readonly admission?: boolean | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
@@ -230,7 +231,7 @@ export interface ProtocolStatus {
   readonly version: number
   /** The names of the members that speak a compatible version. */
   readonly compatible: readonly string[]
-  /** The names of the members that have an incompatible version, or another protocol with the same id. */
+  /** The names of the members that run an incompatible version, or use this protocol's id for another protocol. */
   readonly incompatible: readonly string[]
   /** The names of the members that do not have the protocol. */
   readonly missing: readonly string[]

@@ -11,11 +11,12 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   /**
    * Resolves when this node is in a cluster.
    *
-   * A node is in a cluster once it has joined a ready member, or a ready member has joined it. A node that lists itself
-   * as a seed starts a new cluster after two probe intervals (2 s), unless another seed may already be in a cluster. A
-   * seed is ruled out if it is also new, refuses the connection, or has a nonexistent host name. While a seed might be
-   * running but is unreachable, the node keeps waiting, and emits the warning `ERR_NO_SEED`. Without seeds, the node is
-   * ready once any members in the snapshot have been tried.
+   * A node is in a cluster once it has joined a ready member, or a ready member has joined it. A node without seeds is
+   * ready once it has tried the members in its snapshot, if any.
+   *
+   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). It does so only if each
+   * other seed is also new, refuses the connection, or has a nonexistent host name. If a seed is unreachable but might
+   * be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -27,8 +28,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   ready(options?: WaitOptions): Promise<void>
   /**
-   * Resolves when this node has joined another node, or has tried each seed once. Any member that is known at that
-   * point was in the cluster before this node arrived.
+   * Resolves when this node has joined another node, or has tried each seed once. The members known at that point were
+   * in the cluster before this node.
    */
   readonly seedsTried: Promise<void>
   /** This node's name, unique in the cluster. */

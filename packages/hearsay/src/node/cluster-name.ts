@@ -5,9 +5,8 @@ import { instanceIn, readCluster } from './metadata.ts'
 import type { AnyPlugin } from './plugin.ts'
 
 /**
- * Tracks the name of a node's cluster. If no cluster name is configured, the node adopts the name that other members
- * advertise, so that it cannot bridge two clusters. It drops the adopted name once all members that advertise it have
- * left or been reaped.
+ * Tracks the name of a node's cluster. A node without a configured name adopts the name that other members advertise.
+ * This keeps the node from merging two clusters. The adopted name is dropped when no remaining member advertises it.
  */
 export class ClusterName {
   /** The cluster name that a plugin has configured for this node. */
@@ -26,8 +25,8 @@ export class ClusterName {
   }
 
   /**
-   * Returns the cluster name in a member's metadata. If this node has a configured cluster name, a Consul agent's `dc`
-   * tag counts as its cluster name. Otherwise the tag is ignored, because a WAN pool spans many data centers.
+   * Returns the cluster name in a member's metadata. For a Consul agent, this is the `dc` tag, but only if this node
+   * has a configured cluster name. A node without one may be in a WAN pool, where the `dc` tags differ.
    */
   of(meta: Uint8Array): string | undefined {
     if (this.own === undefined || instanceIn(meta) !== undefined) return readCluster(meta)

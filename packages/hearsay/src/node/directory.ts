@@ -37,8 +37,7 @@ interface Instance {
   readonly id: number
   readonly location: MemberLocation
   /**
-   * Whether the instance supports hearsay's tunnel protocol. Becomes false if a non-hearsay member takes over the
-   * address.
+   * Whether the instance supports hearsay's tunnel protocol. Becomes false if a non-hearsay member takes its address.
    */
   isReceiver: boolean
   /** The instance's protocol group. Set only while the instance is the live member at its address. */
@@ -47,20 +46,17 @@ interface Instance {
   index: number
 }
 
-/**
- * A set of live members that advertise the same protocols. Most clusters have only one group, which keeps the memory
- * per member low.
- */
+/** A set of live members that advertise the same protocols. */
 interface Group {
   readonly advertised: Uint8Array
-  /** Whether quarantine separates this node from the members of this group. If so, `versions` omits most protocols. */
+  /** Whether quarantine separates this node from the group's members. */
   readonly isExcluded: boolean
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
   /**
-   * The protocols that this node and the group have both mounted, but cannot use with each other. Maps the protocol id
-   * to the reason.
+   * Why this node cannot use a protocol with the group, by protocol id. Lists only protocols that both sides have
+   * mounted.
    */
   readonly mismatches: ReadonlyMap<number, string>
   readonly peers: PeerId[]
@@ -71,9 +67,8 @@ const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, a
 /**
  * Tracks the member instance at each address, and the protocols that it speaks.
  *
- * The failure detector knows members by name, so it can list two live members at one address until the older one fails.
- * The layers see only one instance per address. This is the instance that joined last, unless the older instance proves
- * that it is still running.
+ * The failure detector can list two live members at one address, but the layers see only one. They see the member that
+ * joined last, unless the older member proves that it is still running.
  */
 export class MemberDirectory {
   readonly #owner: DirectoryOwner
@@ -82,7 +77,7 @@ export class MemberDirectory {
   readonly #byPeer: (Instance | undefined)[] = []
   /** A cache of the instances that have sent traffic. */
   readonly #senders = new Map<number, Instance>()
-  /** Members that are still listed as live, although another member has taken their address or their instance id. */
+  /** Members that have lost their address or instance id to another member, but are still listed as live. */
   readonly #displaced = new Map<string, Instance>()
   readonly #excluded = new Set<string>()
   #groups: readonly Group[] = []
@@ -193,7 +188,7 @@ export class MemberDirectory {
     return peer === this.#owner.self ? this.#owner.location : (this.#byPeer[peer]?.location ?? NO_LOCATION)
   }
 
-  /** Returns the address of a live instance, if {@link findSender} has already looked up its id. */
+  /** Returns a live instance's address from the cache that {@link findSender} fills. */
   knownSender(id: number): PeerId | undefined {
     const instance = this.#senders.get(id)
     return instance?.group === undefined ? undefined : instance.peer
@@ -228,7 +223,7 @@ export class MemberDirectory {
     return lists.length === 1 ? (lists[0] as PeerId[]) : ([] as PeerId[]).concat(...lists) // flat() is far slower
   }
 
-  /** Returns the names of the live members that have mounted a protocol, but cannot use it with this node. */
+  /** Returns the names of the live members whose copy of a protocol is incompatible with this node's. */
   incompatible(protocol: number): string[] {
     return this.#names((group) => group.mismatches.has(protocol))
   }

@@ -65,7 +65,7 @@ export interface StrictSettings {
   readonly revocations: string | undefined
 }
 
-/** The prefix of each kind of key or certificate text. With it, an error can say which kind was passed by mistake. */
+/** The text prefix of each kind of key or certificate. */
 const PREFIXES = { 'public key': 'hs-pub-', 'private key': 'hs-sec-', certificate: 'hs-cert-' } as const
 const MAX_OPERATORS = 16
 /** The `purpose` string with which an operator signs certificates. */
@@ -107,7 +107,7 @@ export function signAsOperator(
   return crypto.signingKey(parsePrivateKey('operatorKey', operatorKey)).sign(operatorMessage(purpose, content))
 }
 
-/** Returns the bytes that an operator signs. Their prefix differs from that of anything that a member signs. */
+/** Returns the bytes that an operator signs. A prefix distinguishes them from anything that a member signs. */
 export function operatorMessage(purpose: string, content: Uint8Array): Uint8Array {
   return concatBytes(encodeUtf8(`hearsay operator\0${purpose}\0`), content)
 }

@@ -14,17 +14,16 @@ const NO_PAYLOAD = new Uint8Array(0)
 const MAX_PROBES = 2048
 
 /**
- * Accepts an ack only if it comes from the ping's target. This keeps a helper, or another member at the target's
- * address, from answering for a member that has crashed.
+ * Accepts an ack only if it comes from the ping's target, so that no other member can answer for a crashed one.
  *
- * In an indirect probe, the helper's ping carries a challenge in place of the helper's name, and both acks carry the
- * target's signature of the challenge. This class can match each of these messages to the message that caused it,
- * because SWIM sends the response while it is still handling the cause.
+ * In an indirect probe, a helper pings the target for the prober. The helper puts a challenge in the ping's
+ * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. This class
+ * relies on SWIM sending each of these messages synchronously, while it handles the previous one.
  */
 export class IndirectAcks {
   readonly #signatures: Signatures
   readonly #instance: number
-  /** The targets of this node's pings, including those that it sends as a helper, by sequence number. */
+  /** The target of each ping that this node has sent, by sequence number. */
   readonly #targets = new BoundedMap<number, string>(MAX_PROBES)
   /** The challenge to put in the next ping. Set only while an indirect ping request is being handled. */
   #challenge: string | undefined

@@ -30,7 +30,7 @@ type Waiter = (failure: JoinFailure | undefined) => void
 
 const CLOSED: JoinFailure = { reason: 'the node was closed', refused: false }
 
-/** Provides a promise for each join, and settles it when the protocol stack emits the join's outcome. */
+/** Tracks the joins in progress, with a promise for the outcome of each. */
 export class Joiner {
   readonly #host: NodeHost
   readonly #startExchange: (peer: PeerId, replay: boolean) => void

@@ -15,8 +15,8 @@ type Handler = (event: LayerEvent) => void
 /**
  * Runs a node's protocol layers on its host and transport.
  *
- * Each input runs to completion at one instant. The events that it causes reach the plugins afterwards, in order, so a
- * handler may call back into any layer.
+ * The clock stands still while the layers handle an input, such as a message or a timer. Plugins receive the resulting
+ * events afterwards, in order, so their handlers may safely call any layer.
  */
 export class Layers implements Env {
   readonly self: PeerId
@@ -24,7 +24,7 @@ export class Layers implements Env {
   readonly #host: NodeHost
   readonly #transport: Transport
   readonly #onError: (error: unknown) => void
-  /** The undelivered events. Each takes two entries: its list of handlers, and then the event. */
+  /** The queue of undelivered events. Entries come in pairs: a list of handlers, then the event for those handlers. */
   readonly #queue = new Fifo<readonly Handler[] | LayerEvent>()
   #isDelivering = false
   /** The time of the input that is being handled. */
@@ -153,8 +153,8 @@ export class Layers implements Env {
 type Listener = Pick<Layer, 'eventTypes' | 'onEvent'>
 
 /**
- * A layer, and the recipients of its events. Other layers receive an event at once, and plugins receive it after the
- * current input has been handled.
+ * A layer and its event listeners. Other layers receive its events at once. Plugins receive them after the layer has
+ * returned.
  */
 export class MountedLayer<L extends Layer, E extends LayerEvent = LayerEvent> implements Mounted<L, E> {
   readonly layer: L

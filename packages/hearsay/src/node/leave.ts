@@ -41,26 +41,23 @@ export interface Drain {
   readonly report: (state: UnconfirmedState) => void
 }
 
-/** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */
+/** The default of {@link LeaveOptions.timeoutMs}. It is a third of the default grace period in Kubernetes. */
 export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
 
-/** The shutdown state of a node, and of the parts of the application that are attached to it. */
+/** The shutdown state that a node shares with the application's HTTP servers and probes. */
 export interface Lifecycle {
   /** Whether a shutdown or a leave has begun. */
   isStopping: boolean
   logger?: Logger | undefined
-  /**
-   * The shutdown steps that run before the HTTP servers close. These steps make other members stop sending requests to
-   * the servers.
-   */
+  /** The shutdown steps that run before the HTTP servers close. They stop other members from sending requests here. */
   readonly beforeServers: Map<object, (signal: AbortSignal) => unknown>
   /** The steps that disconnect the long-lived clients of the HTTP servers. */
   readonly withServers: Map<object, () => unknown>
 }
 
 /**
- * Returns the {@link Lifecycle} of a node. It is stored on the node object, because a bundler can load several copies
- * of this module.
+ * Returns the {@link Lifecycle} of a node. It is stored on the node object, so that all bundled copies of this module
+ * share it.
  */
 export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')
@@ -69,12 +66,9 @@ export function lifecycleOf(node: object): Lifecycle {
   return Reflect.get(node, key) as Lifecycle
 }
 
-/**
- * Tracks the handles that close while their node is leaving. `leave()` waits for these handles, applies its timeout to
- * them, and reports their results.
- */
+/** Tracks the handles, such as stores and topics, that close while their node is leaving. `leave()` waits for them. */
 export class ClosingHandles {
-  /** The handle releases in progress, each with the function that aborts its handover. */
+  /** Maps each pending close of a handle to a function that aborts the handle's handover. */
   readonly #releases = new Map<Promise<unknown>, () => void>()
   #onUnconfirmed: ((state: UnconfirmedState) => void) | undefined
   #isOverdue = false
@@ -96,7 +90,7 @@ export class ClosingHandles {
     this.#onUnconfirmed = onUnconfirmed
   }
 
-  /** Ends all handovers, because the leave has timed out or the node is closing. */
+  /** Aborts all handovers. Called when the leave times out or the node closes. */
   abort(): void {
     this.#isOverdue = true
     for (const abort of [...this.#releases.values()]) abort()

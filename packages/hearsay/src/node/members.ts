@@ -80,8 +80,8 @@ export class Members {
   }
 
   /**
-   * Returns the name of the member at an address. If there are several, prefers a live member, and then the most recent
-   * member.
+   * Returns the name of the member at an address. If several members have the address, prefers a live one, then the
+   * newest.
    */
   nameOf(peer: PeerId): string | undefined {
     let name = this.#directory.nameAt(peer)
@@ -119,8 +119,7 @@ export class Members {
   }
 
   /**
-   * Unpins the members' addresses in the address book. This matters in a virtual network, where the shared address book
-   * outlives each node.
+   * Unpins the members' addresses in the address book. On a virtual network, the book is shared and outlives this node.
    */
   close(): void {
     for (const { peer } of this.#layers.serf.layer.members()) this.#book.unpin(peer)
@@ -171,8 +170,8 @@ export class Members {
   }
 
   /**
-   * Returns the frozen `Member` object for a row of Serf's table.
-   * @param isKept - Whether to cache a newly built object. Skipping objects that no caller sees saves memory.
+   * Returns the frozen `Member` object for an entry in Serf's member table.
+   * @param isKept - Whether to cache the object if it is newly built.
    */
   #toMember(row: SerfMember, isKept = true): Member {
     const swim = this.#layers.swim.layer

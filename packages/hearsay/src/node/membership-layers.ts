@@ -12,7 +12,7 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   /** This node's incarnation number. */
   readonly incarnation: number
   /**
-   * Whether this node was unknown to, or listed as dead by, the first peer that it contacted. Undefined before the
+   * Whether the first peer that this node contacted did not know this node, or listed it as dead. Undefined before the
    * first contact.
    */
   readonly wasAbsent: boolean | undefined
@@ -31,10 +31,7 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   suspectIfExited(peer: PeerId): void
   /** Sets the listener for the details of failure detection. The `diagnostics` plugin sets it. */
   onDetection(listener: (event: DetectionEvent) => void): void
-  /**
-   * Adds a member without gossiping it, unless the member is already known. For simulated clusters in which every node
-   * adds the same members.
-   */
+  /** Adds a member without gossiping it, unless the member is already known. Used to set up simulated clusters. */
   introduce(member: Alive): void
 }
 

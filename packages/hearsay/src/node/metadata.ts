@@ -9,8 +9,8 @@ import { isLocationName, NO_LOCATION } from './location.ts'
  */
 const MAGIC = [0x68, 0xc1] as const
 /**
- * The bytes that mark the end of the cluster name, just before the trailer. They are not valid UTF-8, so no tag can end
- * with them.
+ * The bytes that mark the end of the cluster name. They are not valid UTF-8, so they cannot be mistaken for the end of
+ * a tag.
  */
 const CLUSTER_MAGIC = [0x68, 0xc2] as const
 const INSTANCE_BYTES = 6

@@ -40,8 +40,8 @@ export class PluginRegistry {
   readonly #closingHandles = new ClosingHandles()
   #onClosed = (): void => {}
   /**
-   * Resolves when the node closes, and so ends any wait for a hook. A timeout could not end the wait, because a closed
-   * node's timers never fire.
+   * Resolves when the node closes. A closed node's timers never fire, so each wait for a hook also ends on this
+   * promise.
    */
   readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
   readonly #stats: (() => object)[] = []

@@ -109,8 +109,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   readonly trust: Trust | undefined
   /**
    * Adds a protocol to the node. The protocol's layer receives messages only from live members that speak the protocol.
-   * The layer also receives `member-joined` and `member-gone` events for those members. A restart of a member causes
-   * both events.
+   * The layer also receives `member-joined` and `member-gone` events for those members. When a member restarts, the
+   * layer receives both events.
    *
    * @param create - Creates the layer. `peers` is the current set of live members that speak the protocol.
    * @throws {HearsayError} `ERR_BAD_OPTION` if another plugin has mounted the same protocol id.
@@ -140,9 +140,9 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    *
    * - `start`: the layers have started, and `createNode` has not resolved yet. If the hook rejects, `createNode`
    *   rejects.
-   * - `leave`: `leave()` was called, and the leave has not been announced yet. Make your last writes here. The node waits
-   *   for half of the leave's timeout at most, which is 5 seconds by default. The hook's `signal` is aborted after 80%
-   *   of that wait. A hook that can continue in `drain` should then return.
+   * - `leave`: `leave()` was called, and the leave has not been announced yet. Make your last writes here. The node
+   *   waits at most half of the leave's timeout (5 seconds by default). The hook's `signal` is aborted after 80% of
+   *   that wait. At that point, return if the remaining work can be done in `drain`.
    * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report what they did not confirm. The
    *   `drain` hooks of all plugins run concurrently, until the leave's timeout.
    * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
@@ -214,14 +214,15 @@ export interface MountedProtocol<L, E extends LayerEvent>
    * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at most. Await it after each
    * message of a burst: a queue that is full drops messages. It never rejects.
    *
-   * It waits for slow peers, but not for failed peers. If `to` is omitted, it does not wait for stalled peers either. A
-   * peer is stalled once it has read nothing for about a second (or a tenth of `swim.streamTimeoutMs`, if that is
-   * longer), and until it handles a message again. Meanwhile, messages that do not fit in that peer's queue are
-   * reported as `undeliverable`.
+   * It waits for slow peers, but not for failed peers. If `to` is omitted, it also skips stalled peers. A peer stalls
+   * when it reads nothing for about a second, or for a tenth of `swim.streamTimeoutMs` if that is longer. The stall
+   * ends when the peer handles a message. Messages that do not fit in a stalled peer's queue are reported as
+   * `undeliverable`.
    */
   drained(options?: DrainOptions): Promise<void>
   /**
-   * Writes queued messages to their connections now. Otherwise, messages from the same event loop turn share a write.
+   * Writes queued messages to their connections now. Without this call, the messages from one event loop turn are
+   * written together.
    */
   flush(): void
 }
@@ -269,22 +270,22 @@ export interface PluginMembership {
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
-   * Adds addresses that the node tries along with its seeds. It also makes the node's first join replay the user events
-   * that the node missed. Call it during `setup`.
+   * Adds addresses that the node tries along with its seeds. After this call, the node's first join also replays missed
+   * user events. Call it during `setup`.
    * @param next - Returns the `host:port` addresses for one attempt, given the addresses of the live members
    *   (`undefined` while the node is alone).
    */
   addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
   /**
-   * Hides a member from the protocols that do not set `bypassesQuarantine`, or makes it visible again. The exclusion
-   * persists across the member's restarts. Call this method outside of a layer's handler.
+   * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still
+   * see the member. The member stays hidden if it restarts. Do not call this method from a layer's handler.
    */
   exclude(name: string, isExcluded: boolean): void
   /** Returns whether this node has quarantined a peer, or that peer has quarantined this node. */
   isExcluded(peer: PeerId): boolean
   /**
-   * Sets the key that encrypts traffic to one peer, so that the peer can get an older key instead of the primary key.
-   * `undefined` restores the primary key.
+   * Sets the key that encrypts traffic to one peer, such as an older key. Pass `undefined` to use the primary key
+   * again.
    */
   setPeerKey(peer: PeerId, key: Uint8Array | undefined): void
 }

@@ -3,24 +3,15 @@ import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
 
-/**
- * When another member contacts a starting node, the node waits this much longer for its seeds to send their member
- * lists.
- */
+/** How long a starting node still waits for its seeds' member lists after it first meets another member. */
 export const MEMBER_LIST_WAIT_MS = 500
 /** The number of seeds that a warning lists. */
 const MAX_LISTED_SEEDS = 5
-/**
- * The maximum length of a chain of waiting nodes, where each node waits for its seed. A longer chain is treated as a
- * cycle.
- */
+/** The longest allowed chain of nodes that each wait for their seed. A longer chain counts as a cycle. */
 const MAX_CHAIN = 8
 /** How many times, and at what interval, a node polls its seeds after its {@link Readiness.distance} has risen. */
 const POLLS = { count: 10, intervalMs: 100 }
-/**
- * The maximum number of waiting peers that this node notifies when it becomes ready. Other peers find out at their next
- * join attempt.
- */
+/** The maximum number of peers that this node notifies when it becomes ready. */
 const MAX_WAITING_PEERS = 1024
 const ADVICE = 'check that a seed is running and reachable, with the same key and label, or remove it from the seeds'
 
@@ -35,8 +26,7 @@ export type SeedOutcome =
 export interface ReadinessContext {
   readonly host: Pick<Host, 'now' | 'schedule'>
   /**
-   * How long a node waits before it starts a new cluster. Members that remember the node's previous instance can
-   * contact it during this time.
+   * How long a node waits before it starts a new cluster. The wait gives an existing cluster time to contact the node.
    */
   readonly graceMs: number
   readonly liveCount: () => number
@@ -49,10 +39,11 @@ export interface ReadinessContext {
  * Decides when a node is ready. A node is ready once it has received the member list of a ready member, or once it is
  * allowed to start a new cluster.
  *
- * A new node starts a cluster if it lists itself as a seed and no seed is unreachable. If two seeds start together, at
- * least one finds the other, because a node listens before it dials. Nodes that list only each other as seeds could
- * wait forever. To detect such a cycle, each node reports its {@link distance}. In a cycle where the nodes wait only
- * for each other, the distances keep rising, as in distance-vector routing.
+ * A node may start a cluster if it lists itself as a seed and no seed is unreachable. Two seeds that start together
+ * still find each other, because each listens before it dials.
+ *
+ * Nodes that list only each other as seeds could wait forever. To detect such a cycle, the nodes exchange their
+ * {@link distance} values, which keep rising in a cycle.
  */
 export class Readiness {
   /** See `PluginContext.joined`. */
@@ -66,10 +57,7 @@ export class Readiness {
   readonly #waiting = new Map<PeerId, number>()
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
-  /**
-   * The highest {@link distance} so far. It starts at 2, which is normal while a seed is starting. A higher distance
-   * suggests a cycle of seeds.
-   */
+  /** The highest {@link distance} so far. It starts at 2, because only a distance above 2 suggests a cycle of seeds. */
   #maxDistance = 2
   #cancelPoll: (() => void) | undefined
   #resolveReady: () => void = () => {}
@@ -90,8 +78,9 @@ export class Readiness {
   }
 
   /**
-   * The number of seed hops from this node to the node that is holding it up. It is 0 if this node is ready, and 1 if
-   * this node has its own reason to wait. Otherwise it is the lowest distance among the seeds, plus one.
+   * How far this node is from the cause of its wait, in hops from seed to seed. It is 0 if this node is ready. It is 1
+   * if this node lists itself as a seed, or cannot reach enough seeds. Otherwise it is one more than the lowest
+   * distance of its seeds.
    */
   get distance(): number {
     if (this.isReady || this.#hasMetReadyMember) return 0
@@ -128,18 +117,15 @@ export class Readiness {
     this.#context.host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
   }
 
-  /**
-   * Resolves `seedsTried`. Call it when this node has joined another node. Also call it {@link MEMBER_LIST_WAIT_MS}
-   * after this node first sees another member.
-   */
+  /** Resolves `seedsTried`. Called after a join, or {@link MEMBER_LIST_WAIT_MS} after this node first sees a member. */
   onJoined(): void {
     this.#resolveSeedsTried()
   }
 
   /**
    * Call after each attempt to join, with the outcomes of the configured seeds.
-   * @param isReturning - Whether the node has the snapshot of an earlier run. If so, the node needs to reach only a
-   *   majority of its seeds, so that a cluster recovers from a power failure even if one seed is lost.
+   * @param isReturning - Whether the node has a snapshot from an earlier run. Such a node needs to reach only a
+   *   majority of its seeds, so one lost seed cannot block a cluster's restart.
    */
   onSeedsTried(outcomes: readonly SeedOutcome[], isReturning: boolean): void {
     if (outcomes.length === 0) return this.resolve()
@@ -186,10 +172,7 @@ export class Readiness {
     this.#pollSeeds(POLLS.count)
   }
 
-  /**
-   * Asks the seeds for their distances `count` times. This detects a cycle of seeds sooner than the join attempts
-   * would, because they back off.
-   */
+  /** Asks the seeds for their distances `count` times, to detect a cycle of seeds quickly. */
   #pollSeeds(count: number): void {
     const { host, syncWith } = this.#context
     this.#cancelPoll?.()

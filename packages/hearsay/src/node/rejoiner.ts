@@ -14,16 +14,16 @@ const MIN_RETRY_MS = 500
 /** The longest delay between join attempts while the node is alone. */
 const MAX_RETRY_MS = 15_000
 /**
- * How long to wait before this node reclaims its name from another address. It is roughly the failure detection time.
+ * How long this node waits to rejoin after it finds its name in use at another address. This is roughly the time needed
+ * to detect a failure.
  */
 const RECLAIM_DELAY_MS = 5000
 /** The longest delay between seed checks once the node is in a cluster. */
 const CHECK_MS = 30_000
 
 /**
- * Resolves the seeds repeatedly, with exponential backoff, and joins any seed that is not in the cluster. This handles
- * seeds that start late, changed addresses, and clusters that formed separately. Attempts may overlap, so that one slow
- * seed does not delay the next attempt.
+ * Keeps resolving the seeds, with exponential backoff, and joins any seed that is not in the cluster. Attempts may
+ * overlap, so a slow seed does not delay the next attempt.
  */
 export class Rejoiner {
   readonly #target: RejoinTarget

@@ -18,10 +18,7 @@ const MAX_SEEDS = 100
 /** The minimum time between joins that are triggered by incoming probes, in milliseconds. */
 const PROBER_JOIN_INTERVAL_MS = 1000
 
-/**
- * A seed lookup that takes longer than this causes a warning. The lookup is not canceled, because the resolver has its
- * own timeout.
- */
+/** A seed lookup that takes longer than this causes a warning, but is not canceled. */
 const SLOW_LOOKUP_MS = 5000
 
 /**
@@ -45,7 +42,7 @@ export interface SeedsContext {
 /** Joins one address, as part of an attempt to join all seeds. */
 type JoinPeer = (peer: PeerId) => Promise<SeedOutcome>
 
-/** Resolves and joins a node's seeds, including those that plugins add. No seed waits for another. */
+/** Resolves and joins a node's seeds concurrently, including the seeds that plugins add. */
 export class Seeds implements RejoinTarget {
   /** The configured seeds, as discovery sources. The source for a plain address always returns that address. */
   readonly sources: readonly SeedSource[]
@@ -56,7 +53,7 @@ export class Seeds implements RejoinTarget {
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** Whether to replay missed user events. Set if the node has been a member before. */
   #shouldReplay = false
-  /** The seeds that have not been joined, starting with the next to ping. */
+  /** The seeds that this node has not joined yet, in the order in which it pings them. */
   readonly #unjoined = new Set<PeerId>()
   #isPinging = false
   #hasMetMember = false
@@ -116,7 +113,7 @@ export class Seeds implements RejoinTarget {
     if (!this.#isClosed) readiness.onSeedsTried(outcomes.flat(), this.#extras.length > 0)
   }
 
-  /** Call when another member appears, whether it is a seed or was learned through gossip. */
+  /** Call when this node learns of another member. */
   onMember(): void {
     const { readiness } = this.#context
     if (this.#hasMetMember) return
@@ -128,8 +125,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Joins a member that has probed this node. Such a member still lists this node's previous instance. Without this
-   * join, a restarted node that has no seeds would stay outside the cluster until the next push-pull.
+   * Joins a member that has probed this node while it was alone. This lets a restarted node without seeds rejoin its
+   * cluster quickly.
    */
   joinProber(prober: PeerId): void {
     const now = this.#host.now()
@@ -198,8 +195,7 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Pings the next seed. Pings find a reachable seed sooner than join attempts, which are slowed by retry backoff and
-   * TCP backoff.
+   * Pings the next unjoined seed. Join attempts back off, so a ping notices sooner that a seed has become reachable.
    */
   #pingNext(): void {
     const { membership } = this.#context

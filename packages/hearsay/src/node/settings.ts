@@ -26,10 +26,7 @@ import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type StrictSettings, strictSettings } from './identity.ts'
 import { checkLocation } from './location.ts'
 
-/**
- * The maximum of the `eventBuffer` option. Every push-pull carries the whole buffer, at one byte per empty slot. Serf
- * uses 512 slots.
- */
+/** The maximum of the `eventBuffer` option. It is limited because every push-pull carries the whole buffer. */
 const MAX_EVENT_BUFFER = 65_536
 /** The default port of memberlist and Serf. */
 export const DEFAULT_PORT = 7946

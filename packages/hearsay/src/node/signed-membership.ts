@@ -38,10 +38,7 @@ interface Signed {
   readonly payload: Uint8Array
 }
 
-/**
- * The services that {@link SignedMembership} needs from its node. Some are created later than the `SignedMembership`
- * itself.
- */
+/** The services that {@link SignedMembership} needs from its node. */
 export interface SignedMembershipOwner {
   readonly name: string
   readonly instance: number
@@ -50,7 +47,7 @@ export interface SignedMembershipOwner {
   readonly transport: NodeTransport
   swim(): Swim
   directory(): MemberDirectory
-  /** Returns the last record of a member that SWIM has dropped, but that is still in the node's member list. */
+  /** Returns a member's last record, if SWIM has dropped the member but the node still lists it. */
   formerRecord(name: string): Pick<MemberView, 'meta'> | undefined
   /** Passes a message to the layers. */
   readonly deliver: (from: PeerId, message: Message) => void
@@ -59,25 +56,19 @@ export interface SignedMembershipOwner {
 
 const PURPOSE = 'membership'
 /**
- * Rate limits on the accusations that one member makes, by target: this node (`self`), this node's previous instance
- * (`earlier`), or any other member (`others`).
+ * Limits how often one member may report failures. The limit depends on the accused: this node (`self`), this node's
+ * previous instance (`earlier`), or any other member (`others`).
  */
 const ACCUSATIONS = {
   self: { burst: 8, intervalMs: 1000 },
   earlier: { burst: 4, intervalMs: 600_000 },
   others: { burst: 8, intervalMs: 10_000 },
 }
-/** Limits how often this node checks a member that claims another member's address. */
+/** Limits how often this node pings a member to verify its claim to another member's address. */
 const ADDRESS_CHECKS = { burst: 2, intervalMs: 1000 }
-/**
- * The maximum size of a signed message, unless a datagram can hold more. The limit keeps a signer from padding a
- * message that all members must forward.
- */
+/** The size limit of a signed message. If a datagram holds more, the datagram size is the limit. */
 const MAX_SIGNED_BYTES = 4096
-/**
- * The message types that can be signed. Compressed messages are excluded, because a small one could expand greatly on
- * every member.
- */
+/** The message types that can be signed. Compressed messages are excluded, to prevent decompression bombs. */
 const SIGNED_TYPES: readonly unknown[] = [WIRE_IDS.alive, WIRE_IDS.suspect, WIRE_IDS.dead, WIRE_IDS.user]
 const MAX_REMEMBERED = 4096
 /** The maximum number of push-pull records that are verified in one step. */
@@ -86,15 +77,14 @@ const MAX_AT_ONCE = 32
 const ANYONE = Symbol('anyone')
 
 /**
- * The signed form of each received message, kept for forwarding. For a member record, the key is its `meta` array,
- * because the member table keeps only that array. Keys are compared by identity, so nodes can share the map.
+ * Maps each received message to its signed form, for forwarding. A member record is keyed by its `meta` array, because
+ * the member table does not keep the record object.
  */
 const signedForms = new WeakMap<object, Signed>()
 
 /**
- * Signs and verifies SWIM's and Serf's membership messages in strict mode. A message is accepted only if the member
- * named as its origin has signed it. This class sits between the transport and the layers, so both protocols run
- * unchanged. See docs/decisions/0020.
+ * Signs and verifies SWIM and Serf membership messages in strict mode. It sits between the transport and the layers. It
+ * accepts a message only if the message's stated author has signed it. See docs/decisions/0020.
  */
 export class SignedMembership {
   readonly #owner: SignedMembershipOwner
@@ -104,8 +94,8 @@ export class SignedMembership {
   /** The signed leaves, by name. */
   readonly #leaves = new BoundedMap<string, Signed>(MAX_REMEMBERED)
   /**
-   * Alive records that claim another live member's address, by member name. A record stays here until its claim is
-   * proven or the address's current holder is gone.
+   * Alive records that claim another live member's address, by member name. A record waits here until its member
+   * answers at the address, or the other member is gone.
    */
   readonly #contested = new BoundedMap<string, Alive>(MAX_REMEMBERED)
   readonly #rates = new RateLimiter<string>(MAX_REMEMBERED)
@@ -146,10 +136,7 @@ export class SignedMembership {
     if (parts.length > 0) transport.send(to, parts.length === 1 ? (parts[0] as Message) : packet(parts), channel)
   }
 
-  /**
-   * Returns this node's record for a hello or a push-pull. Its `meta` field holds the signed record instead of the
-   * metadata.
-   */
+  /** Returns this node's record for a hello or a push-pull, with the record's signed form in the `meta` field. */
   pack(record: Alive): Alive {
     return { ...record, meta: this.#sign(record) }
   }
@@ -221,8 +208,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the {@link Statement} that a message makes, for detecting equivocation. A member may sign only one record
-   * per incarnation.
+   * Returns the {@link Statement} that a message makes. Statements reveal a member that signs two different records for
+   * one incarnation.
    */
   #statementOf(message: Message, bytes: Uint8Array): Statement | undefined {
     if (message.tag !== SWIM_TAGS.alive) return undefined
@@ -231,8 +218,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the signed form of a message. Returns `undefined` if another member must sign the message and this node has
-   * no signed copy.
+   * Returns the signed form of a message. For another member's message, returns the received copy, or `undefined` if
+   * there is none.
    */
   #payloadOf(message: Message): Uint8Array | undefined {
     const origin = originOf(message)
@@ -249,8 +236,8 @@ export class SignedMembership {
   }
 
   /**
-   * Replaces each record of an outgoing push-pull with its signed form. Omits Serf's recent events if the receiver is
-   * not a member, or if the request being answered may be a replay.
+   * Replaces each record of an outgoing push-pull with its signed form. Omits Serf's recent events when answering a
+   * non-member or a possibly replayed request.
    */
   #signTable(to: PeerId, table: PushPull): PushPull {
     const members = table.members.flatMap((record) => {
@@ -265,7 +252,7 @@ export class SignedMembership {
     return { ...table, members, state }
   }
 
-  /** Decodes a signed message, and returns it if its origin has signed it and is trusted. */
+  /** Decodes a signed message. Returns it only if its stated author has signed it and is trusted. */
   #verify(payload: Uint8Array, sender: string): Signed | undefined {
     const { trust, transport, warn } = this.#owner
     if (payload.length > Math.max(MAX_SIGNED_BYTES, this.packetBudget)) return this.#drop('ERR_TOO_LARGE')
@@ -385,10 +372,7 @@ export class SignedMembership {
     return false
   }
 
-  /**
-   * Returns whether another member already has this record's instance id. The first member keeps the id. Only one in a
-   * million pairs of names can produce the same id.
-   */
+  /** Returns whether another member already has this record's instance id. */
   #isInstanceTaken({ node, meta }: Alive): boolean {
     const { transport, warn } = this.#owner
     const [directory, instance] = [this.#owner.directory(), instanceIn(meta) as number]
@@ -409,8 +393,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns a signed leave if the member's current instance signed it, and otherwise `undefined`. A leave in this
-   * node's own name is always returned, so that this node can refute it.
+   * Returns a leave message if the leaving member's current instance signed it. Always returns a leave that names this
+   * node, so that this node can refute it.
    */
   #checkLeave(signed: Signed): Dead | undefined {
     const { name, instance } = signed.signer
@@ -431,8 +415,8 @@ export class SignedMembership {
   }
 
   /**
-   * Checks a suspect or dead message. A dead message from another member counts only as a suspicion, so that each node
-   * gives the suspect a chance to refute.
+   * Checks a suspect or dead message. A dead message is downgraded to a suspicion, so that the accused member can
+   * refute it.
    */
   #checkAccusation(accusation: Suspect | Dead, signed: Signed): Suspect | undefined {
     if (!this.#mayAccuse(signed.signer.name, accusation)) return undefined
@@ -442,8 +426,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns whether an accusation is accepted. Each member may start suspicions only at a limited rate, because the
-   * whole cluster gossips each suspicion and its refutation.
+   * Returns whether to accept a member's claim that another member has failed. New suspicions are rate-limited per
+   * accuser.
    */
   #mayAccuse(accuser: string, { node, incarnation }: Pick<Suspect, 'node' | 'incarnation'>): boolean {
     const { name, host, transport } = this.#owner

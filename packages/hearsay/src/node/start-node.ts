@@ -54,15 +54,12 @@ import type { SerfEvent } from '../membership/serf/events.ts'
 const LEAVE_TIMEOUT_MS = 15_000
 
 /**
- * The number of probe intervals that a node waits before it starts a new cluster, so that an existing cluster can
- * contact it.
+ * How many probe intervals a node waits before it starts a new cluster. The wait gives an existing cluster time to
+ * contact the node.
  */
 const FIRST_NODE_GRACE_PROBES = 2
 
-/**
- * After a long pause, a node rechecks all its members. A pause shorter than this never counts as long, even if members
- * are reaped quickly.
- */
+/** The shortest pause that can make a node recheck all its members. */
 const MIN_LONG_PAUSE_MS = 60_000
 
 /** A node's settings and plugins: everything needed to start the node except its host. */
@@ -106,7 +103,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
   readonly #waiters: Waiters
   readonly #onAbort = (): void => void this.close()
   #tags: Readonly<Record<string, string>>
-  /** The metadata trailer. It lists the plugins' protocols, so it is set once the plugins are installed. */
+  /** The trailer that this node appends to its metadata. Undefined until the plugins have mounted their protocols. */
   #trailer: Uint8Array | undefined
   #resolveLeft: () => void = () => {}
   #leaving: Promise<LeaveResult> | undefined
@@ -422,7 +419,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     })
   }
 
-  /** Handles an internal error. It keeps a bug that network input triggers from ending the process. */
+  /** Handles an internal error, so that a bug triggered by network input does not crash the process. */
   #onInternalError(cause: unknown): void {
     const details = (isError(cause) ? cause.stack : undefined) ?? errorMessage(cause)
     this.#transport.countDrop('ERR_INTERNAL')

@@ -29,8 +29,7 @@ const STEP_BYTES = 1 + HASH_BYTES
 /** The maximum depth of a signed Merkle tree. A batch of more than 2^10 items is signed as several trees. */
 const MAX_DEPTH = 10
 /**
- * The number of possible values in the random part of an instance id, which is the low 28 bits. The next 20 bits are a
- * hash of the member's name.
+ * The range of the random part of an instance id (the low 28 bits). The next 20 bits are a hash of the member's name.
  */
 const INSTANCE_RANGE = 2 ** 28
 const MAX_CACHED = 4096
@@ -57,8 +56,8 @@ export interface TrustOwner {
 }
 
 /**
- * Derives a member's strict-mode instance id from its name and a random number. About one in a million other names can
- * produce the same id, so permissions depend on the name, not on the id.
+ * Derives a member's strict-mode instance id from its name and a random number. Two names can produce the same id, so
+ * base permissions on the name, never on the id.
  */
 export function bindInstance(name: string, random: number): number {
   return (hashText(name) >>> 12) * INSTANCE_RANGE + (random % INSTANCE_RANGE || 1)
@@ -187,8 +186,8 @@ export class Trust implements Signatures {
   }
 
   /**
-   * Returns a 32-byte secret with which this node can authenticate data that it has already verified. The secret stays
-   * the same across restarts, but changes with the node's private key, operators or allow-list.
+   * Returns a 32-byte secret, with which this node can mark data as already verified. The secret survives restarts. It
+   * changes when the node's private key, operators or allow-list change.
    */
   localSecret(purpose: string): Uint8Array {
     const { privateKey, operators, allow } = this.#settings
@@ -217,7 +216,7 @@ export class Trust implements Signatures {
     for (const listener of this.#revocationListeners) listener(publicKey)
   }
 
-  /** Adds a listener for each statement that is found valid, including duplicates. */
+  /** Adds a listener that is called for each valid signed statement, including duplicates. */
   onStatement(listener: (statement: SignedStatement, signer: Signer) => void): void {
     this.#statementListeners.push(listener)
   }

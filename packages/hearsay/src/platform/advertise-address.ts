@@ -7,8 +7,8 @@ import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-com
 import { lookUpHost } from './discovery/look-up-host.ts'
 
 /**
- * Addresses for looking up the default route. They are reserved for documentation (RFC 3849, RFC 5737), so no other
- * route matches them.
+ * The target addresses for finding the default route. They are reserved for documentation (RFC 3849, RFC 5737), so only
+ * the default route matches them.
  */
 const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
 /** Matches link-local addresses (fe80::/10 and 169.254.0.0/16), which are valid only on one network segment. */
@@ -17,8 +17,7 @@ const LINK_LOCAL = /^(?:fe[89ab].:|169\.254\.)/i
 const LOOKUP_TIMEOUT_MS = 1000
 
 /**
- * Resolves the host name in an `advertise` option. The result is an IP address of a family (IPv4 or IPv6) that `bind`
- * accepts.
+ * Resolves the host name in an `advertise` option to an IP address. The address family (IPv4 or IPv6) must suit `bind`.
  *
  * @throws {HearsayError} `ERR_BAD_ADDRESS` if the name has no such address.
  */
@@ -72,10 +71,7 @@ async function lookUpBriefly(names: readonly string[]): Promise<string[]> {
   return (await Promise.all(names.map((name) => Promise.race([lookUpHost(name).catch(() => []), timeout])))).flat()
 }
 
-/**
- * Returns the local address that the OS would use to reach `target`. It connects a UDP socket to find out, which sends
- * nothing.
- */
+/** Returns the local address that the OS would use to reach `target`. Sends no packets. */
 async function sourceAddressTo(target: string): Promise<string | undefined> {
   const socket = createSocket(isIPv6(target) ? 'udp6' : 'udp4')
   try {

@@ -18,8 +18,8 @@ import { SocketHost } from './socket-host.ts'
 const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**
- * Passes the warnings in `CODES` to `process.emitWarning()`, once per code, unless the application has a logger or a
- * `warning` listener. A node with a wrong key or a dead seed would otherwise hang in silence.
+ * Returns a plugin that passes each warning in `CODES` to `process.emitWarning()` once. The plugin stays silent if the
+ * application has a logger or a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {
@@ -90,10 +90,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   })) as HearsayNode<P>
 }
 
-/**
- * Returns a plugin that warns if this node advertises a loopback address and meets a member on another machine. That
- * member cannot reach this node, so it declares this node failed soon after the join.
- */
+/** Returns a plugin that warns if this node advertises a loopback address to a member on another machine. */
 function loopbackWarning(): Plugin {
   return {
     name: 'loopback-warning',

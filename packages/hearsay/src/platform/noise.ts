@@ -17,10 +17,7 @@ import type { Handshake, RecordCipher } from '../host/host.ts'
 const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
 const DH_BYTES = 32
 const TAG_BYTES = 16
-/**
- * Each direction of a connection changes its key after this many ciphertext bytes. That is 2^26 AES blocks, and at most
- * 2^26 records. See docs/decisions/0024.
- */
+/** Each direction of a connection changes its key after this many ciphertext bytes. See docs/decisions/0024. */
 const REKEY_BYTES = 2 ** 30
 const EMPTY = new Uint8Array(0)
 
@@ -90,8 +87,8 @@ export class NoiseHandshake implements Handshake {
   }
 
   /**
-   * The ephemeral key pair. It is generated on first use, so that a responder does no expensive work for a dialer that
-   * lacks the pre-shared key.
+   * The ephemeral key pair. It is generated on first use, so that a peer without the pre-shared key cannot cause this
+   * expensive work.
    */
   get #e(): KeyPair {
     this.#keyPair ??= generateKeyPairSync('x25519')

@@ -27,7 +27,8 @@ export function createRevocation(request: { readonly publicKey: string; readonly
 
 /**
  * Signs a change of the cluster's keys. No running node is needed. To apply the change, call the matching method of
- * `node.keys` within 10 minutes. Pass it the same cluster key, and this result as `authorization`.
+ * `node.keys` within 10 minutes. Pass that method the cluster key from `change`, and pass the returned text as
+ * `authorization`.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  * @example

@@ -32,9 +32,9 @@ export interface SocketOptions {
    */
   readonly bind?: string | undefined
   /**
-   * How many consecutive ports to try, starting with the port of `bind`, so that several processes on a host can share
-   * one configuration. The node binds the first free port, and joins the node that listens on the port of `bind`. The
-   * port of `advertise` is shifted by the same offset.
+   * How many consecutive ports to try, starting with the port of `bind`. This lets several processes on a host share
+   * one configuration. The node binds the first free port, and joins the node that listens on the port of `bind`. If
+   * the node binds a higher port, the port of `advertise` rises by the same amount.
    *
    * Default: 1. The default is 64 in a `node:cluster` worker and under pm2. It is also 64 if the node has no `name` and
    * one of its seeds has the same port as `bind`.
@@ -56,7 +56,7 @@ export interface SocketOptions {
   readonly transport?: Transport | undefined
   /**
    * The paths of PEM files that enable mutual TLS on all TCP connections. Peers without a certificate signed by `ca`
-   * are rejected, so every member needs this option; Serf does not support it. UDP traffic is protected only by `key`.
+   * are rejected, so every member needs this option. Serf does not support TLS. UDP traffic is protected only by `key`.
    * The files are reloaded when they change.
    */
   readonly tls?: TlsFiles | undefined
@@ -74,8 +74,7 @@ export interface SocketSettings {
   /** How many consecutive ports to try. */
   readonly portCount: number
   /**
-   * The address to advertise, assuming that the node can bind the port in `bind`. Port 0 stands for the port that is
-   * actually bound.
+   * The address to advertise if the node gets the port in `bind`. Port 0 means the port that the node actually binds.
    */
   readonly advertise: HostPort
   readonly transport: Transport

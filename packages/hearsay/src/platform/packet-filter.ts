@@ -18,8 +18,8 @@ export type PacketFilter = (address: string, direction: 'in' | 'out', transport:
 const RETRY_MS = 20
 
 /**
- * The advertised address behind each outbound connection of this process's filtered nodes, keyed by source port and
- * target address.
+ * Maps each outbound connection to the advertised address of the node that opened it. The key is the source port and
+ * the target address.
  */
 const dialers = new Map<string, string>()
 

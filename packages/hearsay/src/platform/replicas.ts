@@ -7,14 +7,11 @@ import type { NodeOptions } from './options.ts'
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
- * How often a replica checks that it has joined the node on the first port of the range. The interval is short, so that
- * a check happens before that node starts a cluster of its own.
+ * How often a replica checks that it has joined the replica on the first port. The check must come before a new replica
+ * on that port starts its own cluster.
  */
 const FIRST_PORT_CHECK_MS = 500
-/**
- * The timing of the port search. Each port of a seed gets `timeoutMs` to respond, and the search pauses for `pauseMs`
- * after trying all ports.
- */
+/** How long the port search waits for each port to respond, and how long it pauses after trying all ports. */
 const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
 
 /**
@@ -30,7 +27,7 @@ export function defaultName(address: string): string {
  * Returns the options for one of several replicas that share a host and a configuration. Each replica joins the replica
  * on the first port of the port range.
  *
- * @param firstPort - The port that the replica at the first port advertises.
+ * @param firstPort - The first advertised port of the range.
  * @param address - The address that this replica advertises.
  * @param fixedSeeds - The seeds that are addresses or host names.
  */
@@ -55,9 +52,8 @@ export function replicaOptions(
 }
 
 /**
- * Returns a plugin that tries the other ports in each seed's port range until the node is ready. This is needed because
- * a reload can leave the first port unused on every host. The search runs only if `portCount` is set explicitly, which
- * shows that those ports belong to the application.
+ * Returns a plugin that tries to join the other ports in each seed's port range, until the node is ready. A reload can
+ * leave the first port unused on every host. The plugin tries no ports unless the application has set `portCount`.
  */
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
@@ -83,8 +79,8 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
 }
 
 /**
- * Returns a plugin that joins whichever replica listens on the first port. A new replica on that port cannot find the
- * other replicas by itself.
+ * Returns a plugin that keeps joining the replica on the first port. After a restart, that replica does not know the
+ * other replicas' ports.
  */
 function firstPortWatcher(firstAddress: string): Plugin {
   return {

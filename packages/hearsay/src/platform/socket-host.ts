@@ -100,10 +100,7 @@ export class SocketHost implements NodeHost {
     detached(() => setImmediate(() => this.#driver.handleInput(action)))
   }
 
-  /**
-   * Runs an action after the current callback. All pending actions run in the same tick, because forwarding one message
-   * registers an action for every connection.
-   */
+  /** Runs an action after the current callback. All pending actions share one `process.nextTick()`. */
   afterCallback(action: () => void): void {
     if (this.#afterCallback.push(action) === 1) detached(() => process.nextTick(this.#runAfterCallback))
   }

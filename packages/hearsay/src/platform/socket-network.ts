@@ -13,13 +13,11 @@ import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
 import { TlsStreams } from './tls/tls-streams.ts'
 import { UdpSocket } from './udp-socket.ts'
 
-/**
- * The number of attempts to bind port 0. The OS picks a free UDP port, but the TCP port with that number may be taken.
- */
+/** How many times to try binding port 0. The OS picks a free UDP port, but the same TCP port may be taken. */
 const BIND_TRIES = 16
 /**
- * The hard limit on inbound sockets, above which connections are refused. It is a last resort. Each kind of socket has
- * a lower limit, at which old sockets are evicted to make room.
+ * The hard limit on inbound sockets, above which connections are refused. Lower limits per kind of socket normally
+ * apply first.
  */
 const MAX_INBOUND_SOCKETS = 10_240
 /**
@@ -216,8 +214,7 @@ export class SocketNetwork implements Network {
 
 /**
  * Returns the local address for an outbound connection, so that connections and datagrams have the same source address.
- * Returns `undefined`, leaving the choice to the OS, if `bindHost` cannot reach `target` or the OS would pick
- * `bindHost` anyway. An explicit address has a cost: it reserves a local port per connection.
+ * Returns `undefined` to let the OS choose, if `bindHost` cannot reach `target` or the OS would choose it anyway.
  */
 export function sourceAddress(bindHost: string, target: Uint8Array): string | undefined {
   const bound = parseIp(bindHost)

@@ -22,20 +22,20 @@ const MAX_DATAGRAMS_PER_TURN = 32
 /**
  * Runs all of a node's protocol timers on one OS timer.
  *
- * If that timer fires late, the clock is paused at the due time and the pending packets are read before any protocol
- * timer fires. An ack that sat in the socket buffer during the stall therefore still counts.
+ * If the OS timer fires late, the event loop has stalled. The driver then pauses the clock, and reads the waiting
+ * packets before it fires any protocol timer. An ack that arrived during the stall therefore still counts as on time.
  */
 export class TimerDriver {
   readonly #timers = new TimerHeap()
   readonly #clock: PausableClock
   #target: TimerTarget | undefined
-  /** The error handler. It is kept after the target is released, because callbacks still run while a node closes. */
+  /** The error handler. It stays set after a stop, because callbacks still run while a node closes. */
   #onError: (error: unknown) => void = rethrowLater
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
   /**
-   * The latest time that `now()` has returned. To stay monotonic, the clock is never paused at a time before this one.
+   * The latest time that `now()` has returned. The clock never pauses at an earlier time, so `now()` never goes back.
    */
   #reportedAt = 0
   /** Whether a handler is running. The clock stands still during a handler. */
@@ -43,7 +43,7 @@ export class TimerDriver {
   #isFiring = false
   #datagramsInTurn = 0
   #peakLagMs = 0
-  /** The length of a stall that has not been reported to the target. */
+  /** The length of an event loop stall that has not been reported to the {@link TimerTarget} yet. */
   #unreportedLagMs = 0
 
   constructor(clock: PausableClock = new PausableClock()) {
@@ -58,9 +58,8 @@ export class TimerDriver {
   }
 
   /**
-   * Returns the milliseconds for which the node has been able to run. The value is frozen while timers fire or an input
-   * is being handled. Freezing saves a clock read per message, and hides time that may later be discounted as a stall.
-   * Never calls the target.
+   * Returns the node's running time in milliseconds, excluding event loop stalls. The value does not advance while a
+   * timer or an input is being handled. This method never calls the {@link TimerTarget}.
    */
   now(): number {
     if (this.#isHandling) return this.#reportedAt
@@ -70,7 +69,7 @@ export class TimerDriver {
     return this.#reportedAt
   }
 
-  /** The recent event loop lag in milliseconds: the peak value, decaying by 10% with each timer. */
+  /** The recent peak of the event loop lag, in milliseconds. It decays by 10% each time a timer fires. */
   get lagMs(): number {
     return this.#peakLagMs
   }
@@ -87,7 +86,7 @@ export class TimerDriver {
   }
 
   /**
-   * Runs the handler for an input. First reports any stall that the OS timer has not detected yet.
+   * Runs the handler for an input. First reports any event loop stall that is still unreported.
    * @param onError - Called if the handler throws, before the exception is reported to the target.
    */
   handleInput(handler: () => void, onError?: () => void): void {
@@ -182,8 +181,8 @@ export class TimerDriver {
 }
 
 /**
- * A monotonic clock that excludes the time during which the process could not run: a blocked event loop, SIGSTOP or a
- * suspended machine. This keeps the node from timing out on responses that it had no opportunity to read.
+ * A monotonic clock that stops while the process cannot run: during a blocked event loop, SIGSTOP or machine
+ * suspension. The node therefore does not time out on responses that it could not read.
  */
 export class PausableClock {
   readonly #read: () => number

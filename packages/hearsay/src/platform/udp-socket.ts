@@ -9,7 +9,7 @@ import type { PeerId } from '../core/env.ts'
  * thirds of a burst are lost.
  */
 const RECEIVE_BUFFER_BYTES = 4 << 20
-/** The size of the parsed-address cache. Parsing an address costs more than handling a ping. */
+/** The size of the cache of parsed addresses. */
 const MAX_PARSED = 4096
 
 /** A node's UDP socket. Sends are synchronous, so acks are never delayed. */

@@ -20,7 +20,10 @@ import { decodeStructured, encodeStructured } from './structured-codec.ts'
  * }
  */
 export interface Codec<T> {
-  /** Returns bytes, or a string to encode as UTF-8. If it throws, the call rejects and nothing is sent or written. */
+  /**
+   * Encodes a value as bytes, or as a string to send as UTF-8. If this method throws, the calling operation rejects,
+   * and nothing is sent or written.
+   */
   encode(value: T): Uint8Array | string
   /**
    * Decodes a payload. If this method throws, a subscriber gets a `gap` with the reason `undecodable`, and a store's
@@ -38,9 +41,9 @@ export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 /**
  * A schema of zod, valibot, ArkType or any other library that implements [Standard Schema](https://standardschema.dev).
  *
- * As a codec, it carries values as JSON and validates each one that arrives. The sender validates the value too, and
- * sends the schema's output. Validating that output again must therefore succeed and leave it unchanged. The schema
- * must be synchronous, because reads are synchronous.
+ * A schema works as a codec that carries values as JSON. The sender validates each value, and sends the schema's
+ * output. The receiver validates that output again, so the schema must accept its own output and leave it unchanged.
+ * The schema must be synchronous, because reads are synchronous.
  */
 export interface StandardSchema<T = unknown> {
   readonly '~standard': {
@@ -69,15 +72,15 @@ export type Decoded<C> = C extends 'bytes'
       : unknown
 
 /**
- * The values that a codec for `T` accepts for sending. The `'bytes'` codec also accepts a string, and sends it as
- * UTF-8.
+ * The type of the values that can be sent with a codec for `T`. The `'bytes'` codec also accepts a string, and sends it
+ * as UTF-8.
  */
 export type Encodable<T> = [T] extends [Uint8Array] ? T | string : T
 
-/** The validation rule for a `codec` option. It checks only the type, and {@link resolveCodec} checks the details. */
+/** Validates only the type of a `codec` option. {@link resolveCodec} does the full validation. */
 export const CODEC: Rule = ['string', 'object', 'function']
 
-/** The maximum length of a schema's error messages. They can quote the invalid value, which comes from the network. */
+/** A schema's error text is truncated to this length, because it can quote untrusted data. */
 const MAX_ISSUES_LENGTH = 500
 const MAX_LISTED_ISSUES = 3
 

@@ -8,14 +8,15 @@ const MAX_RETRY_MS = 4000
 const MAX_FAULTS = 1024
 const ADVICE = 'Free up space or repair the disk. The node keeps trying, and needs no restart'
 
-/** Reports failed writes as findings, for as long as the disk keeps failing. */
+/** Reports failed disk writes as findings in the node's diagnostics, until writing works again. */
 export interface DiskMonitor {
   /**
    * Records that a write to `path` has failed. Errors other than `ERR_DISK_FULL` and `ERR_FILE` are ignored.
-   * @param retry - Is called until it resolves. Default: writes and removes a small file next to `path`.
+   * @param retry - Tests whether writing works again. It is called repeatedly until it resolves. Default: writes and
+   *   removes a small file next to `path`.
    */
   report(subject: string, path: string, error: unknown, retry?: () => Promise<unknown>): void
-  /** Ends the finding and the retries for a path that is no longer in use. */
+  /** Stops reporting and retrying a failed write to `path`. Call it when the file is no longer in use. */
   clear(path: string): void
 }
 

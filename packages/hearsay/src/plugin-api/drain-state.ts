@@ -5,7 +5,9 @@ import type { Context } from './context.ts'
 
 const POLL_MS = 10
 
-/** Registers a feature's `drain` hook, and tracks whether the node has joined or is leaving. */
+/**
+ * Tracks whether the node has joined or is leaving. Also registers a plugin's `drain` hook, which runs during a leave.
+ */
 export class DrainState {
   readonly #context: Context
   readonly #waiters: Waiters
@@ -49,7 +51,7 @@ export class DrainState {
     if (this.isDraining) throw new HearsayError('ERR_CLOSED', `cannot ${action}, because the node is leaving`)
   }
 
-  /** Resolves when `isMet` returns true, or when the drain times out. Call it only during the drain. */
+  /** Resolves when `isMet` returns true, or when the leave times out. Call it only while the `drain` hook runs. */
   async until(isMet: () => boolean): Promise<void> {
     await this.#waiters.wait(isMet, { signal: this.#signal }).catch((error: unknown) => {
       if (this.#signal?.aborted !== true) throw error

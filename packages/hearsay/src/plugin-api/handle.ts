@@ -25,8 +25,8 @@ export interface HandleEvents {
 }
 
 /**
- * The base class of the objects that a node opens by name, such as topics, stores and rings. It gives them the same
- * `ready()`, `close()` and warnings. Listeners run in the asynchronous context in which they were added. A plugin
+ * The base class of the objects that a node opens by name, such as topics, stores and rings. It provides `ready()`,
+ * `close()` and the `warning` event. Each listener runs in the asynchronous context in which it was added. A plugin
  * extends this class for its own handles.
  *
  * @example
@@ -86,9 +86,9 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
    * Closes the handle, and hands its state over to other members, as `node.leave()` does for the whole node. Pending
    * calls reject with `ERR_CLOSED`, and iterators end. Further calls return the result of the first call.
    *
-   * @param options - Limits the wait for confirmations, which takes at most 10 seconds by default. If the node leaves
-   *   during the wait, the timeout of `node.leave()` replaces that default. The result of `node.leave()` also includes
-   *   this handle's result.
+   * @param options - Limits how long to wait for other members to confirm the handover. Default: 10 seconds. If the
+   *   node leaves during the wait, the timeout of `node.leave()` replaces that default. The result of `node.leave()`
+   *   also includes this handle's result.
    * @returns The state that no member confirmed. Each entry that is not on disk also causes an `ERR_UNCONFIRMED`
    *   warning.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
@@ -156,14 +156,14 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
     return { catchUp: () => this.#context.joined, describeWait: () => NOT_JOINED }
   }
 
-  /** Implements `ready()`, for a handle whose check depends on further options. */
+  /** Implements `ready()` with a custom `check`. A subclass uses it if its `ready()` takes extra options. */
   protected async awaitReady(check: ReadyCheck, options: WaitOptions): Promise<void> {
     this.assertOpen()
     this.#observe()
     await awaitReady((this.#waiters ??= new Waiters(this.#context.host)), this.#subject, check, options)
   }
 
-  /** Called before a listener is added, for a handle that starts work on demand. */
+  /** Called before a listener is added. A subclass can override it to start work only when something listens. */
   protected onListener(_event: string | symbol): void {}
 
   /** Emits an event. An exception in a listener does not reach the caller. */
@@ -207,8 +207,8 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Subscribes the handle to the node's warnings and to its closing. Before this call, the node holds no reference to
-   * the handle. A temporary handle, as in `node.topic(name).publish()`, can therefore be garbage collected.
+   * Subscribes the handle to the node's warnings and to its closing. Do not call this before it is needed: the
+   * subscription keeps the handle from being garbage collected.
    */
   #observe(): void {
     this.#stopObserving ??= this.#context.use(observers).observe(this.#subject, {
@@ -228,7 +228,7 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
   readonly #remove: () => void
   #running = 0
 
-  /** @param register - Installs a function that calls `handler`, and returns a function that uninstalls it. */
+  /** @param register - Registers the function that it is given. Returns a function that unregisters it. */
   constructor(
     context: Context,
     { kind, name, signal }: { readonly kind: string; readonly name: string; readonly signal?: AbortSignal | undefined },
@@ -266,7 +266,7 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
 }
 
 /**
- * Validates a call that opens a handle.
+ * Validates the name and options for a new handle, and checks that the node is open.
  *
  * @param rules - The validation rules for the options. They must include a rule for `signal`.
  * @throws {HearsayError} `ERR_CLOSED`, `ERR_BAD_OPTION`, or `ERR_ABORTED` if the signal is already aborted.
@@ -284,7 +284,7 @@ export function checkOpening<Options extends Pick<WaitOptions, 'signal'>>(
 }
 
 /**
- * Creates the error for opening a name a second time, for kinds of handle that allow only one handle per name.
+ * Creates the error that is thrown when a handle with this name is already open.
  *
  * @example
  * alreadyOpen('queue', 'jobs').code // 'ERR_BUSY'
@@ -297,7 +297,7 @@ export function alreadyOpen(kind: string, name: string, how = 'on this node'): H
 }
 
 /**
- * Returns a context whose warnings are also emitted on the handles with the given `kind` and `name`.
+ * Wraps a context so that its warnings are also emitted on the handles with this `kind` and `name`.
  *
  * @example
  * handleContext(context, 'queue', 'jobs').warn({ code: 'ERR_QUEUE_FULL', message: 'a job was refused' })

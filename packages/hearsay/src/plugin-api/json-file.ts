@@ -3,10 +3,7 @@ import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io
 import type { PluginContext } from '../node/plugin.ts'
 import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
 
-/**
- * What a node needs to write a file. Each node uses its own temporary file, because replicas on one host may write the
- * same file.
- */
+/** What a node needs to write a file. Its `port` makes the temporary file's name unique among the nodes on one host. */
 export interface FileWriter {
   readonly files: FileSystem
   readonly port: number
@@ -20,10 +17,7 @@ export interface FileLimit {
   readonly kind: string
 }
 
-/**
- * The default size limit. It is enough for 100,000 names or 50,000 revocations, and protects memory if the path names a
- * huge file by mistake.
- */
+/** The default limit on a file's size. It protects memory if the path names a huge file by mistake. */
 const DEFAULT_LIMIT: FileLimit = { maxBytes: 16 << 20, code: 'ERR_FILE', kind: 'this kind of file' }
 
 /** Returns a node's {@link FileWriter}. */

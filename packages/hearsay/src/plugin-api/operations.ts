@@ -6,8 +6,8 @@ import type { BaseNode } from '../node/base-node.ts'
 interface BaseOperation {
   readonly node: BaseNode
   /**
-   * For an incoming operation, the sender's trace context. For an outgoing operation, a subscriber to the `start`
-   * channel sets this field to the trace context to send.
+   * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, set
+   * it in a subscriber to the `start` channel, and hearsay sends it along.
    */
   traceContext?: TraceContext | undefined
   /**
@@ -67,7 +67,8 @@ export class OperationChannel<Name extends keyof Operations> {
   }
 
   /**
-   * Whether the channel has subscribers. Check this first, so that an operation without subscribers allocates nothing.
+   * Whether the channel has subscribers. Check this before building an operation object, to avoid a needless
+   * allocation.
    */
   get hasSubscribers(): boolean {
     if (this.#channel === undefined) return false

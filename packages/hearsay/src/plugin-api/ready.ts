@@ -7,11 +7,11 @@ import type { Context } from './context.ts'
 export interface Syncing {
   /** Names the replica in messages, such as `store "flags"`. */
   readonly subject: string
-  /** The names of the missing members that the replica is waiting for. See `PeerSearch.missing`. */
+  /** The names of the suspected or failed members that this replica is waiting for. See `PeerSearch.missing`. */
   readonly missing: readonly string[]
   /** Increases while state is arriving. */
   readonly progress?: number
-  /** Resolves when the replica has synced. It is called once the node is ready. */
+  /** Resolves when the replica has synced. This method is called only after the node is ready. */
   catchUp(): Promise<void>
 }
 

@@ -20,7 +20,7 @@ export class PublishQueue {
   readonly #waiters: Waiters
   #progressAt = 0
 
-  /** @param timeoutMs - The waiting calls fail if none of them has had its turn for this long. */
+  /** @param timeoutMs - The queued calls fail if the queue does not move for this long. */
   constructor(context: Context, pollMs: number, timeoutMs: number) {
     this.#context = context
     this.#timeoutMs = timeoutMs
@@ -29,7 +29,7 @@ export class PublishQueue {
   }
 
   /**
-   * Waits for its turn, sends, and then waits for room in the protocol's send queues.
+   * Waits in the queue until `hasRoom()` is true, and calls `send`. Then waits until the protocol has drained.
    * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED`, `ERR_TIMEOUT`, `ERR_BUSY` or `ERR_CLOSED`: nothing was sent.
    */
   async publish<T>(

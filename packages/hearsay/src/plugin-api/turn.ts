@@ -3,11 +3,15 @@ import type { Host } from '../host/host.ts'
 
 /** How long a loop of awaited calls may run before it yields to the event loop. */
 const TURN_MS = 5
-/** The maximum number of steps per event loop turn. It is needed in virtual time, where steps take no time. */
+/**
+ * The maximum number of steps per event loop turn. In virtual time, steps take no time, so a time limit alone would
+ * never end a turn.
+ */
 const MAX_STEPS = 256
 
 /**
- * Runs steps and returns their result. It awaits `pause` whenever the steps have used up a turn's time budget.
+ * Runs a long computation step by step, and returns its result. Every few milliseconds it awaits `pause`, so that the
+ * event loop is not blocked.
  *
  * @example
  * function* count() {
@@ -26,10 +30,7 @@ export async function runInTurns<R>(host: Host, steps: Steps<R>, pause: () => Pr
   }
 }
 
-/**
- * Counts the calls made in one event loop turn. This lets callers batch their calls, and yield before they starve other
- * work.
- */
+/** Counts the calls in one event loop turn, and tells callers when to yield to the event loop. */
 export class Turn {
   readonly #host: Host
   readonly #maxCalls: number
@@ -40,8 +41,8 @@ export class Turn {
   #calls = 0
 
   /**
-   * @param maxCalls - Ends a turn even in virtual time, where calls take no time.
-   * @param flush - Sends the batches. Called after a turn's first callback, to keep latency low, and when the turn
+   * @param maxCalls - The maximum number of calls per turn.
+   * @param flush - Sends the caller's batched messages. Called after a turn's first callback, and again when the turn
    *   ends.
    */
   constructor(host: Host, maxCalls: number, flush?: () => void) {
@@ -50,7 +51,7 @@ export class Turn {
     this.#flush = flush
   }
 
-  /** If this turn's budget is used up, a promise that resolves in the next event loop turn. Otherwise `undefined`. */
+  /** A promise to await when the caller must yield to the event loop. `undefined` if the caller may continue. */
   get next(): Promise<void> | undefined {
     return this.#nextTurn
   }

@@ -23,14 +23,14 @@ export interface DefaultPluginOptions
   /** The timing of `node.aggregate()`. A round takes `periodMs` times `cycles`. Default: 30 seconds. */
   readonly aggregation?: AggregationSettings | undefined
   /**
-   * Enables topics and broadcasts. An object also sets how long messages are retained. This traffic flows only
-   * between members that enable the option, never to memberlist or Serf. Default: `true` in the `serf` dialect,
+   * Enables topics and broadcasts. Pass an object to also set how long messages are retained. Messages flow only
+   * between members that enable this option, and never reach memberlist or Serf. Default: `true` in the `serf` dialect,
    * otherwise `false`.
    */
   readonly broadcasts?: boolean | Overrides<RetentionOptions> | undefined
   /**
-   * Whether to quarantine members whose messages this node keeps rejecting. An object adjusts when a member is
-   * quarantined. With `false`, only an operator can quarantine a member. Default: `true`.
+   * Whether to quarantine a member when this node keeps rejecting its messages. Pass an object to tune when that
+   * happens. With `false`, only an operator can quarantine a member. Default: `true`.
    */
   readonly reputation?: boolean | Overrides<ReputationOptions> | undefined
 }
@@ -80,16 +80,14 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
   ]
 }
 
-/**
- * The methods of the larger optional plugins, by plugin name. Users often call them without having added the plugin.
- */
+/** The node methods that the larger optional plugins add, by plugin name. */
 const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads: ['share', 'fetch', 'acceptPayloads'] }
 
 const STUBS = new WeakSet<object>()
 
 /**
- * A plugin that adds a stub for each optional method that the node lacks. Calling a stub from JavaScript reports which
- * plugin to add. This plugin is installed last.
+ * Adds a stub for each method of an optional plugin that is not installed. The stub throws an error that names the
+ * plugin. This plugin must be installed last.
  */
 export const missingPlugins: Plugin = {
   name: 'missing-plugins',

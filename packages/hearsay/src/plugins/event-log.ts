@@ -6,7 +6,7 @@ import type { DefaultPlugin } from './default-plugins.ts'
 
 type NodeEvent = BaseNodeEvent | EventOf<DefaultPlugin>
 
-/** The maximum number of log lines of one kind per time window. More repetitions would add no information. */
+/** The maximum number of log lines of one kind per time window. */
 const MAX_LINES = 20
 const WINDOW_MS = 10_000
 /** The maximum number of kinds of log line that the rate limiter tracks. */

@@ -15,7 +15,7 @@ import {
 } from './default-plugins.ts'
 import { eventLog } from './event-log.ts'
 
-/** The options of `createNode()` that apply on real sockets and in the virtual cluster alike. */
+/** The options of `createNode()` that both real nodes and simulated nodes accept. */
 export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly AnyPlugin[]>
   extends BaseNodeOptions,
     DefaultPluginOptions {
@@ -45,8 +45,8 @@ export type NodeEvent<P extends readonly AnyPlugin[] = []> = BaseNodeEvent | (Ev
 export type NodeStats<P extends readonly AnyPlugin[] = []> = BaseNodeStats & Intersection<StatsOf<All<P>>>
 
 /**
- * The type of a node with the plugins `P`. `BaseNode` comes last, so that TypeScript prefers the overloads of the other
- * parts.
+ * The type of a node with the plugins `P`. Keep `BaseNode` last, because TypeScript prefers the overloads that come
+ * first.
  */
 type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = EventEmitter<ListenersOf<Each>> &
   Pick<Observable<P>, 'events' | 'stats'> &
@@ -54,8 +54,8 @@ type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = EventEmitter<List
   BaseNode
 
 /**
- * The node methods whose types depend on its plugins. They return exported type aliases, so that an application's
- * declaration files can name the results.
+ * The node methods whose types depend on the node's plugins. Their return types must be exported aliases, so that an
+ * application's `.d.ts` files can refer to them.
  */
 interface Observable<P extends readonly AnyPlugin[]> {
   /** See {@link BaseNode.events}. */
@@ -79,7 +79,7 @@ type Intersection<U> = (U extends unknown ? (value: U) => void : never) extends 
 /**
  * Validates a node's options, and returns its settings and plugins. Opens nothing.
  *
- * @param hostOptions - The types of the further options that the caller's host reads.
+ * @param hostOptions - The types of the extra options that are specific to the platform.
  * @throws {HearsayError} If an option is invalid.
  */
 export function planNode(

@@ -1,4 +1,4 @@
-/** The kind of an invariant. The kind and the name together identify the invariant's violations. */
+/** The kind of an invariant. Violations are identified by kind and name. */
 export type InvariantKind = 'always' | 'never' | 'eventually' | 'sometimes'
 
 /** A property that must be true throughout a run or by its end. `S` is the simulation type. */

@@ -8,7 +8,7 @@ interface Globals {
 /** Node's `scheduler.yield()` is like `setImmediate`, but fake timers do not replace it. */
 const scheduler = (globalThis as Globals).process?.getBuiltinModule?.('timers/promises').scheduler
 
-/** How many macrotasks are requested at once. A whole turn of the event loop costs much more than one task. */
+/** How many macrotasks are scheduled at once. Batching saves turns of the event loop. */
 const BATCH_SIZE = 64
 
 /** Waits for macrotasks, even while a test framework's fake timers are installed. */

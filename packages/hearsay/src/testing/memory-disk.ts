@@ -17,8 +17,9 @@ export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
 /**
  * The disk of a virtual machine. Get one with `net.disk(node)`, or create one to test a plugin without a cluster.
  *
- * Every folder exists, and relative paths start at `/`. Operations take no virtual time. A power cut reverts each file
- * to its last `sync()`, and undoes each rename or removal that was not followed by `syncFolderOf()`.
+ * All folders exist without being created, and relative paths start at `/`. Operations take no virtual time. A power
+ * cut reverts each file to its last `sync()`. It also undoes each rename or removal that was not followed by
+ * `syncFolderOf()`.
  *
  * @example
  * const disk = new MemoryDisk()
@@ -138,10 +139,7 @@ const PAGE_BYTES = 4096
 
 /** The folder of a durable store. */
 interface StorageFolder {
-  /**
-   * The storage object that holds the folder's records. If the folder was opened several times, this is the latest
-   * storage object.
-   */
+  /** The folder's most recently opened storage, which holds its records. */
   storage: FolderStorage | undefined
   /** The size of the committed keys and records. */
   bytes: number
@@ -175,7 +173,7 @@ class Volume {
     return Math.max(0, this.capacityBytes - this.usedBytes)
   }
 
-  /** Returns the error with which a write of `growth` more bytes would fail, or `undefined` if it would succeed. */
+  /** Returns the error for a write that needs `growth` more bytes, or `undefined` if the write would succeed. */
   writeError(growth: number): Error | undefined {
     if (this.isFailing) return errno('EIO', 'i/o error')
     return growth > 0 && growth > this.freeBytes ? errno('ENOSPC', 'no space left on device') : undefined
@@ -199,7 +197,7 @@ class Volume {
   }
 }
 
-/** A sparse file. Its current and synced contents share the pages that have not changed. */
+/** A sparse file. It keeps both its current contents and its contents at the last sync. Unchanged pages are shared. */
 class File {
   size = 0
   readonly #id: string
@@ -440,8 +438,8 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   #isClosed = false
 
   /**
-   * Opens the folder, starting from the records that were committed to it earlier. The previous storage object is not
-   * reused, because the old process may still access it.
+   * Opens the folder with a copy of its committed records. The copy keeps a killed process from changing the records
+   * through its old storage object.
    */
   constructor(volume: Volume, folder: StorageFolder, onFailure: (error: Error) => void) {
     super()

@@ -90,8 +90,8 @@ function longTag(key: Uint8Array, message: Uint8Array, length: number): Uint8Arr
 }
 
 /**
- * Creates the cipher for one end of a connection. One end gives its records even numbers and the other odd numbers, so
- * a record that is reflected back to its sender is rejected.
+ * Creates the cipher for one end of a connection. One end numbers its records with even numbers, and the other with odd
+ * numbers. A sender therefore rejects its own record if it is echoed back.
  */
 function recordCipher(key: Uint8Array, isInitiator: boolean): RecordCipher {
   let sent = isInitiator ? 0 : 1

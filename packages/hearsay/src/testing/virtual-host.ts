@@ -31,8 +31,8 @@ const EPSILON_MS = 0.0005
 /**
  * One process on a virtual machine. It acts as the node's host and network, and runs as a layer in the simulator.
  *
- * Its event loop behaves like that of Node.js. While a handler blocks, input and timers wait. Anything that the handler
- * sends after blocking leaves only when the blocked time has passed.
+ * Its event loop behaves like that of Node.js. While a handler blocks, input and timers wait. The handler's own output
+ * is also delayed until the block ends.
  */
 export class VirtualHost implements NodeHost, Network, TcpProcess {
   readonly machine: VirtualMachine
@@ -71,10 +71,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   /** The total time for which the process was blocked. `now` excludes this time. */
   #skippedMs = 0
   #unreportedMs = 0
-  /**
-   * The time that fast-forwarding has skipped. The simulator reports a fast-forward as lag, so this time is subtracted
-   * from the next reported lag.
-   */
+  /** The time skipped by `fastForward()`. It is subtracted from the next lag report, because a skip is not real lag. */
   #excusedMs = 0
   #peakLagMs = 0
   #lastNow = 0
@@ -116,7 +113,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     this.#wakeAfter(ms, () => this.#unblock())
   }
 
-  /** Resumes a process that was paused for `ms`, and sets its clock forward as if it had kept running. */
+  /** Resumes a process after `fastForward()`, and sets its clock forward by the skipped `ms`. */
   resumeAfterSkip(ms: number): void {
     this.#skippedMs -= ms
     this.#excusedMs += ms
@@ -370,10 +367,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     }
   }
 
-  /**
-   * Runs one turn of the event loop when the process is no longer blocked. If the block counts as lag, all queued input
-   * is read before any timer fires.
-   */
+  /** Waits until the process is no longer blocked, and then runs one turn of its event loop. */
   #unblock(): void {
     if (!this.#isRunning) return
     if (this.#blockedMs > EPSILON_MS) return void this.#wakeAfter(this.#blockedMs, () => this.#unblock())

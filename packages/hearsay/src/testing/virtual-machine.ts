@@ -60,10 +60,7 @@ export class VirtualWorld {
   readonly tcp: VirtualTcp
   /** The largest datagram that is delivered, in bytes. */
   readonly maxDatagramBytes: number
-  /**
-   * The address book that all nodes share, so that each address is stored only once. The book keeps few unused
-   * addresses, because every address enlarges the arrays that are indexed by peer id.
-   */
+  /** The address book that all nodes share, so that each address is stored only once. */
   readonly book: AddressBook = new AddressBook(256)
   /** The machines, by the index of their simulator node. */
   readonly machines: VirtualMachine[] = []

@@ -79,8 +79,8 @@ export interface VirtualMachineOptions {
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /**
- * The type of the new node after node `N` is restarted or replaced with options `O`. If `O` specifies plugins, the new
- * node has those plugins. Otherwise it has the plugins of `N`.
+ * The type of the node that results from restarting or replacing node `N` with options `O`. It has the plugins in `O`,
+ * or those of `N` if `O` specifies none.
  */
 export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] }
   ? Extended<Base, P>
@@ -169,8 +169,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   readonly #plugins: readonly AnyPlugin[]
   #namesUsed = 0
   /**
-   * Errors to throw from the call that is advancing time. They come from protocol bugs, or from scheduled restarts that
-   * failed.
+   * Errors from protocol bugs and from failed scheduled restarts. A method such as `advance()` throws them to the test.
    */
   readonly #failures: unknown[] = []
 
@@ -333,9 +332,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. Unlike a
-   * {@link pause}, the skipped time counts toward the nodes' clocks and timeouts. When time next advances, each overdue
-   * node timer fires once, so a probe that was in flight can time out. Your own timers fire on time.
+   * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. The
+   * skipped time counts toward the nodes' clocks and timeouts, unlike in a {@link pause}. When time next advances, each
+   * overdue timer of a node fires once. A probe that was in flight can therefore time out. Your own timers fire on
+   * time.
    *
    * @throws {RangeError} If `ms` is negative.
    * @example
@@ -400,7 +400,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Calls `action` after `delayMs` of virtual time. If `action` throws, the call that is advancing time rejects.
+   * Calls `action` after `delayMs` of virtual time. If `action` throws, the method that is advancing time, such as
+   * {@link advance}, rejects.
    *
    * @returns A function that cancels the timer.
    * @example
@@ -819,9 +820,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 }
 
-/**
- * Returns a crypto provider that is seeded only from `text`, so that creating keys does not affect the rest of the run.
- */
+/** Returns a crypto provider that is seeded only from `text`. It uses none of the simulation's random numbers. */
 function cryptoFor(text: string): VirtualCrypto {
   let count = 0
   return new VirtualCrypto(() => hashText(`${count++} ${text} key`) >>> 16)

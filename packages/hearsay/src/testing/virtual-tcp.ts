@@ -26,8 +26,7 @@ export interface TcpProcess {
 }
 
 /**
- * A simulated TCP segment: data, a control segment such as `syn`, or a number that reports how many bytes the receiver
- * has read.
+ * A simulated TCP segment: data, a control segment such as `syn`, or a count of the bytes that the receiver has read.
  */
 type Segment = Uint8Array | 'syn' | 'syn-ack' | 'ack' | 'fin' | 'reset' | number
 
@@ -40,8 +39,8 @@ const MAX_SYN_RETRIES = 6
 const MAX_RETRANSMIT_MS = 120_000
 const MAX_RETRIES = 15
 /**
- * The number at which TCP segments start counting within a tick. It is higher than any datagram's number, so that
- * segments and datagrams get different random values.
+ * Each packet's sequence number selects its random delay. TCP segments are numbered from this value, so they never
+ * share a number with a datagram.
  */
 const FIRST_ORDINAL = 0x100000
 
@@ -57,7 +56,10 @@ export class VirtualTcp {
   readonly segmentBytes: number
   readonly ordinals: SendOrdinals = new SendOrdinals()
 
-  /** @param hasBandwidthLimit - Selects small segments, so that a transfer shares the link with other traffic. */
+  /**
+   * @param hasBandwidthLimit - If true, segments are small, so that one transfer does not block other traffic.
+   * @param hasBandwidthLimit - Selects small segments, so that a transfer shares the link with other traffic.
+   */
   constructor(sim: Simulation, windowBytes: number, hasBandwidthLimit: boolean) {
     this.sim = sim
     this.windowBytes = windowBytes
@@ -80,8 +82,8 @@ export class VirtualSocket implements Socket {
   #process: TcpProcess | undefined
   #listener: SocketListener | undefined
   /**
-   * The socket's state. In the `closed` state, segments in flight are still delivered. `lost` means that the machine
-   * has lost power.
+   * The socket's state. A `closed` socket still delivers the segments that it has sent. A socket is `lost` if its
+   * machine has lost power.
    */
   #state: 'new' | 'connecting' | 'open' | 'closed' | 'lost' = 'new'
   /** Written data that waits for room in the window. */

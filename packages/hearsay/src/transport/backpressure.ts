@@ -18,14 +18,11 @@ interface Waiter {
   readonly release: () => void
 }
 
-/**
- * Tracks which send queues are above their high-water mark, and lets callers wait for those queues to drain. If a peer
- * makes no progress, callers stop waiting for it, unless they asked for that specific peer.
- */
+/** Lets senders wait until congested send queues drain. A queue is congested while it is above its high-water mark. */
 export class Backpressure {
   /**
-   * The interval in milliseconds at which congested peers are checked for progress. Busy receivers report their
-   * progress at the same interval.
+   * How often congested peers are checked for progress, in milliseconds. A busy receiver reports its progress equally
+   * often.
    */
   readonly checkMs: number
   readonly #host: Pick<Host, 'schedule' | 'defer'>
@@ -54,16 +51,16 @@ export class Backpressure {
   }
 
   /**
-   * Forgets a queue whose messages were dropped. Waiting senders are released asynchronously, so that they learn of the
-   * dropped messages before they continue.
+   * Forgets a queue whose messages were dropped. Waiting senders resume asynchronously, so that they hear about the
+   * drop first.
    */
   remove(queue: QueueAddress): void {
     if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /**
-   * Records that a peer is reading, which counts as progress. Does nothing if the peer is already stalled, because its
-   * new connection may stall too.
+   * Counts a peer's reading as progress, unless the peer is already stalled. A stalled peer must deliver messages to
+   * recover.
    */
   onReading(peer: PeerId): void {
     if (!this.#isStalled(peer)) this.reset(peer)

@@ -2,8 +2,8 @@ import { Fifo } from 'hearsay-common'
 import { CLASSES } from './frames.ts'
 
 /**
- * Decides which queue is served next: the highest traffic class first, and round-robin within a class. To prevent
- * starvation, each lower class goes first in one turn out of eight.
+ * Picks the next queue to serve: highest traffic class first, and round-robin within a class. Each lower class gets one
+ * turn in eight, so that it does not starve.
  */
 export class ClassScheduler<T> {
   readonly #classes: readonly Fifo<T>[] = [new Fifo(), new Fifo(), new Fifo()]

@@ -7,7 +7,7 @@ import type { DropLog } from './drop-log.ts'
 import type { TransportOptions } from './ports.ts'
 
 const CODE = 'ERR_FOREIGN_CLUSTER'
-/** Matches the names of the queries that settle a name conflict. A node sends these queries before it is a member. */
+/** Matches the queries that a joining node sends to resolve a name conflict, before it is a member. */
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
@@ -23,7 +23,7 @@ export class ClusterGuard {
     this.#drops = drops
   }
 
-  /** Adds the cluster's name to a packet. The name travels in an extra nack message that matches no probe. */
+  /** Adds the cluster's name to a packet, inside a dummy nack message. */
   stampPacket(message: Message): Message {
     const cluster = this.#options.directory.cluster()
     if (cluster === undefined) return message
@@ -38,10 +38,7 @@ export class ClusterGuard {
     return cluster === undefined ? message : { ...message, cluster }
   }
 
-  /**
-   * Removes the messages that come from other clusters, and returns the remaining messages, if any. `message` is a
-   * packet, or the member record in a peer's hello.
-   */
+  /** Returns `message` without the parts that come from other clusters, or `undefined` if no part is left. */
   filterPacket(from: PeerId, message: Message): Message | undefined {
     const { parts = [message], allowsChecksum } = message.tag === PACKET ? (message as Packet) : ({} as Partial<Packet>)
     const first: Stamped | undefined = parts[0]
@@ -53,8 +50,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns a refusal if a stream message comes from another cluster. If the message says that the peer has refused
-   * this node's cluster name, logs a warning.
+   * Returns a refusal if a stream message comes from another cluster. Also logs a warning if the peer has refused this
+   * node.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
     const { reason } = message as Partial<Refusal>
@@ -72,8 +69,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns whether one message of a packet may be delivered. A query without a cluster name is accepted from members,
-   * because Serf omits the name when it forwards queries.
+   * Returns whether one message of a packet may be delivered. Serf drops the cluster name when it forwards a query, so
+   * a member's query needs no cluster name.
    */
   #admits(from: PeerId, part: Stamped, isStamped: boolean): boolean {
     const { directory } = this.#options

@@ -17,11 +17,11 @@ import { Router, type RouterListener } from './router.ts'
 import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
 import { readResumption, TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
 
-/** The maximum number of inbound persistent connections. It also limits the size of a cluster that has no UDP. */
+/** The maximum number of inbound persistent connections. Without UDP, this also caps the cluster size. */
 const MAX_INBOUND = 2048
 /**
- * The limits on inbound connections that have sent a valid handshake record but no hello yet. The limits are high
- * enough for many members on one host.
+ * The limits on inbound connections that are between their handshake and their hello message. Many members may share
+ * one host, so the per-host limit is high.
  */
 const HANDSHAKE_LIMITS: SocketLimits = {
   name: 'unfinished handshakes',
@@ -29,14 +29,11 @@ const HANDSHAKE_LIMITS: SocketLimits = {
   maxSocketsPerHost: MAX_INBOUND,
   maxBytes: 0,
 }
-/** How many handshake records are remembered, so that a replayed record does not cost a key exchange each time. */
+/** How many handshakes are remembered to detect replays. A detected replay costs no key exchange. */
 const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
-/**
- * An offset that is added to the token in a hello. No instance id is this large, so the receiver can tell a token from
- * an instance id.
- */
+/** Added to the token in a hello message. Instance ids are always smaller, so the receiver can tell the two apart. */
 const TOKEN_MARKER = 2 ** 48
 const ADDRESS_IN_USE = 'another member has this address'
 
@@ -56,7 +53,7 @@ export class ConnectionPool implements SessionPool {
   readonly #pending = new Map<Connection, () => void>()
   readonly #handshakes: SocketBudget
   readonly #seenHandshakes = new BoundedMap<string, true>(MAX_SEEN_HANDSHAKES)
-  /** For each address where no hearsay node answered a dial, the time of the last unanswered dial. */
+  /** The addresses that did not answer as hearsay nodes, each with the time of the last attempt. */
   readonly #unsupportedAt = new BoundedMap<string, number>(4096)
   readonly #flushAfterCallback: Session[] = []
   readonly #flushNextTurn: Session[] = []
@@ -123,7 +120,9 @@ export class ConnectionPool implements SessionPool {
     this.emit({ type: 'undeliverable', to, message, reason, refused: false, isLocal: true })
   }
 
-  /** Tests the persistent connection to a member, after another socket to that member has failed to connect. */
+  /**
+   * Tests whether the persistent connection to a member still works. Called when a TCP ping cannot reach the member.
+   */
   testPath(peer: PeerId): void {
     const { directory } = this.context
     const instance = directory.instanceAt(peer)
@@ -159,10 +158,7 @@ export class ConnectionPool implements SessionPool {
     return connection.socket
   }
 
-  /**
-   * Ends the session with the member at `peer`. If the session belongs to a new instance that has not become a member
-   * yet, does nothing.
-   */
+  /** Ends the session at the address `peer`, unless the session's peer has not become a member yet. */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.backpressure.reset(peer)
     const session = this.#sessions.get(peer)
@@ -213,7 +209,7 @@ export class ConnectionPool implements SessionPool {
     this.listener.onEvent(event)
   }
 
-  /** Schedules a flush of `session`. All sessions that are due at the same time are flushed together. */
+  /** Schedules a flush of `session`, batched with the flushes of other sessions. */
   flushSoon(session: Session, isUrgent: boolean): void {
     const sessions = isUrgent ? this.#flushAfterCallback : this.#flushNextTurn
     if (sessions.push(session) > 1) return
@@ -224,15 +220,12 @@ export class ConnectionPool implements SessionPool {
     else this.context.host.defer(flush)
   }
 
-  /** Flushes the sessions that are due immediately, without waiting for their scheduled flush. */
+  /** Runs the scheduled flushes now. */
   flush(): void {
     for (const due of [...this.#flushAfterCallback.splice(0), ...this.#flushNextTurn.splice(0)]) due.flush()
   }
 
-  /**
-   * Reports dropped messages as undeliverable. If `failure` is undefined, only envelopes (hearsay's own messages) are
-   * reported. The `unsent` counter never includes other messages.
-   */
+  /** Reports dropped messages as undeliverable. memberlist and Serf messages are reported only if `failure` is set. */
   onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void {
     const { directory, unsent, host } = this.context
     const envelopes = messages.filter(isEnvelope)
@@ -275,10 +268,7 @@ export class ConnectionPool implements SessionPool {
     })
   }
 
-  /**
-   * Registers a connection that has no session yet, and counts the connection against `budget`. Any slot that the
-   * connection held in another budget is released.
-   */
+  /** Registers a connection that has no session yet. From now on, the connection counts only against `budget`. */
   #addPending(connection: Connection, budget: SocketBudget): void {
     this.#removePending(connection)
     const slot = budget.add(connection.remoteHost, (reason) => this.#refuse(connection, reason))

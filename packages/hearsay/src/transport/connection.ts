@@ -15,7 +15,7 @@ import type { Route } from './tunnel-protocol.ts'
  */
 export const CONNECTION_MARKER = 0x68
 const WIRE_VERSION = 2
-/** The label with which the handshake's pre-shared key is derived from the cluster key. */
+/** The label for deriving the handshake's pre-shared key from the cluster key. */
 const PSK_PURPOSE = 'hearsay connection'
 /** The maximum size of a record before the peer's hello has been verified. */
 const MAX_HANDSHAKE_RECORD_BYTES = 4096
@@ -33,8 +33,8 @@ const TAG_BYTES = 16
 /** Records up to this size are copied into one buffer before they are written. Larger records are written in parts. */
 const MAX_JOINED_BYTES = 8000
 /**
- * The pre-shared key for tunnels when the cluster has no key. TLS does not hide data from a relay, so a tunnel needs
- * its own encryption.
+ * The pre-shared key for tunnels in a cluster without a key. Tunnels need their own encryption even with TLS, because
+ * TLS ends at the relay.
  */
 const TUNNEL_KEY = new Uint8Array(32)
 
@@ -65,8 +65,8 @@ export interface Failure extends SocketError {
 }
 
 /**
- * Receives the events of a {@link Connection}. Until an inbound connection has received the peer's hello, its listener
- * may omit the optional callbacks.
+ * Receives the events of a {@link Connection}. The optional callbacks are not needed until an inbound connection has
+ * received the peer's hello.
  */
 export interface ConnectionListener {
   /**
@@ -84,8 +84,8 @@ export interface ConnectionListener {
   onDrain?(): void
   onAckDue?(): void
   /**
-   * Called when the connection has stalled and cannot move to another path. A new connection can use `route`, or the
-   * direct path if `route` is undefined.
+   * Called when the connection has stalled and must be replaced. The replacement can use `route`, or the direct path if
+   * `route` is undefined.
    */
   onRoute?(connection: Connection, route: Route | undefined): void
   /** Called when an orderly close begins. No more records may be written. */
@@ -113,7 +113,7 @@ export class Connection implements ResumableListener {
   isWritable = true
   /** Whether the connection has ever been in the state `open`. */
   wasOpen = false
-  /** Whether the connection got far enough for the peer to send messages on it. */
+  /** Whether the handshake has progressed so far that the peer may have sent messages. */
   wasAccepted = false
   partials: PartialMessages | undefined
   /** In strict mode, the signer of the peer's hello. */
@@ -123,16 +123,13 @@ export class Connection implements ResumableListener {
   #handshake: Handshake | undefined
   #cipher: RecordCipher | undefined
   /**
-   * The hash of the handshake. In strict mode, the signature of a hello covers this hash, so the hello cannot be
-   * replayed on another connection.
+   * The hash of the handshake. In strict mode, it is signed with the hello, so the hello is valid only on this
+   * connection.
    */
   #binding = ''
   #cancelDeadline: (() => void) | undefined
   #hasPeerEnded = false
-  /**
-   * If the connection closes before the peer's hello arrives, the peer is dialed again over this route. Set when the
-   * socket moves to a tunnel.
-   */
+  /** The route to redial if the connection closes before the peer's hello arrives. */
   #fallbackRoute: Route | undefined
   /** The first byte of a record's two-byte length, if the second byte has not arrived yet. Otherwise -1. */
   #highByte = -1
@@ -439,10 +436,7 @@ export class Connection implements ResumableListener {
     this.isWritable = this.socket.write(bytes, hasMore)
   }
 
-  /**
-   * Closes the connection and logs a warning. If this node dialed and the peer sent no preamble, the peer simply does
-   * not run hearsay, and no warning is logged.
-   */
+  /** Closes the connection and logs a warning. There is no warning if a dialed peer simply does not run hearsay. */
   #reject(reason: string): void {
     if (!this.isOutbound || this.state !== 'preamble')
       this.#context.drops.warn('ERR_BAD_CONNECTION', `closed a connection: ${reason}`, this.remoteHost)

@@ -24,9 +24,9 @@ interface Queue extends DeliveryQueue {
 }
 
 /**
- * Queues messages that arrive in datagrams until they are delivered, with one queue per sender. A queue may grow only
- * while it is smaller than the free space that all queues share. One flooding sender therefore always leaves room for
- * the others (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+ * Queues the messages from datagrams until they are delivered, with one queue per sender. All queues share one memory
+ * limit. A queue may grow only while it is smaller than the remaining free space, so one sender cannot take all of it
+ * (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
  */
 export class DatagramQueues {
   readonly #context: TransportContext
@@ -72,10 +72,7 @@ export class DatagramQueues {
   }
 }
 
-/**
- * Returns how many bytes a message counts toward the byte limit. Even a tiny message has a minimum cost, so the limit
- * also bounds the number of messages.
- */
+/** Returns a message's cost against the byte limit. There is a minimum cost, which also caps the number of messages. */
 function costOf(size: number): number {
   return Math.max(size, MAX_WAITING_BYTES / MAX_WAITING)
 }

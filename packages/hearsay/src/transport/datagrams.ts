@@ -14,10 +14,7 @@ const HEADER_BYTES = 3 * NUMBER_BYTES
 export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
 /** A reserved protocol id, which means that the datagram contains a memberlist packet. */
 const PACKET_ID = 0
-/**
- * The delays before retrying a datagram from an unknown sender. A datagram can arrive before this node learns that its
- * sender has joined.
- */
+/** The delays between attempts to deliver a datagram from an unknown sender, which may have just joined. */
 const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
 /**
@@ -26,8 +23,8 @@ const MAX_HELD = 256
  */
 const WINDOW = 1024
 /**
- * A counter is an outlier if it exceeds the sender's highest counter by more than this amount. The replay window does
- * not move for just a few outliers.
+ * A counter more than this far above the sender's highest counter is an outlier. A few outliers do not move the replay
+ * window.
  */
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
@@ -36,13 +33,13 @@ const MAX_OUTLIERS = 64
 type SenderKey = number | string
 
 /**
- * Rejects replayed datagrams by their counter. For each sender it stores the highest counter seen. For recent senders
- * it also stores a bitmap of the counters seen, so that reordered datagrams are accepted. A counter that is far too
- * high is stored separately, because it would otherwise make all later datagrams look like replays.
+ * Rejects replayed datagrams, using a sliding window over each sender's counters. A counter far above the window is
+ * stored separately. If it moved the window, the sender's next datagrams would look like replays.
  */
 export class ReplayFilter {
   /**
-   * The highest counter of each sender. Entries outlive a member's failure, because the same instance can come back.
+   * The highest counter of each sender. The entry is kept when a member is declared failed, because the member may
+   * return.
    */
   readonly #highest = new BoundedMap<SenderKey, number>(16_384)
   readonly #bitmaps = new BoundedMap<SenderKey, Int32Array>(64)
@@ -103,10 +100,7 @@ type Deliver = (from: PeerId, protocol: Protocol, reader: VarintReader, signer: 
 /** An encoded memberlist packet that arrived in one of hearsay's own datagrams. */
 export interface BoundPacket {
   readonly bytes: Uint8Array
-  /**
-   * Why the packet must be dropped: it has arrived before, or was meant for another instance. Undefined for a valid
-   * packet.
-   */
+  /** Set if the packet must be dropped, because it is a duplicate or is addressed to another instance. */
   readonly dropCode: 'ERR_REPLAYED' | 'ERR_WRONG_RECEIVER' | undefined
 }
 
@@ -119,14 +113,11 @@ export class NativeDatagrams {
   readonly #deliver: Deliver
   readonly #replays = new ReplayFilter()
   /**
-   * The replay filter for memberlist packets. Non-members can send these packets too, so a shared filter would let
-   * non-members evict the entries of members.
+   * A separate replay filter for memberlist packets. Non-members can send these packets, and must not evict members
+   * from the filter for envelopes.
    */
   readonly #packetReplays = new ReplayFilter()
-  /**
-   * The last counter sent to each recent receiver. For a receiver that is not in the map, counting continues from
-   * `#sent`, so that no counter is reused.
-   */
+  /** The last counter sent to each recent receiver. Other receivers start above `#sent`, so no counter is reused. */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
   #held = 0

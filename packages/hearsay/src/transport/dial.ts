@@ -3,15 +3,14 @@ import type { Socket, SocketListener } from '../host/network.ts'
 import type { TransportContext } from './context.ts'
 
 /**
- * The interval at which a pending dial opens an additional socket. TCP alone retries a SYN only after 1, 3, 7 and 15 s.
- * With the additional sockets, a SYN is sent at least every 2 s.
+ * How often a pending dial opens an extra socket. TCP retries a SYN only after 1, 3, 7 and 15 s. Extra sockets cut the
+ * gap between SYNs to at most 2 s.
  */
 const REDIAL_MS = 4000
 
 /**
- * Opens a TCP connection like `Network.connect`, but does not wait out TCP's backoff when a broken path recovers. While
- * the first socket is connecting, a second socket is opened and periodically replaced. The listener gets the events of
- * whichever socket connects first. Do not write before `onConnect`.
+ * Like `Network.connect`, but connects sooner after an outage, because it retries on extra sockets instead of waiting
+ * for TCP's backoff. The first socket to connect is used. Do not write before `onConnect`.
  */
 export function dial(host: TransportContext['host'], peer: PeerId, listener: SocketListener): Socket {
   let backup: Socket | undefined

@@ -1,17 +1,11 @@
 import type { NodeWarning } from 'hearsay-common'
 import type { Finding } from './ports.ts'
 
-/**
- * How long drops with the same error code must continue to count as persistent. A pause longer than `MAX_PAUSE_MS`
- * restarts this period.
- */
+/** Drops count as persistent once they have continued this long, with no pause longer than `MAX_PAUSE_MS`. */
 const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
-/**
- * The error codes for which a single drop indicates a misconfiguration. Such a drop is listed in the findings for
- * `MISMATCH_MS`.
- */
+/** The error codes that indicate a misconfiguration. A single drop with such a code is reported for `MISMATCH_MS`. */
 const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
 const MISMATCH_MS = 600_000
 
@@ -74,7 +68,7 @@ export class DropLog {
     return Object.fromEntries([...this.#drops].map(([code, { count }]) => [code, count]))
   }
 
-  /** The lasting problems: one finding for each error code whose drops began long ago and still continue. */
+  /** One finding for each error code whose drops persist or indicate a misconfiguration. */
   get findings(): Finding[] {
     const now = this.#now()
     return [...this.#drops].flatMap(([code, drops]) => {

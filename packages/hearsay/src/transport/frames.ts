@@ -8,14 +8,9 @@ export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4, ack: 5 }
 
 /** The maximum size of a record's contents: Noise's message limit minus the authentication tag. */
 export const MAX_RECORD_BYTES: number = 65_535 - 16
-/**
- * The flow-control window. When a queue has this many bytes sent but not yet delivered, the queue starts no new
- * message.
- */
+/** The flow-control window of a queue. The queue starts no new message while this many bytes are in flight. */
 export const WINDOW_BYTES: number = 512 * 1024
-/**
- * The overhead in bytes that is charged for each message, so that a limit on bytes also limits the number of messages.
- */
+/** Each message counts as this many extra bytes, so that a byte limit also limits the number of messages. */
 export const MESSAGE_COST = 256
 
 /** The traffic classes by priority. */
@@ -38,8 +33,7 @@ export interface Outgoing {
 }
 
 /**
- * Returns the id of the queue for an envelope. The id combines the protocol, the bucket of the queue key, and the
- * traffic class.
+ * Returns the id of an envelope's send queue. The id depends on the protocol, the queue key and the traffic class.
  * @throws RangeError if the protocol returns an invalid key or class
  */
 export function queueOf({ protocol, message }: Envelope): number {

@@ -2,8 +2,8 @@
 import { MESSAGE_COST, type Outgoing } from './frames.ts'
 
 /**
- * Each peer may always queue this many bytes in each direction, even when the shared memory budgets are exhausted. This
- * keeps small messages flowing.
+ * The bytes that each peer may always queue in each direction. Small messages thus keep flowing when the shared budgets
+ * are exhausted.
  */
 const ALLOWANCE_BYTES = 128 * 1024
 const MAX_RECEIVED_BYTES = 256 * 2 ** 20
@@ -32,10 +32,7 @@ export class ReceiveBudget {
     return this.#waiting.size > 0
   }
 
-  /**
-   * Sets the bytes that a peer needs. The peer must wait if `account.granted` is still below `account.needed`
-   * afterward.
-   */
+  /** Requests `bytes` of memory for a peer. If `account.granted` stays below `account.needed`, the peer must wait. */
   request(account: ReceiveAccount, bytes: number): void {
     account.needed = Math.max(0, bytes - ALLOWANCE_BYTES)
     if (account.needed === 0 && account.granted === 0 && !this.#waiting.has(account)) return

@@ -17,10 +17,7 @@ export interface PacketSignatures {
 export interface Sender {
   readonly signer: Signer
   readonly channel: Channel
-  /**
-   * Whether the signature names this node's address as the destination. If it does not, the message has passed through
-   * NAT or is a replay.
-   */
+  /** Whether the message was signed for this node's address. False after NAT or for a replayed message. */
   readonly isForThisAddress: boolean
 }
 
@@ -30,17 +27,14 @@ const RECEIVER_BYTES = 8
 const HEADER_BYTES = 3
 /** The maximum size of a signature, including a certificate and the longest possible member name. */
 const MAX_PACKET_SIGNATURE_BYTES = 297
-/**
- * The rate limit for sending envelopes as datagrams. Each datagram must be signed, but messages on a connection need no
- * signature.
- */
+/** The rate limit for sending envelopes as datagrams. It limits the CPU time spent on signing each datagram. */
 const DATAGRAMS = { burst: 50, intervalMs: 20 }
 /** A buffer allocator that all nodes in the process share. */
 const slab = new Slab()
 
 /**
- * Authenticates the direct sender of all traffic in strict mode. Datagrams and stream messages are signed individually,
- * before they are encrypted. On a connection, only the hello is signed, together with the handshake.
+ * Authenticates the direct sender of all traffic in strict mode. Each datagram and stream message is signed before
+ * encryption. A connection is signed only once, in its hello.
  */
 export class PacketSigner {
   /** The sender of the most recently decrypted datagram or stream message. */
@@ -57,8 +51,7 @@ export class PacketSigner {
   }
 
   /**
-   * The bytes to leave free in a datagram, so that another member can forward its contents. That member's signature is
-   * larger if its name is longer.
+   * The bytes to leave free in a datagram. Another member may forward the contents, and its signature may be longer.
    */
   get reservedBytes(): number {
     return MAX_PACKET_SIGNATURE_BYTES - this.#signatures.signatureBytes
@@ -127,7 +120,10 @@ export function signedSize(signatureBytes: number, contentBytes: number): number
   return HEADER_BYTES + signatureBytes + contentBytes
 }
 
-/** Encodes signed content: a type byte, the length of the signature, the signature and the content. Copy the result to keep it. */
+/**
+ * Returns a type byte, the signature's length, the signature and the content in one buffer. Copy the result if you need
+ * it later.
+ */
 export function attachSignature(signature: Uint8Array, content: Uint8Array): Uint8Array {
   return slab.concat(Uint8Array.of(WIRE_IDS.signed, signature.length >> 8, signature.length), signature, content)
 }

@@ -49,7 +49,7 @@ export interface Directory {
   ownRecord(): Alive
   /** Returns the instance id in a member record, or `undefined` if the record is not that of a hearsay node. */
   instanceIn(record: Alive): number | undefined
-  /** Returns this node's cluster name: the configured name, or else the name that its members use. */
+  /** Returns this node's cluster name. If none is configured, returns the name that the other members use. */
   cluster(): string | undefined
   /** Returns the name of the cluster in a member's metadata. */
   clusterIn(meta: Uint8Array): string | undefined
@@ -58,16 +58,15 @@ export interface Directory {
   /** Returns the instance id of the live hearsay member at an address. */
   instanceAt(peer: PeerId): number | undefined
   /**
-   * Returns the id of the latest instance at an address, even if that instance is not live. Returns `undefined` if the
-   * instance does not support the transport's own protocol.
+   * Returns the id of the latest instance at an address, live or not. Returns `undefined` if that instance does not
+   * support the tunnel protocol.
    */
   receiverAt(peer: PeerId): number | undefined
   /** Returns the name of the live hearsay member at an address. */
   liveNameAt(peer: PeerId): string | undefined
   /**
-   * Returns the address of `instance`, which has sent authenticated traffic. Returns `undefined` if the instance is
-   * unknown, was replaced or was declared failed. A failed instance is also told of its failure, so that it can refute
-   * the failure.
+   * Returns the address of a live instance, or `undefined` if it is not live. Call it only for authenticated traffic.
+   * If the instance was declared failed, it is notified, so that it can refute the failure.
    */
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
@@ -82,13 +81,12 @@ export interface Directory {
 export interface TransportListener {
   /**
    * Handles a received message. For an envelope, `from` is always a live member that supports the envelope's protocol.
-   * If a memberlist or Serf message did not arrive over a connection, `from` is its source address.
+   * For other messages, `from` is the source address, unless they arrived over a connection.
    * @param sender - In strict mode, the member that sent a memberlist or Serf message.
    */
   onMessage(from: PeerId, message: Message, sender?: Sender): void
   /**
-   * Returns a message's signature checks, split into steps that run before `onMessage`. Used in strict mode, for large
-   * envelopes and stream messages.
+   * Returns steps that check a large envelope's or a stream message's signatures before `onMessage`. Strict mode only.
    */
   prepare?(from: PeerId, message: Message): Steps | undefined
   onEvent(event: RuntimeEvent): void
@@ -100,10 +98,7 @@ export interface TransportListener {
   ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void
   /** Called when a path MTU check finds that the large datagrams already sent to a peer were lost. */
   onDatagramsLost(peer: PeerId): void
-  /**
-   * Reports a warning. It may be called at any time, even for every packet of a flood, so the listener must limit the
-   * rate.
-   */
+  /** Reports a warning. A flood can cause one call per packet, so the listener must limit the rate. */
   onWarning(warning: NodeWarning): void
 }
 

@@ -26,8 +26,8 @@ const MAX_QUEUES = 16_384
 const MAX_CREDIT_FRAME_BYTES = 11
 const NO_BYTES = new Uint8Array(0)
 /**
- * If a small message lies in a buffer of at least this size, the message is copied. Otherwise a handler that keeps the
- * message would keep the whole buffer in memory.
+ * Small messages are copied out of buffers of this size or larger. Otherwise, keeping one message would keep the whole
+ * buffer in memory.
  */
 const LARGE_BUFFER_BYTES = 16_384
 
@@ -52,8 +52,8 @@ export interface Recipient {
 /** A message whose remaining fragments have not arrived yet. */
 interface PartialMessage {
   /**
-   * The message's buffer, or undefined if the message is being skipped. It is shorter than `length` until the memory
-   * budget grants the full size.
+   * The message's buffer, or undefined if the message is being skipped. The buffer stays shorter than `length` until
+   * enough memory is granted.
    */
   bytes: Uint8Array | undefined
   /** The size of the whole message, including its length prefix. */
@@ -76,10 +76,7 @@ class ReceiveQueue implements DeliveryQueue {
   bufferedBytes = 0
   /** Delivered bytes that have not been acknowledged to the sender. */
   creditBytes = 0
-  /**
-   * The message that is being delivered in several steps, if any. This message still counts as buffered, and later
-   * messages wait for it.
-   */
+  /** The message whose multi-step delivery is in progress. Later messages wait for it. */
   slow: { readonly steps: Steps; readonly cost: number } | undefined
   isScheduled = false
   trafficClass: number

@@ -25,8 +25,8 @@ const ACK_DELAY_MS = 1250
 /** How long each kind of path may go without progress before it counts as stalled, in milliseconds. */
 const STALL_MS = { dial: 250, direct: 1750, tunnel: 1000 }
 /**
- * How long to search for a relay before reporting a TCP error. A refused connection gets a shorter search, because it
- * usually means that the peer has exited.
+ * How long to search for a relay before reporting a TCP error. The search is shorter after a refused connection,
+ * because the peer has probably exited.
  */
 const FAILURE_DELAY_MS = { refused: 250, other: 1000 }
 /**
@@ -37,8 +37,8 @@ const MAX_WINDOW_BYTES = 256 * 1024
 /** The maximum number of received segments to queue while the socket is paused. Even a tiny segment costs memory. */
 const MAX_INBOX_SEGMENTS = 4096
 /**
- * The maximum bytes kept for resending. The limit is larger than TCP's own buffers. A connection that exceeds it can no
- * longer move to another path.
+ * The maximum bytes kept for resending, which is more than TCP itself buffers. Above this limit, the connection can no
+ * longer switch paths.
  */
 const MAX_RETAINED_BYTES = 16 * 2 ** 20
 
@@ -89,8 +89,8 @@ export class ResumableSocket implements Socket {
   readonly #isDialer: boolean
   #tcp: Socket | undefined
   /**
-   * The stream's previous TCP socket. It stays open, because the peer may still be using it and would mistake its
-   * closing for the end of the stream.
+   * The stream's previous TCP socket. It stays open, because the peer may still read it and would take a close as the
+   * end of the stream.
    */
   #previousTcp: Socket | undefined
   /** The listener of the TCP socket that is in use. Events from any other socket are ignored. */
@@ -107,7 +107,7 @@ export class ResumableSocket implements Socket {
   #transmitted = 0
   #acked = 0
   #ackedInRecords = 0
-  /** The peer is expected to acknowledge all bytes up to this stream offset soon. Used only on a direct TCP socket. */
+  /** The stream offset that the peer should acknowledge soon. Not used in a tunnel. */
   #awaited = 0
   #progressAt = 0
   #windowBytes = MAX_SEGMENT_BYTES
@@ -135,7 +135,7 @@ export class ResumableSocket implements Socket {
     this.#state = isDialer ? 'dialing' : 'open'
   }
 
-  /** Whether the stream can move to another path, which requires that all unacknowledged bytes were kept. */
+  /** Whether the stream can still switch paths. False once unacknowledged bytes are no longer kept for resending. */
   get canMove(): boolean {
     return this.#isRetaining
   }
@@ -169,7 +169,7 @@ export class ResumableSocket implements Socket {
 
   /**
    * Continues the stream on a new TCP socket, and returns the socket's listener. Returns `undefined` if the stream
-   * cannot move, or if this end has already made a newer path change.
+   * cannot switch paths, or if `epoch` is outdated.
    * @param epoch - The sequence number of this path change. Pass the peer's number if the peer opened `tcp`.
    */
   moveToTcp(tcp: Socket, epoch: number = this.#nextEpoch): SocketListener | undefined {
@@ -193,7 +193,7 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Reports the pending TCP error now, instead of waiting for a relay. Called when the peer is directly reachable
+   * Stops searching for a relay, and reports the TCP socket's earlier error. Called when the peer is directly reachable
    * again.
    */
   fail(): void {
@@ -222,7 +222,7 @@ export class ResumableSocket implements Socket {
     this.#router.watch(this)
   }
 
-  /** Shortens the wait for the next acknowledgment. Called when something else suggests that the link is broken. */
+  /** Shortens the wait for the next acknowledgment. Called when the link appears to be broken. */
   suspect(): void {
     this.expectAck(this.#written + 1)
     this.#progressAt = Math.min(this.#progressAt, this.#router.host.now() - STALL_MS.direct + STALL_MS.dial)
@@ -398,16 +398,16 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * The sequence number (epoch) for this end's next path change. The dialer uses odd numbers and the acceptor even
-   * numbers, so simultaneous changes never tie.
+   * The sequence number for this end's next path change. The dialer uses odd numbers and the acceptor even numbers, so
+   * the two ends never pick the same number.
    */
   get #nextEpoch(): number {
     return this.#epoch + (this.#epoch % 2 === Number(this.#isDialer) ? 2 : 1)
   }
 
   /**
-   * Switches to `route` and resends all unacknowledged bytes. Sending starts slowly, in case the old route was not
-   * broken but only congested.
+   * Switches to `route` and resends all unacknowledged bytes. Sending starts slowly, because congestion may have caused
+   * the stall.
    */
   #useRoute(route: Route): void {
     for (const chunk of this.#unsent) this.#inFlight.push(chunk)
@@ -456,10 +456,7 @@ export class ResumableSocket implements Socket {
     }
   }
 
-  /**
-   * Schedules a read for later. Segments arrive inside the delivery loop, and reading them at once would re-enter that
-   * loop.
-   */
+  /** Defers a read. Reading at once would re-enter the delivery loop, which is running when a segment arrives. */
   #scheduleRead(): void {
     if (this.#isReadScheduled) return
     this.#isReadScheduled = true

@@ -16,23 +16,18 @@ import {
 } from './tunnel-protocol.ts'
 
 const TICK_MS = 250
-/**
- * How often the direct path to a peer is tested with a new TCP connection, while the peer's socket is stalled or
- * relayed.
- */
+/** How often a stalled or relayed socket tests whether the direct path to its peer works. */
 const CHECK_INTERVAL_MS = 2000
 const CHECK_TIMEOUT_MS = 500
 /**
- * How many consecutive checks of the direct path must pass before a connection leaves its tunnel. A flapping link thus
- * keeps its relay.
+ * How many consecutive checks of the direct path must pass before a connection leaves its tunnel. This prevents
+ * switching back to a flapping link.
  */
 const CHECKS_TO_RETURN = 2
 /** How many members are probed in the first round of a search for a relay. Each further round doubles the number. */
 const FIRST_ROUND_PROBES = 4
 const MAX_PROBES_PER_TICK = 32
-/**
- * The pace of a search for a relay. The first `after` rounds run one per tick, and later rounds run every `intervalMs`.
- */
+/** The timing of probe rounds in a search for a relay: one per tick for `after` rounds, then one every `intervalMs`. */
 const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 
 const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
@@ -66,10 +61,7 @@ class Search {
   isBroken = false
   round = 0
   nextRoundAt = 0
-  /**
-   * If the search has found a route through several relays, this holds those relays. Each is then probed alone, in case
-   * a single relay is enough.
-   */
+  /** The relays of a multi-relay route that was found. Each is probed separately, in case one relay is enough. */
   shortcuts: Route | undefined
 
   constructor(nonce: number) {
@@ -90,10 +82,7 @@ export class Router implements SocketRouter {
   readonly #sockets = new Map<number, ResumableSocket>()
   readonly #watched = new Set<ResumableSocket>()
   readonly #searches = new Map<ResumableSocket, Search>()
-  /**
-   * The last round that this node answered in each route search by another node. It ensures that each round gets only
-   * one reply.
-   */
+  /** The last probe round that this node answered, by search id. Prevents answering a round twice. */
   readonly #replied = new BoundedMap<number, number>(256)
   #probeBudget = MAX_PROBES_PER_TICK
   #cancelTick: (() => void) | undefined
@@ -250,9 +239,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Sends a message to the next member on its route. If that member is reachable only through relays, those relays are
-   * inserted into the route, so that tunnels never nest. Probes travel as datagrams, so that a search for a dead member
-   * opens no connections.
+   * Sends a message to the next member on its route. If that hop needs relays itself, adds them to the route instead of
+   * nesting tunnels. Probes are sent as datagrams, so that they open no connections.
    */
   #forward(message: TunnelMessage, position: number): boolean {
     const relays = this.#listener.routeTo(message.route[position + 1] as PeerId)?.slice(1, -1) ?? []
@@ -316,8 +304,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Sends one round of probes to find a relay, preferring relays that already work for other peers. The first round
-   * skips the relay that has just stalled.
+   * Sends one round of probes to find a relay. Prefers relays that are already in use. The first round skips the
+   * stalled relay.
    */
   #probe(socket: ResumableSocket, peer: PeerId, search: Search, now: number): void {
     const { nonce, round } = search

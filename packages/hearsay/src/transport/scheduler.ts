@@ -6,16 +6,16 @@ import { bucketFor, type Sender, type StormControl } from './storm-control.ts'
 
 /** How long the delivery loop may run before it yields to the event loop, in milliseconds. */
 const BUDGET_MS = 4
-/** While handlers take less time than this, the clock is read only once per {@link FAST_STRIDE} messages. */
+/** Handlers that take less time than this are timed only once per {@link FAST_STRIDE} messages. */
 const FAST_MS = 0.25
 const FAST_STRIDE = 4
 /**
- * The handler time that each sender gets per round. Each message is charged at least 1/64 of this time, so that senders
- * take turns even in a simulation, where handlers take no time.
+ * The handler time that each sender gets per turn. A message costs at least 1/64 of it. Otherwise a turn would never
+ * end in a simulation, where handlers take no time.
  */
 const QUANTUM_MS = 0.25
 const MIN_MESSAGE_MS = QUANTUM_MS / 64
-/** The maximum time charged to a sender at once. A longer measurement may include a pause of the whole process. */
+/** The cap on one measurement of a sender's handler time. A longer time may be due to a process pause. */
 const MAX_CHARGE_MS = 50
 /** How often to check whether rate-limited senders have tokens again. */
 const THROTTLE_MS = 10
@@ -62,14 +62,12 @@ export class DeliveryLoop {
     sender.queues.add(queue, queue.trafficClass)
   }
 
-  /** Overrides the traffic class that the sender chose for the queue that is being served. */
+  /** Sets the traffic class of the current queue, overriding the sender's choice. */
   classify(trafficClass: number): void {
     if (this.#serving !== undefined && this.#options.storm !== undefined) this.#serving.trafficClass = trafficClass
   }
 
-  /**
-   * Marks the message that is being handled as one that this node requested, so that it does not count toward a storm.
-   */
+  /** Marks the current message as requested by this node. Requested messages do not count as overload. */
   markRequested(): void {
     this.#isRequested = true
   }
@@ -155,8 +153,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Yields to the event loop. If datagrams are piling up in the socket, the next delivery turn is shortened to the
-   * duration of the yield. This leaves time to read the socket, so that probes are not lost.
+   * Yields to the event loop. If datagrams are piling up, delivery then runs only as long as the yield took. This
+   * leaves time to read the UDP socket, so that probes are not lost.
    */
   #yield(): void {
     const { host } = this.#options

@@ -23,10 +23,7 @@ import type { SendBudget } from './memory-budgets.ts'
 const HIGH_WATER_BYTES = 256 * 1024
 /** The limit on unsent bytes for one peer. Control messages are exempt. */
 const MAX_QUEUED_BYTES = 64 * 2 ** 20
-/**
- * The maximum bytes that may be sent to one peer but not yet delivered. The same value limits the total size of the
- * large messages that are partly sent.
- */
+/** The maximum bytes in flight to one peer. Also the maximum total size of partly sent large messages. */
 const MAX_IN_FLIGHT_BYTES = 32 * 2 ** 20
 const MAX_QUEUED_PACKETS = 1024
 /** The maximum bytes that one queue may write in a turn while other queues are waiting. */

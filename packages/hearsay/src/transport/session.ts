@@ -28,10 +28,7 @@ const QUIET_MS = 20
  */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
-/**
- * After reading this many bytes, a receiver reports its progress to the sender, unless the receiver has sent something
- * recently.
- */
+/** A receiver that has sent nothing recently reports its progress after reading this many bytes. */
 const PROGRESS_BYTES = 16_384
 
 /** The record that is being assembled. Shared by all nodes in the process. */
@@ -41,10 +38,7 @@ const record = new MsgpackWriter()
 export interface Hello {
   /** The receiver's instance id as far as the sender knows, or 0 if the sender does not know it. */
   readonly expected: number
-  /**
-   * The id that lets the connection move to a relay later, or 0 if the connection cannot move. The dialer chooses the
-   * id.
-   */
+  /** The dialer's id for the connection, used to move it to a relay. 0 if the connection cannot move. */
   readonly token: number
   readonly record: Alive
   readonly instance: number
@@ -87,7 +81,7 @@ export class Session implements ConnectionListener, Recipient {
   readonly peer: PeerId
   /** The peer's instance id, or 0 while it is unknown. */
   instance: number
-  /** Whether the peer instance has ever been known as the live member at this address. */
+  /** Whether the peer is, or ever was, the live member at this address. */
   isMember = false
   /** In strict mode, the member that signed the peer's hello. It is the same for all of the session's connections. */
   signer: Signer | undefined
@@ -107,7 +101,7 @@ export class Session implements ConnectionListener, Recipient {
   /** Whether the peer sends its memberlist packets over a connection that it dialed, instead of as datagrams. */
   #isFallback = false
   #wasRelayed = false
-  /** Set if the session must dial again even though it has nothing to send. `route` is the route to dial. */
+  /** Set to force another dial, over `route`, even if there is nothing to send. */
   #nextDial: { readonly route?: Route | undefined } | undefined
   #isFlushScheduled = false
   #flushedAt = Number.NEGATIVE_INFINITY
@@ -118,7 +112,7 @@ export class Session implements ConnectionListener, Recipient {
   /** The ticks since the peer last confirmed that it is reading, or -1 if there is nothing to confirm. */
   #stalledTicks = -1
   #idleTicks = 0
-  /** For how many ticks the peer has kept other peers waiting for receive memory, without completing a message. */
+  /** How many ticks the peer has held receive memory that other peers need, without completing a message. */
   #hoardingTicks = 0
   #ticks = 0
 
@@ -142,10 +136,7 @@ export class Session implements ConnectionListener, Recipient {
     return (this.instance === 0 || instance === this.instance) && signer?.name === (this.signer ?? signer)?.name
   }
 
-  /**
-   * Returns whether the session is obsolete. It is obsolete if it has no connections and `instance`, which now has the
-   * peer's address, is not the session's instance.
-   */
+  /** Returns whether this session has no connections and belongs to an instance other than `instance`. */
   isLeftOver(instance: number): boolean {
     return this.instance !== instance && this.instance !== 0 && this.#connections.length === 0
   }
@@ -172,7 +163,7 @@ export class Session implements ConnectionListener, Recipient {
     this.#flushSoon()
   }
 
-  /** Sends something on the connection now, so that a broken link is detected and the connection moves to a relay. */
+  /** Tests the direct link to the peer. If the link is broken, the connection moves to a relay. */
   testPath(): void {
     if (this.route !== undefined) return
     if (this.#connections.length === 0) return this.#dial({})
@@ -408,10 +399,7 @@ export class Session implements ConnectionListener, Recipient {
     return this.#stalledTicks > Math.ceil((TICKS_PER_TIMEOUT * stallMs) / timeoutMs)
   }
 
-  /**
-   * Counts a tick, and returns whether the peer has occupied receive memory for too long while other peers wait for
-   * memory.
-   */
+  /** Returns whether the peer has held receive memory for too long while other peers need it. Call once per tick. */
   #isHoarding(): boolean {
     const isInTheWay = this.#pool.context.receiveBudget.isContended && (this.#receiving?.granted ?? 0) > 0
     this.#hoardingTicks = isInTheWay ? this.#hoardingTicks + 1 : 0
@@ -512,8 +500,7 @@ export class Session implements ConnectionListener, Recipient {
 
   /**
    * Answers the peer's dial, or dials the peer if there is something to send. If both nodes dial at once and both have
-   * sent a hello, the connection from the node with the lower instance id wins. The other connection is never answered,
-   * so it carries no messages.
+   * sent a hello, the lower instance id wins. The losing connection carries no messages.
    */
   #connect(): void {
     const { context } = this.#pool

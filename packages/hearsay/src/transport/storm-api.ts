@@ -16,9 +16,7 @@ export interface StormOptions {
   readonly packetRate: number
 }
 
-/**
- * The load from one sender or message type. It is measured over the last half second in which the node was overloaded.
- */
+/** The load from one sender or message type, measured over the most recent half second of overload. */
 export interface StormSource {
   /** A member's name, `(non-members)`, or a message type such as `topics_data`. */
   readonly name: string

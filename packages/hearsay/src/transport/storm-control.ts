@@ -16,18 +16,18 @@ const WINDOWS = { toStart: 2, toEnd: 4 }
 /** A measurement window counts as overloaded if the node spent this fraction of it handling received messages. */
 const MAX_LOAD = 0.7
 /**
- * The time budget for decoding packets and handling unqueued messages, in milliseconds per second. Once the budget is
- * used up, each sender is limited to an equal share.
+ * The milliseconds per second that the node may spend on incoming packets, excluding queued messages. Beyond that, each
+ * sender is limited to an equal share.
  */
 const PACKET_MS_PER_SECOND = 500
 /**
- * The maximum time charged to a sender for one packet. Anything longer is caused by a process pause or a slow listener,
- * not by the sender.
+ * The most time that one packet can count against its sender. A longer time is due to a process pause or a slow
+ * listener.
  */
 const MAX_PACKET_MS = 10
 /**
- * How many packets each sender may always send per measurement window, whatever they cost. Failure detection needs far
- * fewer.
+ * The packets per measurement window that each sender may send regardless of their cost. This is ample for failure
+ * detection.
  */
 const MIN_PACKETS = 50
 const TOP = 5
@@ -80,7 +80,7 @@ export class StormControl {
   readonly #others: Sender
   readonly #types = new Map<number, Usage>()
   readonly #packetTime = new TokenBucket(PACKET_MS_PER_SECOND)
-  /** The usage record for the type of the most recent message. Handler time is charged to this record. */
+  /** The usage record of the current message's type. Handler time is added to it. */
   #type = new Usage()
   #shed = 0
   /** Whether any message was dropped or delayed by a limit in the current measurement window. */
@@ -123,8 +123,8 @@ export class StormControl {
   }
 
   /**
-   * Returns whether to decode a packet instead of dropping it. All packets are admitted until the time budget for
-   * packets is used up. After that, a sender is admitted only if it has used less than an equal share of the budget.
+   * Returns whether to decode a packet. Once the time budget for packets is used up, each sender is limited to an equal
+   * share.
    */
   admitPacket(sender: Sender, now: number): boolean {
     if (this.#options.storm === undefined) return true
@@ -156,7 +156,7 @@ export class StormControl {
     this.#type.messages++
   }
 
-  /** Selects the message type to which the next handler time is charged. */
+  /** Attributes the following handler time to the message type `tag`. */
   resume(tag: number): void {
     this.#type = this.#usageOf(tag)
   }

@@ -12,13 +12,13 @@ import { reportEviction, type TransportContext } from './context.ts'
 import { CLASSES } from './frames.ts'
 
 /**
- * The limits on inbound streams that have passed authentication and are being answered. These streams need limits too,
- * because a replayed request passes authentication.
+ * The limits on authenticated inbound streams. Without them, an attacker could open many streams by replaying a
+ * request.
  */
 const ANSWERING_LIMITS: SocketLimits = { ...UNAUTHENTICATED_LIMITS, name: 'unread responses', maxSockets: 1024 }
 /**
- * The limits on outbound streams. They are needed because discovery can make a node dial any host, and the host's whole
- * response must be buffered before it can be authenticated.
+ * The limits on outbound streams. Discovery may return an untrusted host, and its response is buffered in full before
+ * it is authenticated.
  */
 const DIAL_LIMITS: SocketLimits = {
   ...UNAUTHENTICATED_LIMITS,
@@ -357,8 +357,8 @@ class Deadline {
 }
 
 /**
- * Forwards socket events to a listener that can be replaced. If the socket turns out to be a persistent connection, its
- * stream listener is replaced and can be freed.
+ * Forwards socket events to a replaceable listener. The listener is replaced when the socket turns out to be a
+ * persistent connection.
  */
 class Forwarder implements SocketListener {
   target: SocketListener

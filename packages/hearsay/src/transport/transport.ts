@@ -83,8 +83,8 @@ const LOW_PRIORITY: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The tags of the messages that a restarted node accepts even if they were sent to its previous instance. In an
- * encrypted cluster, all other messages are valid for only one instance, to prevent replays.
+ * The message tags that are exempt from replay protection. A restarted node accepts these messages even if they were
+ * addressed to its previous instance.
  */
 const REPEATABLE: ReadonlySet<number> = new Set([
   ...[SWIM_TAGS.ping, SWIM_TAGS.indirectPing, SWIM_TAGS.ack, SWIM_TAGS.nack],
@@ -92,8 +92,8 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Size limits for checking signatures in a single step in strict mode: the `bytes` of an envelope, and the `parts` of a
- * packet.
+ * In strict mode, signature checks are spread over time if an envelope exceeds `bytes`, or a packet exceeds `parts`
+ * messages.
  */
 const MAX_AT_ONCE = { bytes: 4096, parts: 32 }
 
@@ -105,7 +105,7 @@ const slab = new Slab()
 const counter = new ByteCounter()
 let scratch = new MsgpackWriter()
 /**
- * The encoding buffer that holds a large queued message. The buffer can be reused once the message has left every send
+ * An encoding buffer that a large queued message still occupies. It can be reused once the message has left every send
  * queue.
  */
 let lent: { readonly writer: MsgpackWriter; readonly to: Outgoing } | undefined
@@ -140,10 +140,7 @@ export class NodeTransport {
   readonly #events: RuntimeEvent[] = []
   /** The last encoded message, cached so that a message to many peers is encoded only once. */
   #lastEncoded: Outgoing | undefined
-  /**
-   * The sender of the message that is being handled, if the message arrived over a connection. Responses to this peer
-   * use the same connection.
-   */
+  /** The sender of the current message, if it arrived over a connection. Responses use that connection. */
   #replyPeer: PeerId | undefined
   #isClosed = false
 
@@ -295,7 +292,7 @@ export class NodeTransport {
     this.#context.drops.count(code)
   }
 
-  /** Charges a peer for work that its messages caused after their handler had returned. */
+  /** Adds `ms` to a peer's load, for work that was done after its message's handler returned. */
   countTime(from: PeerId, tag: number, ms: number): void {
     const { control, host } = this.#context
     if (!this.#isClosed) control.charge(control.senderAt(from), ms, host.elapsed(), tag)
@@ -401,8 +398,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a packet, and splits it if it is too large for the path. If even a single message is too large, that message
-   * is sent over the connection to the peer, if there is one.
+   * Sends a packet, split into several if it is too large for the path. A single oversized message uses the peer's
+   * connection instead, if there is one.
    */
   #sendPacket(to: PeerId, message: Message): void {
     const { paddedBytes } = message as Ping
@@ -474,8 +471,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether a message declares this node suspect or dead. A restarted node must refute such a message, so the
-   * node accepts it even if it was addressed to the previous instance.
+   * Returns whether a message declares this node suspect or dead. A restarted node accepts such messages to its
+   * previous instance, so that it can refute them.
    */
   #accusesThisNode(part: Message): boolean {
     const content = part.tag === SWIM_TAGS.userData ? detachSignature((part as UserData).payload)?.content : undefined
@@ -577,8 +574,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether `signer` is the member at `from`, and the message makes no claims on behalf of other members.
-   * `from` alone cannot be trusted, because it is derived from an instance id, which can be forged.
+   * Returns whether `signer` is the member at `from`, and the message speaks only for `signer`. `from` alone can be
+   * forged.
    */
   #speaksForItself(signer: Signer, from: PeerId, { protocol, message }: Envelope): boolean {
     const { directory } = this.#context

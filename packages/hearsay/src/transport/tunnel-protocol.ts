@@ -33,10 +33,7 @@ export interface Segment {
   readonly route: Route
   /** The connection's random id. */
   readonly token: number
-  /**
-   * A sequence number that increases whenever either end changes the route. Both ends use the route with the highest
-   * epoch.
-   */
+  /** A sequence number that increases with every route change. Both ends use the route with the highest number. */
   readonly epoch: number
   readonly offset: number
   /**
@@ -62,10 +59,7 @@ export type TunnelMessage = Probe | Segment | Reset
 
 /** The header that each end sends first when a connection moves back to a direct TCP socket. */
 export interface Resumption extends Position {
-  /**
-   * A MAC that proves that one of the connection's two ends wrote this header. It is needed because the other fields
-   * are not encrypted.
-   */
+  /** A MAC that authenticates this header, which is not encrypted. */
   readonly mac: Uint8Array
 }
 type Position = Pick<Segment, 'token' | 'epoch' | 'offset' | 'ack'>

@@ -43,8 +43,8 @@ function combineOne(runs: readonly Measurement[]): Measurement {
 }
 
 /**
- * Returns the half-width of a mean's confidence interval. `distances` holds the half-widths of the independent values
- * that are averaged. Returns `undefined` if any half-width is missing.
+ * Returns the half-width of a mean's confidence interval, given the half-widths of its independent inputs. Returns
+ * `undefined` if any is missing.
  */
 function combinedHalfWidth(distances: readonly (number | undefined)[]): number | undefined {
   let sum = 0

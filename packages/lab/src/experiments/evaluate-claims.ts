@@ -1,9 +1,8 @@
 import type { Band, Claim, Experiment, Measurement, Measurements } from './experiment.ts'
 
 /**
- * The outcome of a claim. Only `passes` and `fails` affect the result of a run. If the claim's figure was not checked
- * against a source, the outcome is `met` or `missed` instead. If the claim is marked as informative, the outcome is
- * `informative`, or `not comparable` for an unchecked figure.
+ * The outcome of a claim. Only `passes` and `fails` affect the result of a run. The other verdicts are for informative
+ * claims and for figures that were not checked against a source.
  */
 export type Verdict = 'passes' | 'fails' | 'met' | 'missed' | 'not comparable' | 'informative'
 

@@ -34,10 +34,7 @@ export interface Claim {
   readonly unit?: string
   readonly provenance: Provenance
   readonly band: Band
-  /**
-   * If set, the claim neither passes nor fails, and this text explains why. For example, the paper may leave a
-   * definition open.
-   */
+  /** If set, the claim is only informative: it neither passes nor fails. The text gives the reason. */
   readonly informative?: string
 }
 

@@ -33,10 +33,7 @@ export function addAccrual(
   return heartbeats
 }
 
-/**
- * Returns a peer source that lists the other live members. Its `nameOf` knows only the peers that `neighbors` last
- * returned.
- */
+/** Lists the other live members. `nameOf` knows only the peers from the latest read of `neighbors`. */
 function liveMembers(membership: Membership): MemberSource['peers'] {
   const names = new Map<PeerId, string>()
   return {

@@ -3,8 +3,7 @@ import { type Alive, type Swim, SWIM_TAGS, type Versions } from 'hearsay/unstabl
 import { nodeName } from './membership.ts'
 
 /**
- * Adds all other nodes to a node's member table. The resulting broadcasts are dropped, because every node is introduced
- * the same way.
+ * Adds all other nodes to a node's member table, without gossiping about them.
  *
  * @param metadata - The metadata of each node, by index. Default: none.
  */

@@ -10,7 +10,7 @@ export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {
    * streams, which is slow. By default, every message counts as 50 bytes.
    */
   readonly sizes?: 'real' | 'compressed'
-  /** Returns the size of a protocol's message in bytes, in place of `sizes`. */
+  /** Returns the size of a message in bytes. Overrides `sizes`. */
   sizeOf?(this: void, message: Message, protocol: Protocol): number
   /** Whether every message is encoded and decoded. Implies real sizes. Default: false. */
   readonly encodes?: boolean

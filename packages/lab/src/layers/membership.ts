@@ -30,18 +30,15 @@ export interface SwimSetup {
   readonly accrual?: Partial<AccrualOptions> | undefined
   /** The protocol versions to advertise. Default: Serf's. */
   readonly versions?: Versions
-  /**
-   * The wall clock. If it is set, the nodes apply hearsay's pause tolerance. By default, they follow memberlist's
-   * rules.
-   */
+  /** Returns the wall-clock time. Setting it turns on hearsay's tolerance of process pauses, which memberlist lacks. */
   readonly wallClock?: () => number
 }
 
 /** Options for {@link mountMembership}. */
 export interface MembershipSetup extends SwimSetup {
   /**
-   * The settings with which the node joins, or `'manual'` to leave joining to the caller. By default, the first three
-   * nodes are the seeds.
+   * How the node joins the cluster. With `'manual'`, the caller starts the join. By default, the seeds are the first
+   * three nodes.
    */
   readonly joining?: SeedJoinOptions | 'manual'
 }

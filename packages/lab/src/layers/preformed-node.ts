@@ -9,10 +9,11 @@ import type { MountLayers } from './layer-cluster.ts'
  * Returns a function that mounts the nodes of a pre-formed cluster: they run only SWIM, and know all members from the start.
  *
  * The member tables share their common data (docs/decisions/0009), which allows 10^5 nodes. A restarted node knows only
- * the nodes that are running at that time, as if it had already joined. Crashed nodes are left out, so that the
- * restarted node does not reintroduce them to its peers.
+ * the nodes that are running at that time, as if it had already joined. If it knew crashed nodes, it would gossip them
+ * back into the cluster.
  *
- * @param areHearsay - Whether the pause tolerance applies. Each node then stores its own list of all members.
+ * @param areHearsay - Whether the nodes tolerate process pauses, as hearsay does. Each node then stores its own list of
+ *   all members.
  */
 export function preformedNodes(
   nodes: number,

@@ -15,10 +15,7 @@ const HASH_BYTES = 32
 /** The size of Bitcoin's message envelope: network magic, command, length and checksum. */
 export const ENVELOPE_BYTES = 24
 
-/**
- * Returns the size of a relay message in Bitcoin's wire format, including the envelope. Headers, items and bodies count
- * at their actual length. BIP330 messages carry no round number, because connections are reliable.
- */
+/** Returns the size of a relay message in Bitcoin's wire format, including the envelope. */
 export function relayBytes(message: Message, protocol: Protocol): number {
   const isBatch = protocol.id === BATCH_PROTOCOL.id
   return ENVELOPE_BYTES + (isBatch ? batchBytes(message as BatchMessage) : itemBytes(message as AnnounceMessage | Stem))

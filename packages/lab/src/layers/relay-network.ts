@@ -3,7 +3,7 @@ import type { Latency, NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from './layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 
-/** A timeout for responses and streams that is long enough never to fire, in milliseconds. */
+/** A timeout that never fires in a simulation, in milliseconds. */
 export const LONG_TIMEOUT_MS = 3_600_000
 
 /** Options for {@link relayNetwork}. */
@@ -17,8 +17,8 @@ export interface RelayNetworkOptions {
 }
 
 /**
- * Creates a cluster in which every message, whatever its size, arrives after one one-way latency and is never lost.
- * This models Bitcoin's persistent connections, which need no handshake.
+ * Creates a cluster that models Bitcoin's persistent connections. Every message takes the one-way latency, whatever its
+ * size, and no message is lost.
  */
 export function relayNetwork<L>(
   { seed, nodes, latency, bandwidth, onSize }: RelayNetworkOptions,

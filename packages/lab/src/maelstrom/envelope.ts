@@ -31,7 +31,7 @@ export interface Envelope {
   readonly body: Body
 }
 
-/** A line that is not a valid message. It includes the address for an error reply, if that address could be parsed. */
+/** A line that is not a valid message. It includes the address for an error reply, if known. */
 export interface MalformedLine {
   readonly reason: string
   readonly replyTo?: { readonly src: string; readonly dest: string | undefined; readonly msgId: number }

@@ -14,9 +14,8 @@ import { type NodeOptions, nodeOptions } from './options.ts'
 import { UpdateLayer, type UpdateListener } from './update-layer.ts'
 
 /**
- * Repair settings for Maelstrom. Messages are retained five times longer than by default, because partitions can last
- * minutes. Digests are exchanged a third as often, because an intact star overlay loses no messages. Requests wait
- * longer, because at 100 ms latency a missing message is often still in flight.
+ * Repair settings for Maelstrom. Retention is long, because partitions can last minutes. Digests are rare, because an
+ * intact star overlay loses no messages. Requests are delayed, because a missing message is often still in flight.
  */
 const REPAIR: Partial<RepairOptions> = {
   exchangeIntervalMs: 3000,

@@ -128,8 +128,8 @@ export class MaelstromServer {
 }
 
 /**
- * Converts an error to a reply body. Any error other than an `RpcError` is a bug, and gets the code `crash`. That code
- * tells the client that the request may have partly executed.
+ * Converts an error to a reply body. Unexpected errors get the code `crash`, which means that the request may have
+ * partly executed.
  */
 function errorBody(error: unknown): Body {
   if (error instanceof RpcError) return { type: 'error', code: error.code, text: error.message }

@@ -2,13 +2,10 @@ import { type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
 import { packet } from 'hearsay/unstable'
 import { MAX_PARTS } from './peer-wire.ts'
 
-/** The batcher's timer kind. It is too high to collide with the timers of any stack's layers. */
+/** The timer kind of the batcher. It is high, so that it cannot collide with a layer's timer. */
 export const BATCH_TIMER = 0xff00
 
-/**
- * Combines the messages sent to one peer within a short window into one packet. This helps because Maelstrom counts
- * messages, not bytes. In 100 ms, a hub collects several messages for every peer.
- */
+/** Batches the messages for each peer into one packet, because Maelstrom counts packets, not bytes. */
 export class MessageBatcher extends WrappedEnv {
   readonly #env: Env
   readonly #waitMs: number
@@ -26,7 +23,7 @@ export class MessageBatcher extends WrappedEnv {
     this.#onSent = onSent
   }
 
-  /** Packets travel as lines, not datagrams, so there is no size limit. */
+  /** Packets have no size limit, because Maelstrom sends them as lines of text. */
   override get packetBudget(): number {
     return Number.MAX_SAFE_INTEGER
   }

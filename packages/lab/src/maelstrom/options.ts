@@ -3,8 +3,8 @@ import { numbers, resolveOptions } from 'hearsay-common'
 /** Options of a Maelstrom node. */
 export interface NodeOptions {
   /**
-   * How long messages to the same peer are batched, in milliseconds. An update is delayed twice: on its way to the hub,
-   * and on its way from the hub. The default of 5 saves an eighth of the messages at 50 broadcasts per second.
+   * How long a message waits to be batched with others, in milliseconds. Each update waits twice: at its publisher and
+   * at the hub. Default: 5, which saves an eighth of the messages at 50 broadcasts per second.
    */
   readonly batchMs: number
 }

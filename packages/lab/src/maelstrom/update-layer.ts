@@ -4,9 +4,8 @@ import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'
 
 /**
- * The token bucket's burst size and refill rate, in messages. Repair gives up on a message after 4096 newer ones, so a
- * rate of ten per second lets it survive a six-minute partition. If a node publishes faster, its updates wait for up to
- * 100 ms.
+ * The rate limit for publishing, in messages. Repair can recover only the latest 4096 messages. At ten per second, that
+ * covers a six-minute partition.
  */
 const BURST = 50
 const PER_SECOND = 10
@@ -16,10 +15,7 @@ const MAX_UPDATES = 1000
 /** Receives each update published by any node, including this one, exactly once and in any order. */
 export type UpdateListener = (update: Json) => void
 
-/**
- * Publishes updates as messages, and unpacks received messages. While the rate limit allows no more messages, updates
- * are collected into a batch.
- */
+/** Publishes and receives updates. Updates that exceed the rate limit are batched into one message. */
 export class UpdateLayer implements Layer {
   readonly #env: Env
   readonly #repair: BroadcastRepair

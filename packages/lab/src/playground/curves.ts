@@ -18,7 +18,7 @@ export function emptyCurve(id: Curve['id'], title: string, note: string): Curve 
   return { id, title, note, x: { label: 'Time', unit: 's', values: [] }, unit: 'nodes', series: [] }
 }
 
-/** Values that are recorded once per second, from the first second on. */
+/** Values that are recorded once per second, for a chart. */
 export class TimeSeries {
   readonly #rows: (readonly number[])[] = []
   #seconds = 0
@@ -64,7 +64,7 @@ interface SpreadAxis {
   readonly note: string
   /** The distance between two points on the x axis, in the axis unit. Default: 1. */
   readonly step?: number
-  /** The expected number of informed nodes at x = 0, 1, 2 and so on. */
+  /** The expected number of informed nodes at each position on the x axis. */
   readonly theory: readonly number[]
   /** The current position on the x axis. There are no measurements beyond it. */
   readonly current: number
@@ -95,7 +95,10 @@ export function spreadCurve(spread: Spread | undefined, noun: string, axisOf: (s
   return { id: 'spread', title, note, x: { label, unit, values: values.map((x) => x * step) }, unit: 'nodes', series }
 }
 
-/** Plots a spread by hop, beside a flood over a random graph in which each node has `degree` links. */
+/**
+ * Plots how many nodes a message reached at each hop. The theoretical curve is a flood in which each node has `degree`
+ * random links.
+ */
 export function hopCurve(spread: Spread | undefined, degree: number): Curve {
   return spreadCurve(spread, 'message', ({ audience, maxHop }) => ({
     label: 'Path length',

@@ -19,16 +19,13 @@ type Settings = {
 const NAME = 'playground'
 const STEPS = 100
 
-/** A playground model of default nodes that all subscribe to one topic, or all replicate one store. */
+/** A playground model in which all nodes subscribe to one topic, or replicate one store. */
 export class DataModel extends NodeModel {
   readonly #topics: Topic[] = []
   readonly #stores: Promise<ReplicatedStore>[] = []
-  /** For each node, the number of messages or writes that it has received from other nodes since it last started. */
+  /** How many messages or writes each node has received since it last started. */
   readonly #received: number[] = []
-  /**
-   * For each node, the first packet that brought it the latest message: who sent the packet, and when it arrived. Nodes
-   * do not report who relayed a message, so this map supplies that.
-   */
+  /** For each node, the sender and arrival time of the first packet that carries the latest message. */
   readonly #carriers = new Map<number, { readonly from: number; readonly dueAt: number }>()
   #theory: { readonly spread: Spread; readonly byRound: readonly number[] } | undefined
   /** The valid messages or writes that were sent. */

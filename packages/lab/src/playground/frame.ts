@@ -79,9 +79,9 @@ export interface Frame {
   /** Indexes into {@link NODE_STATES}. */
   readonly states: Uint8Array
   /**
-   * What is believed about each node, as indexes into {@link OPINIONS}. If there is an observer, these are its
-   * opinions. Otherwise they summarize all running nodes: `failed` and `left` need a majority, while `quarantined` and
-   * `suspect` need only one node.
+   * Each node's state as other nodes see it, as indexes into {@link OPINIONS}. If an observer is selected, only its
+   * view counts. Otherwise, `failed` and `left` need a majority of the running nodes, and `quarantined` and `suspect`
+   * need one node.
    */
   readonly opinions: Uint8Array
   /** Indexes into {@link HOLDINGS}. */
@@ -93,7 +93,9 @@ export interface Frame {
   /** Each node's side of the partition. All 0 if there is no partition. */
   readonly groups: Uint8Array
   readonly zones: Uint8Array
-  /** The overlay. `kind` holds indexes into {@link EDGE_KINDS}. Passive views are included only for the observer. */
+  /**
+   * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Only the observer's passive links are included.
+   */
   readonly edges: { readonly from: Uint16Array; readonly to: Uint16Array; readonly kind: Uint8Array }
   /** A sample of at most 600 of the packets in flight. */
   readonly packets: {
@@ -101,7 +103,7 @@ export interface Frame {
     readonly to: Uint16Array
     /** Indexes into {@link PACKET_KINDS}. */
     readonly kind: Uint8Array
-    /** From 0 at the sender to 1 at the receiver. A lost packet disappears at 0.5. */
+    /** How far each packet has traveled, from 0 (sender) to 1 (receiver). A lost packet disappears at 0.5. */
     readonly progress: Float32Array
     /** 1 for a packet that is lost. */
     readonly lost: Uint8Array

@@ -17,7 +17,7 @@ import type { Edge, Model, ModelView, Scene } from './scene.ts'
 type Settings = { readonly degree: number; readonly scoring: boolean }
 
 /**
- * The topic's scoring. Only invalid messages affect a score, because a playground topic has too little traffic to score
+ * The topic's score settings. Only invalid messages count, because the playground has too little traffic to score
  * deliveries.
  */
 const SCORES = topicScoreOptions({
@@ -66,10 +66,7 @@ export class GossipSubModel extends OverlayModel<GossipSub> implements Model {
     this.#announce(node, true)
   }
 
-  /**
-   * Returns the model's part of a frame. A peer with a negative score is kept out of the mesh, and is shown as
-   * quarantined.
-   */
+  /** Returns the data to display. A peer with a negative score is shown as quarantined. */
   override view(observer: number | undefined): ModelView {
     const opinions = new Uint8Array(this.#graph.length)
     for (const node of observer === undefined ? this.scene.running : [observer]) {

@@ -18,7 +18,7 @@ export function payloadsIn({ payload, rumors, publish }: Carrier): Uint8Array[] 
   return rumors?.flatMap((rumor) => rumor.payload ?? []) ?? publish?.map(({ data }) => data) ?? []
 }
 
-/** The common part of the models whose nodes consist of protocol layers only. */
+/** The base class for models whose nodes run only protocol layers. */
 export class LayerModel<L> {
   readonly sim: Simulation
   protected readonly scene: Scene

@@ -182,10 +182,7 @@ export class MemberViews {
     log.add('ok', `All running nodes know that ${nodeName(member)} has failed, ${formatMs(now - at)} after its crash.`)
   }
 
-  /**
-   * Plots how the latest crash was detected. The theoretical curve assumes that a member is probed at random times, on
-   * average once per probe interval. It also assumes that a probe takes a whole interval to fail.
-   */
+  /** Plots how many nodes have detected the latest crash over time, next to SWIM's theoretical mean. */
   #detectionCurve(): Curve {
     const { now, run } = this.#scene
     if (this.#detection === undefined)

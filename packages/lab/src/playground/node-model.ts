@@ -28,12 +28,9 @@ const EXTENSIONS = [
   'notifySuspects',
   'rollCall',
 ]
-/**
- * The number of members that a restarted node contacts to join. It is also the number of members to which a lying node
- * sends each accusation.
- */
+/** How many members a node contacts when it rejoins or sends a false accusation. */
 const CONTACTS = 3
-/** memberlist's message types, and the layouts of the memberlist and strict mode headers. */
+/** Message types and byte positions that are needed to read a packet's headers. */
 const WIRE = { compound: 7, checksum: 12, checksumBytes: 5, signatureAt: 16, receiverBytes: 8 }
 const KINDS: Readonly<Record<number, PacketKind>> = {
   0: 'probe',
@@ -46,14 +43,14 @@ const KINDS: Readonly<Record<number, PacketKind>> = {
   8: 'gossip',
 }
 
-/** Default nodes in the virtual cluster, which know each other from the start. Subclasses add an application. */
+/** A model of full hearsay nodes that know each other from the start. Subclasses add an application. */
 export class NodeModel implements Model {
   readonly sim: Simulation
   readonly roundMs: number
   readonly idleRate: number
   protected readonly scene: Scene
   protected readonly net: VirtualNetwork
-  /** The latest node on each machine, even if it has closed. */
+  /** Each machine's most recently started node, which may have closed. */
   protected readonly nodes: PlaygroundNode[] = []
   readonly #contexts: PluginContext[] = []
   readonly #settings: Settings
@@ -164,7 +161,7 @@ export class NodeModel implements Model {
     }
   }
 
-  /** Logs a task's failure, unless its node has closed. An unexpected error ends the run. */
+  /** Logs a task's `HearsayError`, except `ERR_CLOSED`. Any other error ends the run. */
   protected background(node: number, task: Promise<unknown>): void {
     task.catch((error: unknown) => {
       if (!(error instanceof HearsayError)) {

@@ -11,10 +11,7 @@ import type { Edge, ModelView, Scene } from './scene.ts'
 /** The number of messages shown in the cost chart. */
 const MAX_COSTS = 40
 
-/**
- * The environment of a dissemination layer. While its node is set to misbehave with `withhold`, it drops the payloads
- * that the node would forward.
- */
+/** An `Env` that drops forwarded payloads while its node has the `withhold` lie. */
 export class WithholdingEnv extends WrappedEnv {
   readonly #scene: Scene
 
@@ -30,7 +27,7 @@ export class WithholdingEnv extends WrappedEnv {
   }
 }
 
-/** The common part of the models that broadcast over an overlay in which each node has about `degree` links. */
+/** The base class for models that broadcast over an overlay. */
 export abstract class OverlayModel<L> extends LayerModel<L> {
   readonly roundMs = 1000
   readonly #degree: number
@@ -86,8 +83,7 @@ export abstract class OverlayModel<L> extends LayerModel<L> {
   protected abstract linksOf(node: number, isObserver: boolean): Edge[]
 
   /**
-   * Tells each of `peers` that its connection to `node` has changed. The event arrives before any packet that `node`
-   * sends now.
+   * Sends `peers` an event about their connection to `node`. The event arrives before any packet that `node` sends now.
    */
   protected notify(node: number, peers: readonly number[], event: LayerEvent): void {
     const { sim, scene } = this

@@ -25,7 +25,7 @@ export class Packets {
   #packets: Packet[] = []
   #purgeAt = 0
 
-  /** @param delayMs - For a lost packet, the time that it would have taken. */
+  /** @param delayMs - The packet's travel time, even if the packet is lost. */
   add(now: number, from: number, to: number, content: PacketContent, delayMs: number, isLost: boolean): void {
     if (isLost) this.lost++
     if (now >= this.#purgeAt) {
@@ -37,10 +37,7 @@ export class Packets {
       this.#packets.push({ id, from, to, content, sentAt: now, delayMs, isLost, kind: undefined })
   }
 
-  /**
-   * Returns a sample of the packets in flight. Packets are chosen by a hash of their id, so consecutive frames show
-   * mostly the same ones.
-   */
+  /** Returns a sample of the packets in flight. Consecutive samples contain mostly the same packets. */
   sample(now: number, kindOf: (content: PacketContent) => PacketKind): Frame['packets'] {
     const all = this.#inFlight(now)
     const share = all.length <= MAX_SHOWN ? 1 : (0.9 * MAX_SHOWN) / all.length

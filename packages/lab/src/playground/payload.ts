@@ -20,8 +20,8 @@ export function verdictOn(payload: Uint8Array): 'accept' | 'reject' {
 }
 
 /**
- * Returns whether `bytes` contain the payload of message `id`, or any payload if `id` is omitted. This works because
- * virtual nodes do not really encrypt.
+ * Returns whether `bytes` contain the payload of message `id`, or any payload if `id` is omitted. Simulated nodes do
+ * not encrypt, so payloads are visible in packets.
  */
 export function containsPayload(bytes: Uint8Array, id?: number): boolean {
   for (let at = bytes.indexOf(MARK[0]); at !== -1; at = bytes.indexOf(MARK[0], at + 1)) {

@@ -14,8 +14,8 @@ export interface SeekOptions {
 const SEEK_SLICE_MS = 40
 
 /**
- * An interactive simulation. Its trace hash depends only on {@link run} and {@link nowMs}. Calls may overlap: they take
- * effect one after the other.
+ * An interactive simulation. The same {@link run} and {@link nowMs} always give the same trace hash. Concurrent calls
+ * take effect one after the other.
  *
  * @example
  * import { Playground } from './playground.ts'
@@ -67,7 +67,10 @@ export class Playground {
     return this.#enqueue(() => this.#advance(this.#simulator, this.#clamp(toMs), budgetMs))
   }
 
-  /** Advances to the next log entry, the next hop of the latest message, or the next round. Rumors advance by rounds. */
+  /**
+   * Advances to the next log entry, hop of the latest message, or round, whichever comes first. With rumors, it always
+   * advances to the next round.
+   */
   step(): Promise<void> {
     return this.#enqueue(() => {
       const { scene, model } = this.#simulator
@@ -78,8 +81,8 @@ export class Playground {
   }
 
   /**
-   * Goes to any virtual time, and lets other tasks run meanwhile. An earlier time is reached by replaying the run from
-   * its start, and later actions are kept.
+   * Moves to any virtual time without blocking the event loop. To move backward, it replays the run from the start.
+   * Actions after the target time are kept.
    *
    * @throws The signal's reason if it aborts. A backward seek then has no effect, and a forward seek stops where it is.
    */
@@ -119,8 +122,9 @@ export class Playground {
   }
 
   /**
-   * Returns what each node believes about every node, as indexes into `OPINIONS` with one row per observer. If an
-   * observer is not running, its whole row is `unknown`. Returns undefined if the protocol has no member list.
+   * Returns a matrix of every node's opinion of every node, as indexes into `OPINIONS`. Each row holds one node's
+   * opinions, which are all `unknown` if that node is not running. Returns undefined if the protocol has no member
+   * list.
    */
   matrix(): Uint8Array | undefined {
     return this.#simulator.model.matrix?.()

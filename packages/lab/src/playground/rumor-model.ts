@@ -88,8 +88,8 @@ export class RumorModel extends LayerModel<Rumor> implements Model {
   }
 
   /**
-   * Returns the theoretical curve. Its loss rate accounts for pulls, which need two packets, and for calls to nodes
-   * that are down.
+   * Returns the expected number of informed nodes after each round, allowing for packet loss and for nodes that are
+   * down.
    */
   #theory(nodes: number): number[] {
     const { mode, stop, fanout, k } = this.#settings
@@ -105,7 +105,7 @@ export class RumorModel extends LayerModel<Rumor> implements Model {
   }
 }
 
-/** Returns a peer sampler that builds its peer list only on demand, because 5,000 nodes cannot each keep a list. */
+/** Returns a peer sampler that is weighted by zone. It stores no peer list, to save memory with 5,000 nodes. */
 function zoneSampler(env: Env, zones: Uint8Array): PeerSampler {
   const everyPeer = {
     get neighbors(): PeerId[] {

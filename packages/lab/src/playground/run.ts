@@ -75,7 +75,7 @@ export const LIMITS = {
   zones: 8,
   latencyMs: 2000,
   delayMs: 5000,
-  /** The maximum total number of node references in a run's actions. */
+  /** How many node indexes a run's actions may list in total. */
   namedNodes: 20_000,
   linkLength: 200_000,
 } as const

@@ -34,18 +34,18 @@ export interface Model {
   send?(node: number, payload: Uint8Array): void
   /** Called for each packet that is sent. `dueAt` is the packet's arrival time, or `Infinity` if the packet is lost. */
   onSend?(from: number, to: number, content: PacketContent, dueAt: number): void
-  /** Makes a node send a false accusation. Called every half second for each node that is set to the `accuse` lie. */
+  /** Makes a node send a false accusation. Called every half second for each node whose lie is `accuse`. */
   accuse?(node: number): void
   /** Called every second, to record time series. */
   sample?(): void
   kindOf(content: PacketContent): PacketKind
   isSpreading?(node: number): boolean
   matrix?(): Uint8Array
-  /** Returns the model's part of a frame. It must not affect the simulation. */
+  /** Returns the data to display. It must not affect the simulation. */
   view(observer: number | undefined): ModelView
 }
 
-/** The state that a model shares with the code that applies the actions. */
+/** The state that a model and the simulator share. */
 export class Scene {
   readonly run: Run
   readonly log: EventLog = new EventLog(() => this.now)

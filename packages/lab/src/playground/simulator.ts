@@ -16,10 +16,10 @@ import type { Action, Command, ProtocolId, Run } from './run.ts'
 import { type Model, Scene } from './scene.ts'
 import { Spread } from './spread.ts'
 
-/** The interval at which lying nodes send accusations. Time series are sampled at every other tick. */
+/** The interval between false accusations by a lying node. Charts get a new sample every two intervals. */
 const TICK_MS = 500
 const BURST_MS = 1000
-/** The simulated CPU time per packet at full speed. For a slow node, this time is divided by the node's CPU share. */
+/** The simulated CPU time that a node needs per packet, unless it is slowed down. */
 const SERVICE_MS = 0.05
 
 const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
@@ -36,9 +36,8 @@ const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
 /**
  * Applies a run's actions to a model. It can only move forward in time.
  *
- * An action is not an event of the simulation. It is applied from outside, once all events and promise callbacks of its
- * millisecond have run. The result is therefore the same regardless of when the action was added, or how the run was
- * split into `advance()` calls.
+ * Each action is applied after all events and promise callbacks of its millisecond. This makes a replay give the same
+ * result as the interactive run, however `advance()` is called.
  */
 export class Simulator {
   readonly scene: Scene

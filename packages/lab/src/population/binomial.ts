@@ -5,9 +5,8 @@ import { exp, ln, ln1p, randomFloat53 } from 'hearsay-common'
  *
  * With fewer than 10 expected successes it uses inversion (Kachitvichyanukul and Schmeiser, "Binomial random variate
  * generation", CACM 1988, algorithm BINV). Otherwise it uses transformed rejection with a squeeze (Hörmann, "The
- * generation of binomial random variates", JSCS 1993, algorithm BTRS). The probability ratio in BTRS follows Loader,
- * "Fast and accurate computation of binomial probabilities" (2000), because differences of log-factorials lose all
- * precision at 10^12 trials.
+ * generation of binomial random variates", JSCS 1993, algorithm BTRS). Log-factorials are too imprecise at 10^12
+ * trials, so probabilities follow Loader, "Fast and accurate computation of binomial probabilities" (2000).
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @param trials - The number of trials, up to 10^15.

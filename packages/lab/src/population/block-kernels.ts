@@ -1,10 +1,10 @@
 /**
- * The inner loops of the `blocks` engine. Each call processes one block of bits, so the data stays in the CPU cache.
- * Short calls also help V8, which is worse at optimizing a loop that is already running.
+ * The inner loops of the `blocks` engine. Each call processes one block of bits, so the data stays in the CPU cache. V8
+ * also optimizes many short calls better than one long loop.
  *
  * The generator is xoshiro128+ (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018), inlined
- * because a call per word would cost more than the word. Its lowest bit is a 128-bit linear recurrence, which is
- * harmless here: a node uses only about ten consecutive outputs, and positions come from the upper bits.
+ * for speed. Its lowest bit is statistically weak. That is harmless here: each node uses only about ten outputs, and
+ * positions come from the upper bits.
  */
 export class BlockKernels {
   /** The generator's state. */
@@ -19,8 +19,8 @@ export class BlockKernels {
    * Samples Bernoulli bits: for each bit that is clear in `known`, sets the bit in `out` with a given probability.
    *
    * Each node compares a uniform random number with the probability, one binary digit at a time. The first differing
-   * digit decides, and one random word supplies a digit for 32 nodes. Two words are processed together, because the
-   * loop's exit is unpredictable and a branch misprediction costs more than a few extra samples.
+   * digit decides, and one random word supplies a digit for 32 nodes. The loop handles two words at once, to reduce
+   * branch mispredictions.
    *
    * @param digits - The probability's binary digits, most significant first, as masks (0 or -1).
    * @returns The number of bits set.

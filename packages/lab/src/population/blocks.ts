@@ -27,8 +27,8 @@ const MAX_NODES = 0x40000000
 const BLOCK_WORDS = 4096
 const BLOCK_NODES = BLOCK_WORDS * 32
 /**
- * The probability of being reached in a round at which the sampling method changes. At or above it, one bit is sampled
- * for every node. Below it, the reached nodes are picked one by one.
+ * If a round reaches a node with at least this probability, all nodes are sampled. Below it, the reached nodes are
+ * picked one by one.
  */
 const DENSE = 1 / 8
 /** The maximum number of fractional bits of a double in [1/32, 1). */
@@ -51,8 +51,8 @@ interface Round {
 
 interface Dense {
   /**
-   * The Poisson distribution of pushes per node. Its mean is deliberately low, so that the pushes sampled for a block
-   * almost never outnumber the block's actual pushes.
+   * The Poisson distribution of pushes per node. Its mean is set low, because a sample with too many pushes must be
+   * redrawn.
    */
   readonly pushes: PoissonLoad
   /** The probability that a node gets a response or a push. */
@@ -65,7 +65,7 @@ class BlockRun {
   readonly #record: SpreadRecorder
   readonly #random: () => number
   readonly #kernels: BlockKernels
-  /** One bit per initially uninformed node. The initially informed nodes need none. */
+  /** Whether each node is informed, one bit per node. The initially informed nodes are left out. */
   readonly #bits: Int32Array
   readonly #outside: number
   readonly #scratch: Int32Array = new Int32Array(BLOCK_WORDS)
@@ -109,10 +109,7 @@ class BlockRun {
     this.#record.round(this.#informed)
   }
 
-  /**
-   * Computes the probabilities of the current round. Calls to informed nodes have no effect, so all informed callers
-   * can be treated as choosing from the same `nodes - 1` peers.
-   */
+  /** Computes the probabilities of the current round. */
   #probabilities(): Round {
     const { nodes, fanout, loss, mode } = this.#options
     const answer = mode === 'push' ? 0 : ((1 - loss) * this.#informed) / (nodes - 1)
@@ -156,11 +153,7 @@ class BlockRun {
     return merge(this.#bits, from, this.#scratch, words)
   }
 
-  /**
-   * Samples a block in which many nodes get a response or a push. As in `distinctHits`, each node first gets a Poisson
-   * number of pushes. If the total is too high, the sample is redrawn. Otherwise, the remaining pushes are thrown one
-   * by one.
-   */
+  /** Samples a block in which many nodes get a response or a push. It uses the same method as `distinctHits`. */
   #manyReached({ pull, answer }: Round, { pushes, reached, digits }: Dense, target: Target): number {
     const { from, words, size, balls, known } = target
     for (;;) {
@@ -175,7 +168,7 @@ class BlockRun {
     }
   }
 
-  /** Samples the total number of responses that `pulled` callers receive, given that each receives at least one. */
+  /** Samples the total number of responses to `pulled` callers. Each caller is known to get at least one. */
   #responsesTo(pulled: number, answer: number): number {
     const { fanout } = this.#options
     let responses = pulled

@@ -1,8 +1,8 @@
 import { ceilLog2, exp, ln } from 'hearsay-common'
 
 /**
- * Returns the fraction of a large population that rumor mongering never reaches, if a node stops with probability 1/k
- * after each unnecessary contact. It solves s = e^{-(k+1)(1-s)} (Demers et al. 1987, section 1.4).
+ * Returns the fraction of a large population that a rumor never reaches. A node stops with probability 1/k whenever it
+ * calls an informed node. The result solves s = e^{-(k+1)(1-s)} (Demers et al. 1987, section 1.4).
  *
  * @example
  * rumorResidue(1) // 0.2032
@@ -33,9 +33,9 @@ export function finalResidue(r: number): number {
 }
 
 /**
- * Returns the fraction of nodes reached if every node forwards a message once to `fanout` peers, provided that it does
- * not die out early. It solves x = 1 - e^{-fx} (Kermarrec, Massoulié, Ganesh, "Probabilistic reliable dissemination in
- * large-scale systems", TPDS 2003).
+ * Returns the fraction of nodes that a message reaches if every node forwards it once to `fanout` peers. It assumes
+ * that the message does not die out early. The result solves x = 1 - e^{-fx} (Kermarrec, Massoulié, Ganesh,
+ * "Probabilistic reliable dissemination in large-scale systems", TPDS 2003).
  *
  * @param fanout - With packet loss, multiply it by the fraction of calls that arrive.
  * @example

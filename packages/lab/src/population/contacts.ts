@@ -77,8 +77,8 @@ class ContactRun {
   }
 
   /**
-   * Samples this round's calls. In push mode, only active nodes call. With pull, every node calls, because it cannot
-   * know whether there is an update.
+   * Samples this round's calls. In push mode, only nodes that spread the rumor call. In the other modes, uninformed
+   * nodes call too.
    */
   #sampleCalls(round: number): void {
     const { fanout, loss } = this.#options

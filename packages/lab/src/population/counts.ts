@@ -4,10 +4,7 @@ import { distinctHits } from './occupancy.ts'
 import { type SpreadOptions, type StopRule, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'
 import { SpreadRecorder, type SpreadResult } from './result.ts'
 
-/**
- * Returns whether the `counts` engine supports these options. The engine requires that nodes with the same counter
- * value are interchangeable.
- */
+/** Returns whether the `counts` engine supports these options. */
 export function isCountable(options: SpreadOptions): boolean {
   const { mode, fanout, stop, maxIncomingCalls } = resolveSpreadOptions(options)
   if (maxIncomingCalls !== Number.POSITIVE_INFINITY || stop.kind === 'median-counter') return false
@@ -16,9 +13,9 @@ export function isCountable(options: SpreadOptions): boolean {
 }
 
 /**
- * The `counts` engine. On a complete graph nodes are exchangeable, so the number of informed nodes is a Markov chain,
- * and a round costs a few binomial samples for any population size. Results have the same distribution as those of
- * `contacts`, but differ for a given seed.
+ * The `counts` engine: tracks how many nodes are informed, not which ones. A round takes a few binomial samples,
+ * whatever the population size. Results have the same distribution as with the `contacts` engine, but differ for a
+ * given seed.
  *
  * @throws RangeError if {@link isCountable} is false.
  */
@@ -122,7 +119,7 @@ class CountChain {
   }
 }
 
-/** The active nodes that share a counter value, and the outcome of their calls. */
+/** A group of active nodes whose stop counters are equal, and the outcome of their calls. */
 interface Cohort {
   readonly activeCount: number
   readonly counter: number

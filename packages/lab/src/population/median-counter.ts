@@ -12,21 +12,15 @@ import type { StopPolicy } from './population.ts'
 export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number
   /**
-   * Each node's state: 0 is uninformed, 1 to ctrMax are the B states, and `SILENT` is D. Other values are state C, and
-   * count the rounds spent in it.
+   * Each node's state. 0 is uninformed, 1 to ctrMax are the B states, and `SILENT` is D. Any other value counts the
+   * rounds in state C.
    */
   readonly #state: Uint8Array
-  /**
-   * Each node's tally for this round. A peer whose state is at least as advanced as the node's adds 1, and any other
-   * peer subtracts 1.
-   */
+  /** Each node's tally for this round: +1 for each peer in the same or a later state, and -1 for any other peer. */
   readonly #ahead: Int32Array
   /** For each uninformed node, whether it received the rumor from a node in state B. */
   readonly #informedByB: Uint8Array
-  /**
-   * Whether the first round has ended. A node that is activated earlier is one of the initially informed nodes, and
-   * starts in state B-1.
-   */
+  /** Whether the first round has ended. Nodes that are activated before then start in state B-1. */
   #hasBegun = false
 
   constructor(ctrMax: number, nodes: number) {

@@ -4,9 +4,9 @@ import { binomial } from './binomial.ts'
 /**
  * Samples exactly how many distinct bins are hit when `balls` balls are thrown uniformly into `bins` bins.
  *
- * Independent Poisson loads, conditioned on their sum N, are distributed like N thrown balls. The function samples the
- * hit bins and N with a mean slightly below `balls`, and rejects the sample if N is too large. Of the remaining balls,
- * those that land in empty bins form a smaller instance of the same problem.
+ * It gives each bin a Poisson number of balls, aiming for a total slightly below `balls`. This is equivalent to
+ * throwing that total. If the total exceeds `balls`, it samples again. It then repeats these steps for the remaining
+ * balls and the empty bins.
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @example
@@ -28,8 +28,8 @@ export function distinctHits(random: () => number, balls: number, bins: number):
 /** Up to this many balls are thrown individually. */
 const FEW = 24
 /**
- * The maximum mean number of balls per bin in one step. It is high enough that every bin is hit, and low enough that
- * e^-MAX_LOAD does not underflow.
+ * The maximum mean number of balls per bin in one step. This load already fills every bin, and a much higher one would
+ * make e^-load underflow.
  */
 const MAX_LOAD = 100
 
@@ -48,10 +48,7 @@ function poissonHits(random: () => number, balls: number, bins: number): [hit: n
   }
 }
 
-/**
- * Returns a Poisson mean whose samples rarely exceed `balls`. The choice affects only speed, because a sample above
- * `balls` is redrawn.
- */
+/** Returns a Poisson mean whose samples rarely exceed `balls`. */
 export function safePoissonMean(balls: number): number {
   return Math.max(0.5 * balls, balls - 4 * Math.sqrt(balls))
 }
@@ -93,8 +90,5 @@ function poissonTails(mean: number): number[] {
   return probabilities
 }
 
-/**
- * Probabilities below this are ignored. Even with 10^15 bins, an event with this probability occurs only once in 10^15
- * rounds.
- */
+/** Probabilities below this are ignored. */
 const NEGLIGIBLE = 1e-30

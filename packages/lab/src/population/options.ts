@@ -27,7 +27,7 @@ export interface SpreadOptions {
   /** The population size, from 2 to 10^15. */
   readonly nodes: number
   readonly mode: SpreadMode
-  /** Calls per caller per round, each to an independently chosen peer. From 1 to 100; defaults to 1. */
+  /** How many random peers each caller calls per round, chosen independently. From 1 to 100; defaults to 1. */
   readonly fanout?: number
   /** The probability that a call fails in both directions. At least 0 and below 1; defaults to 0. */
   readonly loss?: number
@@ -99,8 +99,5 @@ const STOP_KINDS: readonly StopRule['kind'][] = [
   'median-counter',
 ]
 
-/**
- * The largest population. Up to this size, node counts are exact in a double, but call counts summed over many rounds
- * may lose their last digit.
- */
+/** The largest population. Node counts up to this size are exact in a double. */
 const MAX_NODES = 1_000_000_000_000_000

@@ -1,14 +1,11 @@
 /**
- * Picks a uniformly random peer for many callers at once. Inlines xoshiro128** 1.1 (see base/rng.ts) and uses Lemire's
- * method ("Fast random integer generation in an interval", 2019), which is exact in a double.
+ * Picks a uniformly random peer for each of many callers. It uses xoshiro128** 1.1 (see base/rng.ts) and Lemire's
+ * method ("Fast random integer generation in an interval", 2019).
  */
 export class PeerBatchSampler {
   readonly #state: Int32Array
   readonly #others: number
-  /**
-   * The threshold of Lemire's method. To avoid bias, a random product is rejected if its lower half is below this
-   * value.
-   */
+  /** Lemire's method rejects samples below this threshold, to avoid bias. */
   readonly #rejectionThreshold: number
 
   /**
@@ -26,10 +23,7 @@ export class PeerBatchSampler {
     for (let from = 0; from < count; from += CHUNK) this.#chunk(callers, peers, from, Math.min(count, from + CHUNK))
   }
 
-  /**
-   * Samples one chunk of the callers. The work is split into short calls because V8 is worse at optimizing a loop that
-   * is already running.
-   */
+  /** Samples peers for one chunk of the callers. V8 optimizes many short calls better than one long loop. */
   #chunk(callers: Int32Array, peers: Int32Array, from: number, to: number): void {
     const state = this.#state
     const others = this.#others

@@ -8,18 +8,15 @@ export type DelayRange = readonly [min: number, max: number]
 export interface SeedJoinOptions {
   /** Well-known peers, which may include this node. */
   readonly seeds: readonly PeerId[]
-  /** The delay between attempts while no other live member is known. */
+  /** The delay between join attempts while the node knows no other live member. */
   readonly alone: DelayRange
-  /**
-   * The delay between checks of the seeds once another live member is known. If omitted, the seeds are not checked
-   * again.
-   */
+  /** The delay between join attempts once the node knows another live member. If omitted, the attempts stop. */
   readonly later?: DelayRange
 }
 
 /**
- * Contacts every seed that is missing from the live members, so that separately formed clusters merge. It retries often
- * while the node is alone, and occasionally afterwards. In the simulator, it replaces a real node's rejoin logic.
+ * Periodically joins every seed that is not a live member, so that separate clusters merge. The simulator uses it in
+ * place of a real node's rejoin logic.
  */
 export class SeedJoiner implements Layer {
   readonly #env: Env

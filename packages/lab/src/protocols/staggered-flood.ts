@@ -23,9 +23,8 @@ export const FLOOD_PROTOCOL: Protocol<FloodMessage, FloodEvent> = defineProtocol
 })
 
 /**
- * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node sends each new payload in full to its
- * neighbors, skipping those that sent it the payload. Payloads are never forgotten, so this layer suits only
- * simulations.
+ * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node sends each new payload to every neighbor that
+ * has not sent it that payload. The layer keeps all payloads forever, so use it only in simulations.
  */
 export class StaggeredFlood implements Layer<FloodMessage> {
   readonly #env: Env<FloodMessage, FloodEvent>

@@ -54,10 +54,7 @@ type ChromeEvent = Readonly<Record<string, unknown>>
 
 const NODES_PROCESS = 1
 const FAULTS_PROCESS = 2
-/**
- * `STATES` gives the node state that each kind of trace entry starts. `STATE_ENDS` gives the node state that each kind
- * ends.
- */
+/** The node state that begins with each kind of trace entry. */
 const STATES: Readonly<Partial<Record<TraceKind, string>>> = { crash: 'down', pause: 'paused', hold: 'messages held' }
 const STATE_ENDS: Readonly<Partial<Record<TraceKind, string>>> = {
   start: 'down',
@@ -89,8 +86,8 @@ class ChromeWriter {
   }
 
   /**
-   * Updates a node's state from an entry, without exporting the entry. A state that starts before the exported time
-   * range may last into that range.
+   * Updates a node's state without exporting the trace entry. A node that crashed before the exported time range must
+   * still appear as down.
    */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]

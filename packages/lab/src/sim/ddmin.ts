@@ -6,8 +6,8 @@ export interface MinimizedList<T> {
 }
 
 /**
- * A generator that tests a sublist, and yields each run that it needs. It returns whether the sublist fails, or
- * undefined to stop the search.
+ * Tests whether a sublist fails. The generator yields runs for the caller to execute, and returns undefined to stop the
+ * search.
  */
 type Test<T, Step, Result> = (part: readonly T[]) => Generator<Step, boolean | undefined, Result>
 

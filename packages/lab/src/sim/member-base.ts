@@ -4,9 +4,8 @@ import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 /**
  * The initial member list that all nodes of a simulated cluster share, with every member alive.
  *
- * Each node stores its differences from this list in typed arrays. A member's row gets an index in those arrays (a
- * slot) when any node first changes the row. Updates reach every node, so each node uses most slots. New members get
- * rows after the initial members.
+ * Each member has a row in this list. Each node stores its changes to the rows in its own typed arrays. A slot is an
+ * index into those arrays, and is the same on all nodes. A row gets its slot when any node first changes the row.
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
@@ -14,15 +13,12 @@ export class MemberBase {
   readonly size: number
   readonly #names: string[] = []
   readonly #rows = new Map<string, Row>()
-  /**
-   * The numeric fields of each row, stored adjacently to share a cache line. See {@link SLOT} and the constants after
-   * it.
-   */
+  /** The numeric fields of all rows, in one array for cache locality. */
   #cells: Int32Array
   readonly #slotRows: Row[] = []
-  /** A cache of the last member view created for each slot and state. Most nodes need the same view. */
+  /** Caches member views by slot and state, so that nodes can share them. */
   readonly #lastViews: (MemberView | undefined)[] = []
-  /** The number assigned to each update. The key is the message object, which all simulated receivers share. */
+  /** The number of each update, by message object. All simulated receivers get the same object. */
   readonly #updateNumbers = new WeakMap<Message, number>()
   #updateCount = 0
 
@@ -123,10 +119,7 @@ export class MemberBase {
   }
 }
 
-/**
- * Returns a frozen copy of a view. It copies field by field, because V8 gives each frozen spread copy its own hidden
- * class.
- */
+/** Returns a frozen copy of a view. Do not use spread here: V8 would give every frozen copy its own hidden class. */
 function frozen({ node, peer, meta, incarnation, state, versions }: MemberView): MemberView {
   return Object.freeze({ node, peer, meta, incarnation, state, versions })
 }

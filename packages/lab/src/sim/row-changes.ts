@@ -1,9 +1,6 @@
 import type { Suspicion } from 'hearsay/unstable'
 
-/**
- * The ways in which one node's member table differs from the shared member list. Each changed row has a slot of 21
- * bytes. Slots are assigned in order of first change, so recently changed rows are adjacent in memory.
- */
+/** Stores how one node's member table differs from the shared member list. Each changed member takes a 21-byte slot. */
 export class RowChanges {
   #codes: Uint8Array = new Uint8Array(0)
   #incarnations: Uint32Array = new Uint32Array(0)
@@ -55,8 +52,7 @@ export class RowChanges {
   }
 
   /**
-   * Grows the three arrays, which share one buffer, to include `slot`. It adds only 25% of spare capacity, because
-   * every simulated node has its own arrays.
+   * Grows the arrays to include `slot`. Spare capacity is only 25%, because every simulated node has its own arrays.
    */
   #grow(slot: number): void {
     const length = Math.max(8, Math.ceil((slot + 1) * 1.25))

@@ -20,8 +20,8 @@ import { RowChanges } from './row-changes.ts'
 const CAPACITY = 1 << 13
 
 /**
- * Tracks which recent updates a simulated node has seen, with one bit per update. Each update arrives about twenty
- * times, so handling duplicates is most of the work in a large cluster with failures.
+ * Tracks which recent updates a simulated node has seen, so that it can skip duplicates cheaply. Each update arrives
+ * about twenty times.
  */
 export class SeenUpdates {
   readonly #bits = new Bitset(256)
@@ -52,11 +52,11 @@ interface Identity {
 }
 
 /**
- * A simulated node's member table, stored as differences from a base that all nodes share. With it, 100,000 nodes with
- * full tables need megabytes instead of a hundred gigabytes, and hot data stays in the CPU cache.
+ * A simulated node's member table. It stores only its differences from a member list that all nodes share. As a result,
+ * 100,000 nodes need megabytes instead of a hundred gigabytes.
  *
- * Unlike in {@link MemberTable}, the probe order is a computed random permutation, and new members are probed at the
- * end of the pass.
+ * Unlike {@link MemberTable}, it computes a random probe order instead of storing one. New members come last in that
+ * order.
  */
 export class SharedMemberTable implements Members {
   readonly #base: MemberBase
@@ -64,8 +64,8 @@ export class SharedMemberTable implements Members {
   #changes: RowChanges | undefined
   #identities: Map<Row, Identity> | undefined
   /**
-   * The updates that this node has seen. Cleared when a member becomes alive or is removed, because old messages may
-   * then apply again.
+   * The updates that this node has seen. The set is cleared when a member becomes alive or is removed, because a
+   * repeated update may then have an effect.
    */
   #seen: SeenUpdates | undefined
   #order: Permutation | undefined
@@ -336,8 +336,8 @@ export class SharedMemberTable implements Members {
 }
 
 /**
- * The member state for each state code. Code 0 means that the row is unchanged, and the live states come next.
- * `suspect` appears twice, because a settled suspicion has its own code. The code after the last state is `REMOVED`.
+ * The member state for each state code. Code 0 means unchanged. The second `suspect` is `SETTLED`: a suspicion that
+ * further suspect messages cannot change.
  */
 const STATES: readonly (MemberState | undefined)[] = [undefined, 'alive', 'suspect', 'suspect', 'dead', 'left']
 const UNCHANGED = 0

@@ -23,7 +23,7 @@ function simplerFaults(fault: Fault): Fault[] {
     : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** When shrinking a fault that repeats forever, only repetition counts below this limit are tried. */
+/** Shrinking replaces an endless repetition with repetition counts below this limit. */
 const MAX_TIMES = 1024
 
 function lessFrequent(every: Repetition): Repetition[] {
@@ -123,7 +123,10 @@ export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResul
   return step.value
 }
 
-/** Like {@link shrink}, for runs that are asynchronous. Yields each candidate, and expects its outcome in return. */
+/**
+ * Like {@link shrink}, but for asynchronous runs. The caller runs each yielded candidate, and passes the outcome to
+ * `next()`.
+ */
 export function shrinkSteps(
   failing: ShrinkCase,
   options: Omit<ShrinkOptions, 'run'>,

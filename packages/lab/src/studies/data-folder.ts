@@ -48,7 +48,7 @@ export class CsvRow {
 export class DataFolder {
   /** The files that were read. */
   readonly realFiles: Set<string> = new Set()
-  /** The files whose data the study had to generate, because no data folder was given. */
+  /** The data files that were replaced by generated input, because no data folder was given. */
   readonly generatedFiles: Set<string> = new Set()
   readonly #directory: string | undefined
 

@@ -59,8 +59,7 @@ export interface StudyNetwork {
 }
 
 /**
- * The base class of both the virtual and the loopback network. It implements their waiting methods on top of one timer
- * method.
+ * The base class of the virtual and loopback networks. It builds `setInterval`, `sleep` and `until` on `setTimeout`.
  */
 export abstract class NetworkClock {
   abstract readonly now: number

@@ -14,9 +14,8 @@ export type Trial = (
 ) => Promise<Omit<TrialResult, 'killMs' | 'eventMs'>>
 
 /**
- * Runs the search of `hearsay-lab plan`, but with a study's own trial, because the planner's trial takes minutes in a
- * large cluster. The search picks candidate settings for at most the planner's maximum cluster size. That limit does
- * not apply to `trial`.
+ * Runs the settings search of `hearsay-lab plan` with a custom `trial`. The planner's own trial takes minutes in a
+ * large cluster. Candidate settings are computed for at most `MAX_NODES` nodes, but `trial` may simulate more.
  *
  * @returns The recommended overrides of the LAN profile, or the closest ones if none meet the targets.
  */

@@ -186,10 +186,7 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
   )
 }
 
-/**
- * Marks a claim as informative if its accepted range does not apply to this run. Guarantees always apply. Other ranges
- * apply to the default parameters, and ranges from the research notes also apply to the `full` preset.
- */
+/** Marks a claim as informative (unable to fail) if its accepted range was not meant for this run's parameters. */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
   const isFromNotes = claim.provenance === 'unsourced'
   if (claim.provenance === 'guarantee' || isDefault || (isFromNotes && isFull)) return claim

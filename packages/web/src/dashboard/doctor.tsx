@@ -7,7 +7,8 @@ import { MemberLink } from './screens/member-parts.tsx'
 import { WriteButton } from './write-button.tsx'
 
 /**
- * The route for the latest doctor result. All tabs share one result, so polling this route puts no load on the cluster.
+ * The route for the latest doctor result. The agent shares one result among all tabs, so polling puts no load on the
+ * cluster.
  */
 export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
 
@@ -75,10 +76,7 @@ export function DoctorCard({ poll }: { readonly poll: Poll<LatestDoctorResponse>
   )
 }
 
-/**
- * Renders a check's advice. If the advice is to run `hearsay why`, it links to the member's page, which shows that
- * command's output.
- */
+/** Renders a check's advice. Advice to run `hearsay why` becomes a link to the member's page. */
 function linkAdvice(advice: string) {
   const [, name, rest] = /^hearsay why (.+?)(, and likewise for the others)?$/.exec(advice) ?? []
   return name === undefined ? advice : ['See the explanation for ', <MemberLink name={name} />, rest]

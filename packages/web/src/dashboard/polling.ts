@@ -15,7 +15,7 @@ const BURST_BYTES = 1_000_000
 
 /** A token bucket that limits the bytes that polls receive. A large response delays the next request. */
 export class ByteBudget {
-  /** The time at which the bucket will have earned enough tokens to pay for all bytes received so far. */
+  /** The time at which the budget will have covered all bytes received so far. */
   #paidAt = 0
 
   readonly spend = (bytes: number): void => {

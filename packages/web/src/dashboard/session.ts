@@ -9,8 +9,8 @@ const SESSION = '/v1/hearsay/session'
 export const signInError = signal<ApiError | undefined>(undefined)
 
 /**
- * Exchanges the agent's token for a session token. The page never stores the agent's token, because that token may be
- * permanent. After the agent stops, the page would send a stored token to any program that listens on the same port.
+ * Exchanges the agent's token for a session token. Never store the agent's token, which may be permanent. If another
+ * program later takes over the agent's port, the page would send it the stored token.
  */
 export async function signIn(agentToken: string): Promise<void> {
   try {

@@ -21,7 +21,7 @@ export type Request = (Task & Viewpoint) | { readonly kind: 'cancel' }
 export interface Result {
   readonly kind: 'result'
   readonly frame: Frame
-  /** Every node's opinion of every node, row by row, if it was requested. */
+  /** The status of each node as seen by each node, row by row. Present only if requested. */
   readonly matrix: Uint8Array | undefined
   /** The run, if an action has changed it. */
   readonly run?: Run

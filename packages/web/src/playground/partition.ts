@@ -1,6 +1,9 @@
 import { act, frame, notice } from './state.ts'
 
-/** Moves nodes to a side of the partition, by default a new one. The partition heals if only one side remains. */
+/**
+ * Moves nodes to one side of a network partition. By default, it creates a new side. If only one side remains, the
+ * partition heals.
+ */
 export function moveToSide(nodes: readonly number[], side = Number.MAX_SAFE_INTEGER): void {
   const current = frame.peek()?.groups ?? []
   const sides = Array.from(current)

@@ -20,7 +20,7 @@ const NODES = {
   liar: { label: 'Liar', tone: 'violet' },
 } as const
 
-/** How a node is drawn for each opinion that an observer can have of it. */
+/** How a node is drawn in another node's view of the cluster, by status. */
 export const BELIEFS = {
   alive: { label: 'Alive', tone: 'ok' },
   suspect: { label: 'Suspect', tone: 'warn' },
@@ -60,7 +60,7 @@ export function decode<T>(names: readonly T[], codes: Uint8Array, index: number)
   return names[codes[index] as number] as T
 }
 
-/** Returns whether the protocol of a frame has a member list. */
+/** Returns whether the simulated protocol keeps a member list. */
 export function hasOpinions(frame: Frame): boolean {
   return frame.opinions.some((code) => OPINIONS[code] !== 'unknown')
 }
@@ -81,8 +81,8 @@ export function sideName(group: number): string {
 }
 
 /**
- * Converts a frame for the topology view. Adds each look that the picture uses to the set `used`. If `observer` is
- * given, the picture shows only that node's links, packets and opinions.
+ * Converts a frame for the topology view, and adds the picture's legend entries to `used`. If `observer` is given, the
+ * picture shows only that node's view of the cluster.
  */
 export function toPicture(frame: Frame, observer: number | undefined, used: Set<Look>) {
   const use = (look: Look): Look => (used.add(look), look)

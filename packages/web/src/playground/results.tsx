@@ -8,7 +8,7 @@ import { virtualTime } from './transport.tsx'
 const NOT_STARTED = <Empty>This appears when the simulation has started.</Empty>
 const curveCount = computed(() => snapshot.value?.curves.length ?? 0)
 
-/** A chart of the run, with the measurement beside the theory. The protocol's main chart has the index 0. */
+/** A chart that compares the run's measurements with theory. Index 0 is the protocol's main chart. */
 export function CurveCard({ index }: { readonly index: number }) {
   const curve = snapshot.value?.curves[index]
   if (curve === undefined) return <Card title="Measured and theory">{NOT_STARTED}</Card>

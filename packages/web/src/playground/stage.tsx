@@ -12,10 +12,7 @@ import { Transport, virtualTime } from './transport.tsx'
 const isDrawing = signal(false)
 const isSplit = computed(() => frame.value?.groups.some((group) => group !== 0) === true)
 const hasMemberLists = computed(() => frame.value !== undefined && hasOpinions(frame.value))
-/**
- * The looks that have appeared in the picture so far. The legend keeps showing all of them, so that it does not
- * flicker.
- */
+/** The legend entries that have appeared so far. Entries stay so that the legend does not flicker. */
 const legend = signal<readonly Look[]>([])
 
 /** The live picture of the cluster, with the controls for partitions and time. */

@@ -4,7 +4,7 @@ import { DEFAULT_RUN } from './examples.ts'
 import type { Result, Task } from './messages.ts'
 import { WorkerClient } from './worker-client.ts'
 
-/** The maximum lag that the simulation tries to make up, in real milliseconds. Lag beyond this limit is dropped. */
+/** The most lag that the simulation tries to catch up on, in real milliseconds. */
 const MAX_BACKLOG_MS = 500
 /** The real time over which the speed is measured. */
 const WINDOW_MS = 2000
@@ -57,7 +57,7 @@ export const run = signal<Run>(DEFAULT_RUN)
 export const frame = signal<Frame | undefined>(undefined)
 /** The same as {@link frame}, but updated only a few times per second during playback. Use it for text and charts. */
 export const snapshot = signal<Frame | undefined>(undefined)
-/** Every node's opinion of every node, row by row, while {@link wantsMatrix} is set. */
+/** The status of each node as seen by each node, row by row. Filled only while {@link wantsMatrix} is set. */
 export const matrix = signal<Uint8Array | undefined>(undefined)
 /** Set it to keep {@link matrix} up to date. */
 export const wantsMatrix = signal(false)

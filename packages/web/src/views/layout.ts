@@ -127,9 +127,9 @@ export function hopDistances(nodes: number, links: readonly { from: number; to: 
 }
 
 /**
- * Runs one step of the force layout, and then stretches the picture to fill its box. The step moves nodes so that their
- * distances on screen approach their {@link hopDistances}, to scale. This unfolds a tree (stress majorization: Gansner,
- * Koren and North, 2004).
+ * Runs one step of the force layout, and then stretches the picture to fill its box. The step moves nodes so that
+ * screen distances become more proportional to {@link hopDistances} (stress majorization: Gansner, Koren and North,
+ * 2004).
  */
 export function relax({ x, y, spacing }: Layout, hops: readonly Uint16Array[], size: Size): void {
   const aspect = size.width / size.height

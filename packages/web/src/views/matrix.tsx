@@ -9,14 +9,11 @@ import { palette } from './theme.ts'
 export interface Cell {
   readonly tone: Tone
   /**
-   * The value with its unit, such as "1.2 ms" or "failed". If any cell's text does not fit, no text is drawn in cells
-   * of that kind.
+   * The cell's label, such as "1.2 ms" or "failed". If one label is too wide, similar cells hide their labels too.
+   * Cells are similar if both have a `level` or both lack one.
    */
   readonly text: string
-  /**
-   * The strength of the color, from 0 to 1. If it is omitted, the cell represents a status, and shows the shape of its
-   * tone.
-   */
+  /** The strength of the color, from 0 to 1. Omit it for a cell that shows a status rather than a number. */
   readonly level?: number
 }
 

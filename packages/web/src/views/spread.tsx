@@ -129,8 +129,7 @@ const COLUMNS: readonly Column<Row>[] = [
 ]
 
 /**
- * A slider that steps through the arrivals. Its last position is reported as `Infinity`, so that new arrivals appear
- * while the message is still spreading.
+ * A slider that steps through the arrivals. Its last position reports `Infinity`, so that later arrivals are shown too.
  */
 function Scrubber(props: { arrivals: readonly Arrival[]; shown: number; onChange: (shown: number) => void }) {
   const { arrivals, shown } = props
@@ -235,10 +234,7 @@ function inTreeOrder(arrivals: readonly Arrival[]): { index: number; parentRow: 
   return [...rows.values()]
 }
 
-/**
- * Returns the path to the member with the most hops, as far as that path is known. In a tie, it picks the member that
- * was reached last.
- */
+/** Returns the known part of the message's longest path, by hop count. In a tie, the latest arrival wins. */
 function longestPath(arrivals: readonly Arrival[]): Arrival[] {
   const byName = new Map<string | null, Arrival>(arrivals.map((arrival) => [arrival.member, arrival]))
   const path = new Set([arrivals.reduce((far, next) => ((next.hops ?? -1) >= (far.hops ?? 0) ? next : far))])

@@ -19,7 +19,10 @@ export function pathOf(tone: Tone): Path2D {
   return new Path2D(SHAPES[tone])
 }
 
-/** Looks up a key from an agent's response in `table`. The key may be unknown if the agent is newer than this page. */
+/**
+ * Looks up a key in `table`. The key may be missing, because a newer agent can send values that this page does not
+ * know.
+ */
 export function lookUp<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(table, key) ? table[key] : undefined
 }

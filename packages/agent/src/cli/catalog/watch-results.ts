@@ -7,8 +7,7 @@ export type ChangeFilter = (reply: ConsulReply) => string | undefined
 const MAX_SEEN_EVENTS = 512
 
 /**
- * Returns a filter that lets a result through only if it differs from the previous result. Changes to indexes and check
- * output do not count as differences.
+ * Returns a filter that drops a result if it equals the previous one, ignoring index fields and check output.
  *
  * @param toJson - Transforms the response body. It takes and returns JSON text, so that 64-bit flags stay exact.
  */

@@ -77,8 +77,7 @@ export async function inspect(value: string): Promise<IdentityContents> {
 }
 
 /**
- * Reads a file. If `file` looks like a private key instead of a path, it is rejected, so that no error message quotes
- * the key.
+ * Reads a file. Rejects a private key passed in place of the path, so that the key never appears in an error message.
  */
 function read(file: string): string {
   if (file.includes('hs-sec-'))

@@ -89,10 +89,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_INSECURE_BIND: EXIT.refused,
 }
 
-/**
- * Stops the agent when its parent process exits. Applies only if the parent has an IPC channel to the agent, as
- * `hearsay up` does.
- */
+/** Stops the agent when the IPC channel to its parent process, such as `hearsay up`, closes. */
 function stopWithParent(agent: Agent): void {
   if (process.channel === undefined) return
   process.channel?.unref()
@@ -103,7 +100,7 @@ function stopWithParent(agent: Agent): void {
  * Installs signal handlers: the first signal leaves the cluster gracefully, and the second exits immediately. The
  * handlers also work while the agent is still starting.
  *
- * SIGTERM may mean that the agent is restarting, so its services stay listed unless the host is shutting down.
+ * SIGTERM may mean a restart, so it keeps the agent's services in the catalog, unless the host is shutting down.
  */
 function leaveOnSignals(
   starting: Promise<Agent>,

@@ -47,7 +47,7 @@ function describePartition({ partition, stores }: StatusResponse): string {
   return `${describeQuorum(partition)}; ${partition.mayWrite ? writes : 'read-only'}`
 }
 
-/** Returns the status rows for the encryption keys. The default argument is for older agents, which report no keys. */
+/** Returns the `hearsay status` rows that describe the encryption keys. */
 function keyRows({ ring, retiring }: StatusResponse['keys'] = { ring: [], retiring: null }): string[][] {
   const [primary, ...others] = ring
   if (primary === undefined) return [['keys', 'none (encryption is disabled)']]

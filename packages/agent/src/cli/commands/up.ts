@@ -31,9 +31,7 @@ const PROFILE_NAMES = ['lan', 'wan', 'local']
 const MAX_NODES = 50
 const REDRAW_INTERVAL_MS = 200
 const STATE_INTERVAL_MS = 1000
-/**
- * The approximate duration of a failure drill with the `lan` profile, in milliseconds. A shorter run skips the drill.
- */
+/** Roughly how long it takes to demonstrate an agent's failure and recovery. Shorter runs skip that demonstration. */
 const DRILL_MS = 15_000
 
 /** `hearsay up`. */

@@ -22,7 +22,9 @@ function paths(commands: readonly CommandCompletions[]): string {
   return commands.flatMap(({ path }) => (path === '' ? [] : [`'${path}'`])).join('|')
 }
 
-/** Returns the `case` branches: first those for flags that take a value, then one per command. */
+/**
+ * Returns the branches of the shell script's `case` statement: one per flag that takes a value, and one per command.
+ */
 function branches(
   commands: readonly CommandCompletions[],
   branch: (pattern: string, candidates: Candidates) => string,
@@ -34,10 +36,7 @@ function branches(
   return [...flags, ...others.toReversed()].join('\n') // 'store get ' must precede 'store '
 }
 
-/**
- * Generates the bash script. It compares the words one by one, because `compgen -W` would evaluate substitutions in
- * member names.
- */
+/** Generates the bash script. Do not use `compgen -W` here: it would execute shell code hidden in a member name. */
 function bash(commands: readonly CommandCompletions[]): string {
   return `# hearsay: completion for bash. Use it with: source <(hearsay completion bash)
 _hearsay() {

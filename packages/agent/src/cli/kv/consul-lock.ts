@@ -9,8 +9,8 @@ import { kvPath, pairsOf } from './kv-client.ts'
 /** The value of a KV entry's `Flags` field that marks the entry as a lock for Consul's clients. */
 const LOCK_FLAGS = 3304740253564472344n
 /**
- * The lock counts as lost if the session cannot be renewed for this long. The command then gets 3 seconds to stop. Both
- * times together must be shorter than the session's lock delay.
+ * The lock counts as lost if its session cannot be renewed for this long. The user's command then has 3 seconds to
+ * stop. Keep the sum below `SESSION.LockDelay`, or the next holder could start while the command still runs.
  */
 const RENEW_TIMEOUT_MS = 10_000
 const SESSION = { TTL: '10s', LockDelay: '15s' }
@@ -18,7 +18,7 @@ const RETRY_MS = 250
 const WAIT_MS = 30_000
 const CLEANUP_TIMEOUT_MS = 5000
 
-/** A distributed lock that is compatible with `consul lock`: the two cannot hold the same key at once. */
+/** A distributed lock that is compatible with `consul lock`. */
 export class ConsulLock {
   readonly key: string
   readonly #client: AgentClient
@@ -72,10 +72,7 @@ export class ConsulLock {
     }
   }
 
-  /**
-   * Releases the lock, and removes the key and the session. An explicit release lets the next holder skip Consul's lock
-   * delay.
-   */
+  /** Releases the lock by deleting its key and its session. */
   async release(): Promise<void> {
     this.#end.abort()
     clearTimeout(this.#deadline)
@@ -91,10 +88,7 @@ export class ConsulLock {
     }
   }
 
-  /**
-   * Renews the session periodically. Gives up the lock once `timeoutMs` has passed since the last successful renewal
-   * was sent.
-   */
+  /** Renews the session periodically. Treats the lock as lost after `timeoutMs` without a successful renewal. */
   async #keepAlive(createdAt: number, timeoutMs: number): Promise<void> {
     for (let renewedAt = createdAt; ; ) {
       clearTimeout(this.#deadline)

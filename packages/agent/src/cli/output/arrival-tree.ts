@@ -8,7 +8,7 @@ export interface TreeRow {
 
 interface TreeNode {
   readonly arrival: ArrivalLine
-  /** The prefix of this row. `indent` is the prefix of its children. */
+  /** The tree-drawing characters before this member's name. Its children's lines start with `indent`. */
   readonly prefix: string
   readonly indent: string
 }

@@ -1,6 +1,6 @@
 import cliProgress, { type Options, type Params, type SingleBar } from 'cli-progress'
 
-/** The completed fraction below which it is too early to estimate the remaining time. */
+/** No time estimate is shown until this fraction of the work is done. */
 const MIN_FRACTION_FOR_ESTIMATE = 0.02
 
 const BAR_STYLE: Options = { barsize: 24, barCompleteChar: '━', barIncompleteChar: '╌' }

@@ -15,12 +15,12 @@ interface RepairOptions extends StoreCommandOptions {
 interface RepairProgress {
   /** The number of records that the agent was missing. */
   fetched: number
-  /** The number of members that were in sync in the current round. */
+  /** The number of members found to be in sync during the current pass over all members. */
   equal: number
   members: number
 }
 
-/** The pause between rounds, in milliseconds, during which peers fetch the records they are missing. */
+/** The pause between repair passes, which gives peers time to fetch missing records. */
 const ROUND_INTERVAL_MS = 500
 
 /** `hearsay store repair`. */
@@ -57,7 +57,7 @@ async function findStore(
   return store
 }
 
-/** Runs repair rounds until all replicas are equal within a single round. Returns false if the timeout passes first. */
+/** Repairs a store repeatedly, until one pass finds all members in sync. Returns false on timeout. */
 async function repair(
   client: AgentClient,
   {

@@ -11,7 +11,7 @@ export function valueCell({ text, payload }: Pick<EntryLine, 'text' | 'payload'>
   return text ?? `(${payload})`
 }
 
-/** Returns a cell with the writer's name in strict mode, and otherwise no cell. */
+/** Returns a table cell with the name of the entry's writer. Returns no cell outside strict mode. */
 export function writerCell({ writer }: Pick<EntryLine, 'writer'>, { mode }: Output): string[] {
   return writer === undefined ? [] : [mode === 'tsv' ? writer : `(by ${writer})`]
 }

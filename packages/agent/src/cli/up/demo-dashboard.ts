@@ -30,7 +30,7 @@ const MAX_BODY_BYTES = 1_048_576
  */
 export class DemoDashboard {
   readonly #cluster: LocalCluster
-  /** The dashboard's token. It has 132 bits, so that the URL fits on one terminal line. */
+  /** The dashboard's token. It is shortened so that the URL fits on one terminal line. */
   readonly #token = randomToken().slice(0, 22)
   readonly #busy = new Set<LocalAgent>()
   #sessionToken = randomToken()

@@ -86,10 +86,7 @@ export class DemoServices {
     this.#broken.delete(node)
   }
 
-  /**
-   * Polls one agent for the health of the services. Keeps using the same agent for as long as it runs, so that the
-   * example commands on screen stay valid.
-   */
+  /** Polls one agent for the health of the services. Switches to another agent only if that agent stops. */
   async #poll(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const running = this.#cluster.agents.filter(({ state }) => state === 'running')

@@ -57,10 +57,7 @@ function parentDeathWrapper(): readonly string[] {
 let wrapper: readonly string[] | undefined
 const WRAPPER = ['setpriv', '--pdeathsig', 'KILL', '--']
 
-/**
- * Returns this process's environment without the HEARSAY_* variables, which are meant for the user's own agent. The
- * variable for the token directory is kept.
- */
+/** Returns this process's environment without the HEARSAY_* variables, except for the token directory. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_(?!TOKEN_DIR$)/.test(name)))
 }

@@ -3,10 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createKeyPair, issueCertificate } from 'hearsay'
 
-/**
- * Returns a function that creates a member's identity files. That function returns the agent flags for using the files.
- * The files are removed on exit.
- */
+/** Returns a function that creates a member's temporary identity files and returns the agent flags that name them. */
 export function strictIdentities(): (name: string) => string[] {
   const operator = createKeyPair()
   const directory = mkdtempSync(join(tmpdir(), 'hearsay-up-'))

@@ -3,13 +3,10 @@ import type { LocalAgent } from './local-agent.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import type { UpLine } from './up-line.ts'
 
-/** How long the converged cluster runs before the drill kills an agent, in milliseconds. */
+/** How long the cluster runs after converging, before the demo kills an agent. */
 const DRILL_DELAY_MS = 1500
 
-/**
- * Supervises an unattended cluster. An agent that exits is restarted only after every survivor has marked it as failed,
- * so that the output shows the complete failure detection.
- */
+/** Restarts a demo agent that has exited, but only after all other agents have detected the failure. */
 export class AgentSupervisor {
   readonly #cluster: LocalCluster
   readonly #signal: AbortSignal

@@ -48,8 +48,8 @@ function keyChangeCommand(
 }
 
 /**
- * Builds the key report for a cluster without encryption, in which every live member fails with `message`. If `error`
- * is not `ERR_UNSUPPORTED`, rethrows it instead.
+ * Converts `ERR_UNSUPPORTED` (encryption is off) to a key report in which every live member fails with `message`.
+ * Rethrows any other error.
  */
 function unencryptedReport(node: HearsayNode, message: string, error: unknown): KeyReport {
   if (!(error instanceof HearsayError) || error.code !== 'ERR_UNSUPPORTED') throw error

@@ -17,8 +17,7 @@ export type Probe = (check: Check, signal: AbortSignal) => Promise<CheckResult>
 export const MAX_OUTPUT_BYTES = 4096
 
 /**
- * The header that marks a request as coming from an HTTP check. An agent does not give such a request the rights of a
- * loopback client.
+ * The header that marks a request from an HTTP check. Agents never treat such a request as a trusted loopback client.
  */
 export const CHECK_HEADER = 'x-hearsay-check'
 
@@ -41,8 +40,8 @@ export function failure(what: string, error: unknown, signal: AbortSignal): Chec
 const lookups = new Map<string, Parameters<LookupFunction>[2][]>()
 
 /**
- * A DNS lookup function that shares one lookup among concurrent probes. Lookups cannot be cancelled, so they would
- * otherwise pile up while the name server hangs.
+ * A DNS lookup function that concurrent probes share. Separate lookups would pile up while the name server hangs,
+ * because they cannot be cancelled.
  */
 const sharedLookup: LookupFunction = (host, _options, callback) => {
   const waiting = lookups.get(host) ?? []

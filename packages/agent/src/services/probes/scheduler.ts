@@ -30,8 +30,8 @@ export class ProbeScheduler {
   readonly #ownerOf: (check: Check) => string
 
   /**
-   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler finds
-   *   the service with the most runs in progress, and aborts its oldest run.
+   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler aborts
+   *   the oldest probe of the busiest service.
    */
   constructor(ownerOf: (check: Check) => string = () => '') {
     this.#ownerOf = ownerOf

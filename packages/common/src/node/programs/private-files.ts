@@ -1,8 +1,7 @@
 import { openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 
 /**
- * Maps file descriptors to paths, for the open files that must be hidden from child processes. The map is global, so
- * that all copies of this module share it.
+ * The open files to hide from child processes, as paths by file descriptor. All copies of this module share the map.
  */
 const files = ((globalThis as Record<symbol, Map<number, string>>)[Symbol.for('hearsay.privateFiles')] ??= new Map())
 let nullDevice: number | undefined

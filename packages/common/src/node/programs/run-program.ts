@@ -23,8 +23,7 @@ export async function runProgram(options: ProgramOptions): Promise<ProgramResult
 }
 
 /**
- * Matches the environment variables to hide from child processes. They hold secrets or the paths of secrets, or would
- * let a child act as the systemd unit.
+ * Matches the environment variables to hide from child processes: secrets, paths of secrets, and systemd's variables.
  */
 const PRIVATE = /^HEARSAY_|^(?:SERF_RPC_AUTH|CONSUL_HTTP_(?:TOKEN|AUTH)|CREDENTIALS_DIRECTORY|NOTIFY_SOCKET)$/
 

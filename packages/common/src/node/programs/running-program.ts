@@ -7,15 +7,10 @@ import type { ProgramOptions, ProgramResult, ProgramFailure } from './program-ap
 const MAX_WRITTEN_BYTES = 1 << 20
 const MAX_STDOUT_BYTES = 1 << 16
 const MAX_STDERR_BYTES = 1000
-/**
- * How long a program's children may outlive it, in milliseconds. The commands of a pipeline do not all exit at once.
- */
+/** How long a program's child processes may keep running after the program exits, in milliseconds. */
 const SETTLE_MS = 500
 
-/**
- * The process groups of the running programs. They must be terminated when this process exits, because nothing would
- * enforce their timeouts afterward.
- */
+/** The process groups of the running programs. They are killed when this process exits. */
 const running = new Set<ProcessGroup>()
 const killRunning = (): void => running.forEach((group) => group.kill())
 

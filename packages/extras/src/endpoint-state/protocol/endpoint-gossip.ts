@@ -40,8 +40,8 @@ interface PeerState {
 }
 
 /**
- * How far a generation may be ahead of this node's before it is ignored: one year in seconds, as in Cassandra. Without
- * a limit, one corrupt bit could make an endpoint's real updates look outdated forever.
+ * An endpoint's generation is ignored if it exceeds this node's by more than this: one year in seconds, as in
+ * Cassandra. Accepting a huge, corrupt generation would make all real updates look outdated.
  */
 const MAX_GENERATION_SKEW = 31_536_000
 /** The range of random default generations, well within `MAX_GENERATION_SKEW`. */
@@ -68,7 +68,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #random: () => number
   readonly #table: EndpointTable
   readonly #peerStates = new Map<PeerId, PeerState>()
-  /** The seeds that are still starting, like this node. Each sent a shadow request during this node's shadow round. */
+  /** The seeds that are known to be still starting, like this node. */
   readonly #shadows = new Set<PeerId>()
   #hasStarted = false
   #rejected = 0
@@ -230,10 +230,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     return chooseTargets(contacts, this.#random)
   }
 
-  /**
-   * Fetches the cluster state without announcing this node (a shadow round). The state reveals which generation this
-   * node had before its restart.
-   */
+  /** Asks for the cluster state without announcing this node. This tells a restarted node its previous generation. */
   #shadowRound(): void {
     for (const seed of this.#seeds) this.#send(seed, { tag: ENDPOINT_TAGS.syn, digests: [], isShadow: true })
   }
@@ -253,8 +250,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   /**
-   * Handles a shadow request from another starting node. If all seeds are starting, no seed can supply the cluster
-   * state, so this node begins to gossip without it.
+   * Handles a state request from a node that is also starting. If all seeds are starting, none has any state to share,
+   * so a seed stops waiting and begins to gossip.
    */
   #onOtherShadow(from: PeerId): void {
     if (this.#seeds.includes(from)) this.#shadows.add(from)
@@ -274,10 +271,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     else if (requests.length > 0) this.#send(from, { tag: ENDPOINT_TAGS.ack2, deltas: this.#table.deltasFor(requests) })
   }
 
-  /**
-   * Raises this node's generation or version if a peer reports a higher one for this node, or reports this node as
-   * gone.
-   */
+  /** Refutes a peer's claim that this node is gone or has newer state, by raising this node's generation or version. */
   #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
     const ours = own.digest
@@ -325,7 +319,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     this.#emit({ type: 'endpoint-removed', peer })
   }
 
-  /** Marks silent endpoints as unreachable, and forgets removed endpoints whose quarantine has ended. */
+  /** Marks silent endpoints as unreachable, and forgets removed endpoints after `quarantineMs`. */
   #updateStatuses(): void {
     const now = this.#env.now()
     for (const [peer, state] of this.#peerStates) {
@@ -370,9 +364,8 @@ export interface Contacts {
 }
 
 /**
- * Chooses the gossip targets for one round, as in Cassandra's Gossiper.java. It always picks one live endpoint, if any.
- * It may add an unreachable endpoint, with a probability that grows with their number. It may also add a seed, so that
- * separate groups find each other.
+ * Chooses the endpoints to gossip with, as in Cassandra's Gossiper.java. It picks one live endpoint, and sometimes adds
+ * an unreachable endpoint or a seed.
  */
 export function chooseTargets({ live, unreachable, seeds }: Contacts, random: () => number): Set<PeerId> {
   const first = live[randomInt(random, live.length)]

@@ -13,10 +13,7 @@ export interface AppliedDelta {
   readonly values: readonly EndpointValue[]
 }
 
-/**
- * The budget for values in one message, in bytes. Once it is used up, the remaining endpoints' values wait for a later
- * round.
- */
+/** The maximum total size of the values in one message, in bytes. Values that do not fit are sent later. */
 export const MAX_VALUE_BYTES_PER_MESSAGE = 262_144
 
 /** The state of all known endpoints, including this node. */
@@ -80,7 +77,9 @@ export class EndpointTable {
     return withinLimit(deltas)
   }
 
-  /** Applies a delta. Returns `undefined` if it is stale, leaves a gap, or does not fit in the table. */
+  /**
+   * Applies a delta. Returns `undefined` if the delta is outdated, earlier updates are missing, or the table is full.
+   */
   apply(delta: EndpointDelta): AppliedDelta | undefined {
     const known = this.#endpoints.get(delta.peer)
     if (known === this.own || (known !== undefined && delta.generation < known.generation)) return undefined
@@ -99,7 +98,7 @@ export class EndpointTable {
     return applied === undefined || wasGone ? undefined : { endpoint, isNew, isRestart, ...applied }
   }
 
-  /** Returns the version to request updates from (exclusive), or `undefined` if the peer has nothing newer. */
+  /** Returns the version after which this node needs updates, or `undefined` if the peer has nothing newer. */
   #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
     if (known === this.own || (known === undefined && version === GONE)) return undefined
@@ -118,7 +117,7 @@ function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
   })
 }
 
-/** Returns the version to send updates from (exclusive), or `undefined` if the peer is up to date. */
+/** Returns the version after which the peer needs updates, or `undefined` if the peer is up to date. */
 function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
   if (theirs === undefined) return isGone ? undefined : 0
   if (theirs.generation !== digest.generation) return theirs.generation < digest.generation ? 0 : undefined

@@ -1,7 +1,7 @@
 import type { PeerId } from 'hearsay/core'
 import { type EndpointDelta, type EndpointDigest, type EndpointValue, GONE } from './messages.ts'
 
-/** One endpoint's state since its last restart. It includes every update up to a known version. */
+/** One endpoint's state since its last restart. */
 export class Endpoint {
   readonly peer: PeerId
   #generation: number
@@ -51,7 +51,7 @@ export class Endpoint {
     this.#values.set(key, { key, value, version: ++this.#version })
   }
 
-  /** Gives all values new versions above `version`. Used when peers hold a version that this endpoint never issued. */
+  /** Gives all values new versions above `version`. */
   overtake(version: number): void {
     this.#version = version
     for (const { key, value } of this.values) this.set(key, value)
@@ -72,8 +72,8 @@ export class Endpoint {
 
   /**
    * Applies a delta of the same generation.
-   * @returns The new values and whether the heartbeat advanced, or `undefined` if the delta leaves a gap or would
-   *   make the endpoint exceed `maxValues`.
+   * @returns The new values and whether the heartbeat advanced, or `undefined` if earlier updates are missing or
+   *   `maxValues` would be exceeded.
    */
   apply(
     delta: EndpointDelta,

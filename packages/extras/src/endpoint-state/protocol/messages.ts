@@ -36,7 +36,7 @@ export interface EndpointDelta {
   readonly values: readonly EndpointValue[]
 }
 
-/** The version that marks an endpoint as left or removed. No heartbeat of the same generation can supersede it. */
+/** A special heartbeat version, higher than any real one. It means that the endpoint has left or was removed. */
 export const GONE = 0x10000000000000
 
 /** Starts an exchange with the sender's digests. */
@@ -48,7 +48,7 @@ export interface Syn extends Message {
 }
 
 /**
- * The response to a {@link Syn}: the deltas that the initiator lacks, and requests for the deltas that the responder
+ * The response to a {@link Syn}. It carries the updates that the receiver lacks, and requests those that the sender
  * lacks.
  */
 export interface Ack extends Message {

@@ -1,6 +1,6 @@
 import { COUNT, DURATION, resolveOptions } from 'hearsay-common'
 
-/** Options for endpoint gossip. The defaults are Cassandra's where it has an equivalent. */
+/** Options for endpoint gossip. Options that also exist in Cassandra have Cassandra's defaults. */
 export interface EndpointGossipOptions {
   /** The interval between rounds, in milliseconds (`intervalInMillis`). Default: 1000. */
   readonly periodMs: number
@@ -15,7 +15,7 @@ export interface EndpointGossipOptions {
   readonly maxEndpoints: number
   /** The maximum number of values per endpoint. Default: 64; Cassandra uses about twenty. */
   readonly maxValues: number
-  /** The maximum size of a value, in bytes. Default: 16384; a list of 256 tokens needs about 5000. */
+  /** The maximum size of a value, in bytes. Default: 16384. */
   readonly maxValueBytes: number
 }
 

@@ -17,8 +17,8 @@ import type { Mesh, GossipSubRouter } from './router.ts'
 /** Handles announced message ids before {@link ControlReader} requests them. */
 export interface AnnouncementHandler {
   /**
-   * Called when an announced message is missing. Return `true` to take over fetching it, or `false` to have it
-   * requested now.
+   * Called when a peer announces a message that this node lacks. Return `true` if the handler will fetch the message
+   * itself, or `false` to request it now.
    */
   onMissing(id: MessageId, topic: string, announcer: PeerId): boolean
   /** Called when a peer announces a message that has already been received. */
@@ -86,10 +86,7 @@ export class ControlReader {
     return this.#trackPromise(from, peer, [...requested])
   }
 
-  /**
-   * Returns how many IHAVEs a peer may send per heartbeat. `lazyMesh` raises the limit, because peers then announce
-   * more often.
-   */
+  /** Returns how many IHAVEs a peer may send per heartbeat. */
   #maxIHaves(): number {
     const { options, modes } = this.#router
     if (!modes.lazyMesh) return options.maxIHaves
@@ -103,8 +100,7 @@ export class ControlReader {
   }
 
   /**
-   * Selects the ids to request from the peer, up to the peer's request limit. One of them is tracked at random, to
-   * check that its message arrives.
+   * Selects the ids to request from the peer. Tracks one random id, to check that the peer delivers what it announces.
    */
   #trackPromise(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
     const { options, promises, random, env } = this.#router
@@ -179,9 +175,7 @@ export class ControlReader {
     return undefined
   }
 
-  /**
-   * Penalizes a peer that grafts during its backoff. The penalty is doubled if the graft comes right after the prune.
-   */
+  /** Penalizes a pruned peer that rejoins the mesh too early. The penalty is doubled right after the prune. */
   #onEarlyGraft(from: PeerId, remaining: number): void {
     const { options, counters } = this.#router
     counters.earlyGrafts++
@@ -190,8 +184,8 @@ export class ControlReader {
   }
 
   /**
-   * Returns whether the mesh has no room for a peer. There is always room for a peer that this node dialed, so that an
-   * attacker cannot fill the mesh with inbound connections.
+   * Returns whether the mesh has no room for a peer. Peers that this node dialed always fit, so that an attacker's
+   * inbound connections cannot crowd them out.
    */
   #isFull(from: PeerId, mesh: Mesh): boolean {
     return mesh.peers.size >= this.#router.options.dHigh && this.#router.sources.isOutbound?.(from) !== true
@@ -226,8 +220,7 @@ export class ControlReader {
 }
 
 /**
- * Queues an unsubscribe message for a peer that wrongly considers this node subscribed. It is sent at the next
- * heartbeat.
+ * Queues an unsubscribe message for the next heartbeat. Used when a peer wrongly believes that this node subscribes.
  */
 export function queueCorrection(peer: Peer, topic: string, maxLength: number): void {
   if (topic.length <= maxLength && peer.corrections.size < MAX_CORRECTIONS) peer.corrections.add(topic)

@@ -62,7 +62,9 @@ export class GossipSub implements Layer<Rpc>, PubSub {
   readonly #control: ControlReader
   readonly #receiver: MessageReceiver
   readonly #publisher: GossipSubPublisher
-  /** Subscriptions from peers that are not known as neighbors yet. `tick` is the heartbeat at which they arrived. */
+  /**
+   * Subscriptions from peers that are not neighbors yet. `tick` is the number of the heartbeat at which they arrived.
+   */
   readonly #pendingPeers = new Map<PeerId, { readonly tick: number; readonly subscriptions: Subscription[] }>()
 
   /**
@@ -291,7 +293,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     mesh?.links.remove(from)
   }
 
-  /** Fills a new mesh immediately. It starts with the topic's fanout: the peers that this node already publishes to. */
+  /** Fills a new mesh immediately, starting with the peers that this node already publishes the topic to. */
   #fill(mesh: Mesh): void {
     const { options, fanouts, random, counters } = this.#router
     const candidates = this.#router.candidates(mesh)

@@ -113,10 +113,7 @@ export class Heartbeat {
     this.#rpcFor(peer).prune.push(this.#router.createPrune(mesh.topic, peer, pruneBackoffMs, withPeerExchange))
   }
 
-  /**
-   * Maintains the fanout of a topic that this node publishes to without subscribing. Keeps up to `d` well-scoring peers
-   * until the fanout expires.
-   */
+  /** Maintains the peer list of a topic that this node publishes to without subscribing. */
   #maintainFanout(topic: string, now: number): void {
     const { fanouts, options, peers, thresholds, scoreOf, random } = this.#router
     const fanout = fanouts.get(topic)

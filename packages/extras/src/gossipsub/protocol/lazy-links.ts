@@ -1,14 +1,13 @@
 import type { PeerId } from 'hearsay/core'
 
 /**
- * Tracks which links of a topic's mesh are lazy, as in Plumtree. A lazy link carries only announcements, in both
- * directions. Each publisher is hashed to one of many broadcast trees, and a link can be lazy in some trees only. This
- * lets each publisher's messages take the shortest paths.
+ * Tracks which links of a topic's mesh are lazy, as in Plumtree. A lazy link carries only message ids, in both
+ * directions. Laziness is tracked per broadcast tree, and a publisher's hash selects the tree for its messages.
  */
 export class LazyLinks {
   /** For each peer, the broadcast trees in which the link to that peer is lazy. */
   readonly #lazy = new Map<PeerId, Set<number>>()
-  /** The choke messages sent since the last heartbeat: for each peer, the broadcast trees that were choked. */
+  /** For each peer, the broadcast trees for which this node has sent it a choke message since the last heartbeat. */
   readonly #chokesSent = new Map<PeerId, Set<number>>()
   readonly #trees: number
 
@@ -29,8 +28,8 @@ export class LazyLinks {
   }
 
   /**
-   * Makes the link to `peer` lazy after the peer has delivered a duplicate. Returns whether to send the peer a choke
-   * message.
+   * Makes the link to `peer` lazy. Returns whether to send a choke message, which asks the peer to send only
+   * announcements.
    */
   choke(peer: PeerId, tree: number): boolean {
     this.makeLazy(peer, [tree])
@@ -52,10 +51,7 @@ export class LazyLinks {
     this.#chokesSent.get(peer)?.delete(tree)
   }
 
-  /**
-   * Forgets which chokes were sent. Called at each heartbeat, so that a peer that keeps sending messages is choked
-   * again.
-   */
+  /** Forgets which choke messages were sent, so that they can be sent again. Called at each heartbeat. */
   resetChokes(): void {
     this.#chokesSent.clear()
   }

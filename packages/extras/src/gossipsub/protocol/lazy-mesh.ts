@@ -32,8 +32,8 @@ export class LazyMesh implements AnnouncementHandler {
   }
 
   /**
-   * Sends a message over the eager links of a mesh and announces it over the lazy ones. Returns the number of full
-   * copies sent.
+   * Sends a message to a mesh: only its id over lazy links, and in full over the rest. Returns the number of full
+   * copies.
    */
   send(mesh: Mesh, id: MessageId, message: PubSubMessage, exclude: readonly PeerId[]): number {
     if (!this.#isEnabled) return this.#router.sendMessage(id, message, mesh.peers, exclude)

@@ -13,9 +13,7 @@ export interface MeshState {
   readonly scoreOf: (peer: PeerId) => number
   /** Returns whether this node dialed the peer. `undefined` if connection direction is unknown. */
   readonly isOutbound: ((peer: PeerId) => boolean) | undefined
-  /**
-   * Set when opportunistic grafting is due. Better peers are grafted if the mesh's median score is below `threshold`.
-   */
+  /** Set periodically, to add better peers to the mesh if its median score is below `threshold`. */
   readonly opportunisticGraft: { readonly threshold: number } | undefined
 }
 
@@ -72,7 +70,7 @@ function outboundFirst(order: PeerId[], { isOutbound }: MeshState, { d, dOut }: 
   return [...first.filter((peer) => !demoted.includes(peer)), ...moved, ...demoted, ...others]
 }
 
-/** Selects outbound peers to add until the mesh has `dOut`, so that inbound connections alone cannot fill the mesh. */
+/** Selects peers that this node dialed, until the mesh would have `dOut` of them. */
 function missingOutbound(
   mesh: readonly PeerId[],
   { isOutbound, candidates }: MeshState,
@@ -89,7 +87,7 @@ function missingOutbound(
   )
 }
 
-/** Selects peers that score above the mesh's median, if that median is below the threshold. */
+/** Selects better peers to add to the mesh if its median score is too low. */
 function opportunisticGrafts(
   mesh: readonly PeerId[],
   { scoreOf, candidates }: MeshState,

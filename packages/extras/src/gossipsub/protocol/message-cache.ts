@@ -13,9 +13,8 @@ interface WindowEntry {
 }
 
 /**
- * Caches the messages of the last few heartbeats, in one window per heartbeat (gossipsub v1.0, "Message cache"). Peers
- * can request any cached message, but only the newest windows are announced. Above the size limit, the oldest messages
- * are evicted.
+ * Caches the messages of the last few heartbeats (gossipsub v1.0, "Message cache"). Peers can request any cached
+ * message, but only the newest are announced. If the cache is full, the oldest messages are evicted.
  */
 export class MessageCache {
   readonly #gossip: number
@@ -26,8 +25,8 @@ export class MessageCache {
   #bytes = 0
 
   /**
-   * @param length - The number of windows kept.
-   * @param gossip - The number of windows announced.
+   * @param length - For how many heartbeats a message is kept.
+   * @param gossip - For how many heartbeats a message is announced.
    */
   constructor(length: number, gossip: number, maxBytes: number) {
     this.#gossip = gossip
@@ -59,10 +58,7 @@ export class MessageCache {
     return this.#entries.get(id)?.message
   }
 
-  /**
-   * Returns the message that `peer` requested. Returns `undefined` if it is not cached, or the peer has requested it
-   * `limit` times.
-   */
+  /** Returns a cached message for `peer`, or `undefined`. Each peer gets the same message at most `limit` times. */
   take(id: MessageId, peer: PeerId, limit: number): PubSubMessage | undefined {
     const entry = this.#entries.get(id)
     if (entry === undefined) return undefined

@@ -16,7 +16,7 @@ export interface MessagePolicy {
 
 /**
  * The policy for messages without a publisher (libp2p's StrictNoSign). The id is the SHA-256 of the data, as in
- * js-libp2p, so messages with equal data count as duplicates, whatever their sender and topic.
+ * js-libp2p. Messages with equal data therefore count as duplicates, even across topics.
  */
 export const anonymous: MessagePolicy = {
   compose: (topic, data) => ({ topic, data }),
@@ -30,8 +30,8 @@ export const anonymous: MessagePolicy = {
 }
 
 /**
- * Returns a policy for unsigned messages with a publisher and sequence number, for peers that trust each other. The id
- * is the publisher followed by the sequence number, which is the default in libp2p's pubsub specification.
+ * Returns a policy for unsigned messages. Use it only among trusted peers. A message's id is its publisher followed by
+ * its sequence number, as in libp2p's pubsub specification.
  *
  * @param from - This node's identity, at most 256 bytes.
  */

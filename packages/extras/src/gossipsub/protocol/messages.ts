@@ -89,7 +89,7 @@ export interface Rpc extends Message {
   readonly publish?: readonly PubSubMessage[]
   readonly control?: Control
   /**
-   * True if the sender has just added the receiver as a peer and asks for the receiver's subscriptions. A hearsay
+   * Asks for the receiver's subscriptions. Set when the sender has just added the receiver as a peer. A hearsay
    * extension.
    */
   readonly isHello?: boolean

@@ -38,9 +38,14 @@ export interface GossipSubOptions {
   readonly pruneBackoffMs: number
   /** How long this node must wait before it rejoins a mesh after unsubscribing, in milliseconds. Default: 10000. */
   readonly unsubscribeBackoffMs: number
-  /** A graft within this many milliseconds of a prune is penalized twice. Default: 10000 (go-libp2p-pubsub). */
+  /**
+   * A pruned peer is penalized twice if it rejoins the mesh within this many milliseconds. Default: 10000
+   * (go-libp2p-pubsub).
+   */
   readonly graftFloodMs: number
-  /** The maximum number of alternative peers in one prune message, sent or received. Default: 16. */
+  /**
+   * The maximum number of replacement peers that one prune message may suggest, whether sent or received. Default: 16.
+   */
   readonly prunePeers: number
   /**
    * The number of heartbeats between attempts to add better peers to a low-scoring mesh (opportunistic grafting).
@@ -75,8 +80,8 @@ export interface GossipSubOptions {
   /** Maximum size of the message cache, in bytes. Default: 64 MiB (hearsay). */
   readonly maxCachedBytes: number
   /**
-   * How long a message waits for a first subscriber, in milliseconds. Default: 60000 (hearsay; a mesh forms in
-   * seconds).
+   * How long a published message is queued while its topic has no subscriber, in milliseconds. Default: 60000
+   * (hearsay).
    */
   readonly queueTtlMs: number
   /** Maximum total size of the messages waiting for a subscriber, in bytes. Default: 4 MiB (hearsay). */

@@ -23,8 +23,8 @@ interface Entry {
 }
 
 /**
- * Computes peer scores (libp2p/specs, gossipsub v1.1, "Peer scoring", P1 to P7). Penalties take effect immediately, and
- * rewards at the next call of `decay`.
+ * Computes peer scores (libp2p/specs, gossipsub v1.1, "Peer scoring", P1 to P7). Penalties take effect immediately.
+ * Rewards take effect at the next call of `decay`.
  */
 export class PeerScores {
   readonly #options: PeerScoreOptions
@@ -83,8 +83,7 @@ export class PeerScores {
   }
 
   /**
-   * Records a duplicate that arrived `afterMs` after the first copy. A duplicate within the delivery window counts as a
-   * delivery.
+   * Records a duplicate that arrived `afterMs` after the first copy. The peer gets credit only if the delay is short.
    */
   deliverDuplicate(peer: PeerId, topic: string, afterMs: number): void {
     const score = this.#topic(peer, topic)

@@ -17,7 +17,7 @@ export interface Peer {
   readonly corrections: Set<string>
   /** The topics for which a prune message to the peer could not be delivered. */
   readonly lostPrunes: Set<string>
-  /** Whether an RPC to the peer could not be delivered, so that subscriptions and grafts must be re-sent. */
+  /** Whether subscriptions and grafts must be re-sent to the peer, because an RPC was lost. */
   isStale: boolean
 }
 

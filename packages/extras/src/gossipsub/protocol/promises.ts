@@ -2,9 +2,8 @@ import type { PeerId } from 'hearsay/core'
 import type { MessageId } from './messages.ts'
 
 /**
- * Checks that peers deliver the messages that they announce (gossipsub v1.1, "Spam protection measures"). From each
- * IWANT request, one random message is tracked as a promise. The promise is kept if the message arrives in time, from
- * any peer.
+ * Checks that peers deliver the messages that they announce (gossipsub v1.1, "Spam protection measures"). A promise is
+ * one requested message that this node waits for. The promise is broken if no peer delivers the message in time.
  */
 export class GossipPromises {
   readonly #byId = new Map<MessageId, Map<PeerId, number>>()
@@ -25,7 +24,7 @@ export class GossipPromises {
     this.#byId.delete(id)
   }
 
-  /** Removes the overdue promises, and returns how many each peer has broken. */
+  /** Removes the requests that were not answered in time, and returns their count per peer. */
   takeBroken(now: number): Map<PeerId, number> {
     const broken = new Map<PeerId, number>()
     for (const [id, peers] of this.#byId) {
@@ -46,5 +45,5 @@ export class GossipPromises {
 }
 
 const MAX_PROMISES = 10_000
-/** The maximum number of peers whose promises are tracked for one message. */
+/** The maximum number of peers that are tracked as owing the same message. */
 const MAX_PEERS = 64

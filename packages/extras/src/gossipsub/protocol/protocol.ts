@@ -102,9 +102,7 @@ export function topicQueue(topic: string): number {
   return hashText(topic) >>> 0
 }
 
-/**
- * Returns whether an RPC has announcements and no subscription or mesh changes. Such an RPC need not be sent in order.
- */
+/** Returns whether an RPC announces messages without changing subscriptions or meshes. */
 function isAnnouncement({ subscriptions, control }: Rpc): boolean {
   return control?.ihave !== undefined && (subscriptions ?? control.graft ?? control.prune) === undefined
 }

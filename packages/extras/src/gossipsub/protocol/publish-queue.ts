@@ -9,8 +9,8 @@ interface QueuedMessage {
 }
 
 /**
- * Holds messages that this node published while their topic had no peers, and sends them to the first few subscribers.
- * Messages expire after a TTL. If the queue is full, the oldest are evicted.
+ * Holds this node's published messages while their topic has no subscribers. Each message goes to the first few
+ * subscribers that appear. Messages expire after a TTL. If the queue is full, the oldest are evicted.
  */
 export class PublishQueue {
   readonly #ttlMs: number

@@ -11,10 +11,7 @@ export class GossipSubPublisher {
   readonly #router: GossipSubRouter
   readonly #lazy: LazyMesh
   readonly #policy: MessagePolicy
-  /**
-   * The high half of the sequence numbers. It is chosen at random on the first publish, so that a restarted publisher
-   * does not reuse numbers.
-   */
+  /** The high half of each sequence number. It is random, so that a restarted publisher does not reuse numbers. */
   #seqnoHigh: number | undefined
   #seqnoLow = 0
 
@@ -92,9 +89,7 @@ export class GossipSubPublisher {
   }
 }
 
-/**
- * The maximum number of fanouts. A fanout is the peer list of a topic that this node publishes to without subscribing.
- */
+/** The maximum number of topics that keep a peer list although this node does not subscribe to them. */
 const MAX_FANOUTS = 4096
 
 /**

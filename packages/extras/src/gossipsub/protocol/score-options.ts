@@ -22,10 +22,11 @@ export interface TopicScoreOptions {
   readonly firstDeliveriesDecay: number
   readonly firstDeliveriesCap: number
   /**
-   * The weight of the penalty for a mesh peer that delivers too few messages (P3). Default: -1. The penalty is the
-   * square of how far the peer's delivery count is below `meshDeliveriesThreshold` (default: 20). It applies once the
-   * peer has been in the mesh for `meshDeliveriesActivationMs` (5000). A duplicate within `meshDeliveriesWindowMs` (10)
-   * counts as a delivery. The count decays by `meshDeliveriesDecay` (0.5) and is limited to `meshDeliveriesCap` (100).
+   * The weight of the penalty for a mesh peer that delivers too few messages (P3). Default: -1. A peer must deliver
+   * `meshDeliveriesThreshold` messages (default: 20), and the penalty is the square of the shortfall. The penalty
+   * applies once the peer has been in the mesh for `meshDeliveriesActivationMs` (5000). A duplicate within
+   * `meshDeliveriesWindowMs` (10) counts as a delivery. The delivery count decays by `meshDeliveriesDecay` (0.5) and is
+   * limited to `meshDeliveriesCap` (100).
    */
   readonly meshDeliveriesWeight: number
   readonly meshDeliveriesDecay: number

@@ -11,8 +11,8 @@ export interface Seen {
 }
 
 /**
- * The ids of recently received messages, at most `maxEntries`. The ids are stored in two generations, and the older
- * generation is dropped all at once. An id is therefore kept for between one and two TTLs.
+ * The ids of recently received messages, at most `maxEntries`. Ids are dropped in batches, so each is kept for one to
+ * two TTLs.
  */
 export class SeenMessages {
   readonly #ttlMs: number
@@ -42,7 +42,7 @@ export class SeenMessages {
     return seen
   }
 
-  /** Drops the older generation if the current one is full or has reached the TTL. */
+  /** Drops the older batch of ids if the current batch is full or has reached the TTL. */
   rotate(now: number): void {
     const isFull = this.#current.size >= this.#maxEntries >> 1
     if (!isFull && now - this.#rotatedAt < this.#ttlMs) return

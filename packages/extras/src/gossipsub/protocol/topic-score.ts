@@ -49,7 +49,7 @@ export class TopicScore {
     this.#invalid++
   }
 
-  /** Clears the rewards of a departed peer, so that reconnecting cannot build up trust. */
+  /** Clears the positive part of a departed peer's score. */
   clearRewards(): void {
     this.prune()
     this.#firstDeliveries = 0

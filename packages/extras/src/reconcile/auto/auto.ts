@@ -60,10 +60,7 @@ export class AutoInitiator implements Initiator {
     return this.#chosen === this.#rateless ? message : this.#chosen.first()
   }
 
-  /**
-   * Decodes a reply of coded symbols. If a limit is exceeded, switches to range-based reconciliation, which has no
-   * symbol limit.
-   */
+  /** Decodes a reply of coded symbols. Switches to range-based reconciliation if decoding would exceed a limit. */
   #decode(reply: Uint8Array): Uint8Array | undefined {
     try {
       return this.#rateless.next(reply)
@@ -74,10 +71,7 @@ export class AutoInitiator implements Initiator {
     }
   }
 
-  /**
-   * Switches to a full list of ids if that is smaller than the next batch of symbols. Switches to ranges if the symbol
-   * limit would be exceeded.
-   */
+  /** Switches from coded symbols to another method if the symbols would be too costly. */
   #reconsider(): void {
     const { estimate, received, target, theirSize } = this.#rateless
     const { set, maxSymbols } = this.#coded

@@ -1,13 +1,10 @@
 import { type Bound, ID_BYTES, type Item } from './item.ts'
 import { addId } from './sums.ts'
 
-/**
- * The maximum number of items per block. It is a compromise: smaller blocks are quicker to update and sum, but larger
- * blocks make the tree small enough for the CPU cache.
- */
+/** The maximum number of items per block. Smaller blocks are quicker to update, but make the tree larger. */
 export const BLOCK_SIZE = 64
 
-/** Blocks of sorted items in contiguous memory. An emptied block retains the data of its first item. */
+/** Blocks of sorted items in contiguous memory. A block's first item stays readable after the block is emptied. */
 export class ItemBlocks {
   #lengths = new Uint8Array(INITIAL_CAPACITY)
   #times = new Float64Array(INITIAL_CAPACITY * BLOCK_SIZE)

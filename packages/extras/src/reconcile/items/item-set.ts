@@ -51,7 +51,7 @@ export class ItemSet {
     return this.#tree.has(item)
   }
 
-  /** Returns the number of items that precede `bound`, which is the index of the first item at or after it. */
+  /** Returns the number of items that precede `bound`. */
   indexOf(bound: Bound): number {
     return this.#tree.rank(bound)
   }

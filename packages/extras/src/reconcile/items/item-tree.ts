@@ -9,7 +9,7 @@ const DOUBLE_RATIO = 2
 /** A block with fewer items is merged into its neighbors. */
 const MIN_BLOCK_ITEMS = BLOCK_SIZE / 4
 
-/** A change to the totals of a node and its ancestors. */
+/** A change to a subtree's totals, such as its item count and id sum. */
 interface Change {
   readonly items: number
   readonly nodes: number
@@ -25,7 +25,7 @@ export class ItemTree {
   readonly #blocks = new ItemBlocks()
   #left = new Int32Array(INITIAL_CAPACITY)
   #right = new Int32Array(INITIAL_CAPACITY)
-  /** The number of nodes in each subtree. `#items` and `#sums` hold each subtree's item count and id sum. */
+  /** The number of nodes in each subtree. */
   #nodes = new Int32Array(INITIAL_CAPACITY)
   #items = new Int32Array(INITIAL_CAPACITY)
   #sums = new Uint32Array(INITIAL_CAPACITY * WORDS)
@@ -203,7 +203,7 @@ export class ItemTree {
     return this.#balanced(at)
   }
 
-  /** Joins two adjacent subtrees. The innermost node of the heavier one becomes the root. */
+  /** Joins two adjacent subtrees into one, and returns its root. */
   #joined(left: number, right: number): number {
     if (left === 0 || right === 0) return left + right
     const fromLeft = (this.#nodes[left] as number) > (this.#nodes[right] as number)

@@ -12,7 +12,7 @@ export interface Item {
   readonly id: Uint8Array
 }
 
-/** A position in the item order: just before the first item that is not less than (`time`, `id`). */
+/** A position in the item order. Items less than (`time`, `id`) lie before it, and all others lie after it. */
 export interface Bound {
   /** The time of the bound. Infinity sorts after every item. */
   readonly time: number

@@ -20,10 +20,7 @@ import {
 
 /** The first byte of each request. */
 export const MERKLE_TAG = 2
-/**
- * The most items that a tree node may have to be sent as a list of ids. Such a list is no larger than the digests of
- * the node's children.
- */
+/** A tree node with at most this many items is sent as a list of ids. */
 const MAX_LEAF_ITEMS = 4
 /** The count value that marks a tree node with more than {@link MAX_LEAF_ITEMS} items. */
 const INNER_NODE = MAX_LEAF_ITEMS + 1
@@ -46,7 +43,7 @@ export class MerkleInitiator implements Initiator {
   readonly #set: ItemSet
   readonly #digests: NodeDigests
   readonly #found = new DifferenceCollector()
-  /** Queue of differing nodes. The first `#requested` of them are in flight. */
+  /** The queue of tree nodes that differ from the peer's. The first `#requested` of them await a reply. */
   #open: TreeNode[]
   #requested = 0
 
@@ -156,7 +153,7 @@ export class MerkleResponder implements Responder {
 const NO_IDS = new Uint8Array(0)
 const DIGEST_BYTES = 8
 
-/** Checks that all items have time 0. The tree needs the set sorted by id, which holds only if all times are equal. */
+/** Checks that all items have time 0, so that the set is sorted by id alone. */
 function assertZeroTimes(set: ItemSet): void {
   if (set.size > 0 && set.at(set.size - 1).time !== 0)
     throw new RangeError('a Merkle tree supports only items of time 0')

@@ -27,10 +27,7 @@ export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   return { depth: depth + 1, prefix: longer }
 }
 
-/**
- * Returns the boundaries of a node's children as indexes into the set: where each child starts, and where the last one
- * ends.
- */
+/** Returns the index in the set at which each child of `node` starts, followed by the end index of the last child. */
 export function childBounds(set: ItemSet, node: TreeNode): number[] {
   const starts = Array.from({ length: CHILDREN }, (_, child) => set.indexOf(boundOf(childOf(node, child).prefix)))
   return [...starts, endOf(set, node)]
@@ -71,8 +68,8 @@ export function readNode(reader: ByteReader): TreeNode {
 }
 
 /**
- * Computes node digests as SipHash-2-4 of the id sum and the item count. The hash is keyed because an attacker could
- * otherwise search for 64-bit collisions that hide a difference.
+ * Computes a tree node's digest: SipHash-2-4 of its id sum and item count. The secret key keeps an attacker from
+ * constructing different sets with the same digest.
  */
 export class NodeDigests {
   readonly #hash: SipHash

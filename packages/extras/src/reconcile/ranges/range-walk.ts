@@ -7,12 +7,10 @@ import type { Range, RangeReader } from './range-reader.ts'
 import { END, Mode, RangeWriter } from './range-writer.ts'
 import { writeSplit } from './split.ts'
 
-/** Handles a range that the peer sent as a full list of ids. Returns the index up to which the range was processed. */
+/** Handles a range that the peer sent as a list of ids. Returns the index of the first unprocessed item. */
 export type OnIds = (range: Range, from: number, to: number, out: RangeReply) => number
 
-/**
- * Builds a reply while the peer's message is read. Consecutive matching ranges are coalesced into one skipped range.
- */
+/** Builds the reply to a peer's message. Consecutive ranges that need no reply are merged into one. */
 export class RangeReply {
   readonly writer: RangeWriter = new RangeWriter()
   #skippedTo: Bound | undefined
@@ -29,7 +27,9 @@ export class RangeReply {
   }
 }
 
-/** Responds to each range of a message. Once the reply is full, the remainder is covered by a single fingerprint. */
+/**
+ * Builds the reply to a message, range by range. If the reply gets full, one fingerprint covers all remaining items.
+ */
 export function respondToRanges(set: ItemSet, reader: RangeReader, limit: FrameLimit, onIds: OnIds): Uint8Array {
   const reply = new RangeReply()
   const { writer } = reply

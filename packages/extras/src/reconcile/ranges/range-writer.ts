@@ -15,7 +15,7 @@ export const END: Bound = { time: Number.POSITIVE_INFINITY, id: new Uint8Array(0
 /** Builds a Negentropy message: a sequence of ranges, each with its upper bound. */
 export class RangeWriter {
   #out = new ByteWriter()
-  /** The last time written. Each time is encoded as the difference from the previous one. */
+  /** The timestamp of the last bound written. Timestamps are encoded as deltas. */
   #lastTime = 0
 
   constructor() {
@@ -43,8 +43,8 @@ export class RangeWriter {
   }
 
   /**
-   * Truncates the message to `length` bytes. Afterwards, the only range that may be written is one that ends at {@link
-   * END}. Any other bound would be encoded relative to a time that is no longer in the message.
+   * Truncates the message to `length` bytes. The next range must end at {@link END}, because truncation breaks the
+   * delta encoding of all other bounds.
    */
   truncate(length: number): void {
     const kept = this.finish().subarray(0, length)

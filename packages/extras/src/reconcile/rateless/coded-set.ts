@@ -12,7 +12,10 @@ export interface CodedSetOptions {
    * decoded. Default: 262,144 (11 MiB).
    */
   readonly maxSymbols: number
-  /** The number of recent changes kept, so that a running reconciliation sees a stable snapshot. Default: 16,384. */
+  /**
+   * How many recent changes to the set are logged. A running reconciliation uses the log to see a stable snapshot.
+   * Default: 16,384.
+   */
   readonly changeLogSize: number
 }
 
@@ -111,7 +114,9 @@ export class CodedSet implements ItemWatcher {
     this.#changedBy[place] = times
   }
 
-  /** Computes more symbols. Each call needs a pass over the whole set, so it at least doubles the number of symbols. */
+  /**
+   * Computes more symbols, at least doubling their number. Doubling keeps calls rare, as each call scans the whole set.
+   */
   #extend(target: number): void {
     const from = this.#symbols.length
     if (target <= from) return

@@ -1,7 +1,7 @@
 import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol } from './symbol.ts'
 
-/** The number of words after the sum in each coded symbol: two for the XOR of the hashes, and one for the count. */
+/** The extra words in each coded symbol: two for the hash and one for the count. */
 const EXTRA = 3
 
 /** A sequence of coded symbols. Each holds the XOR of its source symbols, the XOR of their hashes, and their count. */

@@ -4,7 +4,7 @@ import type { CodedSymbols } from './coded-symbols.ts'
 import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol, SymbolHasher } from './symbol.ts'
 
-/** A decoded source symbol, and the progress of subtracting it from the coded symbols. */
+/** A decoded source symbol that is being subtracted from the coded symbols. */
 interface DecodedSymbol {
   readonly symbol: HashedSymbol
   /** 1 if only the responder has the symbol, -1 if only the initiator has it. */
@@ -17,10 +17,7 @@ interface DecodedSymbol {
  * all coded symbols, and repeats.
  */
 export class DifferenceDecoder {
-  /**
-   * The remote coded symbols minus the local ones. Source symbols are removed as they are decoded. Call {@link peel}
-   * after appending.
-   */
+  /** The remote coded symbols minus the local ones. Call {@link peel} after appending symbols. */
   readonly symbols: CodedSymbols
   readonly #hasher: SymbolHasher
   readonly #found: DecodedSymbol[] = []
@@ -33,8 +30,7 @@ export class DifferenceDecoder {
   }
 
   /**
-   * Whether decoding is complete. Every source symbol maps to the first coded symbol, so nothing is left to decode once
-   * that coded symbol is empty.
+   * Whether decoding is complete. The first coded symbol includes every source symbol, so it is the only one to check.
    */
   get isDone(): boolean {
     return this.#seen > 0 && this.symbols.isEmpty(0)

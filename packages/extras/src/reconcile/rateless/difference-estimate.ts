@@ -1,5 +1,5 @@
 /**
- * Estimates the size d of the difference from the counts of the coded symbols, at no extra cost in bytes.
+ * Estimates the number d of differing items from the counts in the coded symbols.
  *
  * A fraction ρ = 2 / (i + 2) of the source symbols maps to coded symbol i. That symbol's remote count minus its local
  * count has variance d·ρ(1 − ρ). With m counts, the relative standard error is √(2/m).
@@ -21,7 +21,7 @@ export class DifferenceEstimate {
     else this.#sum += squared(difference - fraction * this.#surplus) / (fraction * (1 - fraction))
   }
 
-  /** The estimated number of differing items. It is never less than the difference of the set sizes. */
+  /** The estimated number of differing items. If one set is larger by n items, the estimate is at least n. */
   get value(): number {
     return Math.max(Math.abs(this.#surplus), this.#samples < 2 ? 0 : this.#sum / (this.#samples - 1))
   }

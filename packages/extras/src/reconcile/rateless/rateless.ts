@@ -7,15 +7,9 @@ import { DifferenceDecoder } from './difference-decoder.ts'
 import { DifferenceEstimate, symbolsFor } from './difference-estimate.ts'
 import { hashBytes, RATELESS_TAG, readSize, readSymbols, writeSymbols } from './wire.ts'
 
-/**
- * The number of symbols in the first reply. They fill a third of a packet, and are enough to decode four differing
- * items or to estimate the size of a larger difference.
- */
+/** The number of coded symbols in the first reply. They are enough to decode four differing items. */
 const FIRST_SYMBOLS = 8
-/**
- * The number of symbols needed to estimate the size of the difference within 12.5%. The initiator waits for this many
- * symbols before it requests more.
- */
+/** The number of coded symbols needed to estimate the size of the difference within 12.5%. */
 const ESTIMATE_SYMBOLS = 128
 /** Maximum number of coded symbols per reply, about 3 MB. */
 const MAX_SYMBOLS_PER_REPLY = 65_536
@@ -57,10 +51,7 @@ export class RatelessInitiator implements Initiator {
     return this.#decoder.symbols.length
   }
 
-  /**
-   * The total number of symbols to have after the next request. The target starts one standard deviation below the
-   * estimated need, to avoid fetching too many. Each further request raises the target by about its square root.
-   */
+  /** How many symbols this side should have after the next request. The target errs low, to avoid fetching too many. */
   get target(): number {
     const { value, error } = this.estimate
     const lowerBound = Math.ceil(symbolsFor(value * (1 - error)))

@@ -11,9 +11,8 @@ export interface HashedSymbol {
 }
 
 /**
- * Hashes source symbols with SipHash-2-4. A source symbol's hash decides which coded symbols include it. The decoder
- * also uses the hash to recognize a coded symbol with only one source. The hash is keyed, so that an attacker cannot
- * craft ids that never decode (section 4.3 of the paper).
+ * Hashes source symbols with SipHash-2-4. The hash is keyed, so that an attacker cannot craft ids that never decode
+ * (Yang, Gilad and Alizadeh, section 4.3).
  */
 export class SymbolHasher {
   /** Words per symbol. */

@@ -7,10 +7,7 @@ export const RATELESS_TAG = 3
 /** An upper bound on the size of any set. */
 const MAX_ITEMS = 0x7fffffff
 
-/**
- * Returns the expected count of a coded symbol. The wire format sends only the deviation from this value, usually in
- * one byte.
- */
+/** Returns the expected count of a coded symbol. Counts are sent relative to this value, to save bytes. */
 function expectedCount(size: number, at: number): number {
   return Math.round((2 * size) / (at + 2))
 }

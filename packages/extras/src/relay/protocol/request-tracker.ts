@@ -6,7 +6,7 @@ export interface RequestLimits {
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. */
   readonly maxMissing: number
-  /** The maximum number of messages that one peer has announced and this node has not requested yet. */
+  /** The maximum number of announced messages waiting to be requested, per peer. */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per peer. */
   readonly maxInFlight: number
@@ -16,7 +16,7 @@ export interface RequestLimits {
 interface MissingMessage {
   /** Peers that announced the message and have not been asked for it yet. */
   readonly announcers: PeerId[]
-  /** The peer that was asked, or `undefined` while all announcers are at their in-flight limit. */
+  /** The peer that was asked for the message. It is `undefined` while every announcer has too many open requests. */
   asked: PeerId | undefined
   timer: TimerId
 }
@@ -28,14 +28,15 @@ interface PeerState {
   /** The number of the peer's announcements that have not been requested. */
   announced: number
   /**
-   * Ids from this peer that cannot be requested yet, because every peer that announced them has too many open requests.
+   * The ids from this peer that wait to be requested. They wait because all their announcers have too many open
+   * requests.
    */
   readonly stalled: Set<number>
 }
 
 /**
- * Schedules requests for announced messages. Each message is requested from one announcer at a time, and from the next
- * after a timeout or failure. Modeled on Bitcoin Core's TxRequestTracker, including its limits.
+ * Schedules requests for announced messages, like Bitcoin Core's TxRequestTracker. It asks one announcer at a time, and
+ * tries the next announcer after a timeout or failure.
  */
 export class RequestTracker {
   readonly #env: Env
@@ -94,7 +95,7 @@ export class RequestTracker {
   }
 
   /**
-   * Treats an unsolicited message as if it had been requested from `peer`. Returns `false` if another peer was already
+   * Marks a message as requested from `peer`, without sending a request. Returns `false` if another peer was already
    * asked or a limit is reached.
    */
   claim(peer: PeerId, id: number): boolean {

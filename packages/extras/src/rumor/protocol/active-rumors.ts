@@ -51,7 +51,7 @@ export class ActiveRumors {
     return oldest
   }
 
-  /** Returns up to `limit` rumors. If there are more, successive cycles rotate through them. */
+  /** Returns up to `limit` rumors. If there are more, each cycle gets a different selection. */
   select(limit: number, cycle: number): ActiveRumor[] {
     const all = [...this.#rumors.values()]
     if (all.length <= limit) return all

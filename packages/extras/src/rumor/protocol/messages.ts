@@ -18,7 +18,7 @@ export interface RumorEntry {
   readonly hops: number
   /** Cycles since the rumor was first broadcast, as far as the sender knows. */
   readonly age: number
-  /** The sender's state for the rumor under the median-counter stopping rule. It is 0 under other rules. */
+  /** The sender's counter for this rumor under the median-counter stopping rule. It is 0 under other rules. */
   readonly counter: number
   /** The rumor's payload. Omitted if the receiver has to request it. */
   readonly payload?: Uint8Array
@@ -39,10 +39,10 @@ export interface RumorResponse extends Message {
   readonly rumors: readonly RumorEntry[]
 }
 
-/** Tells a peer which of the rumors that it sent were new. Each id appears in only one of the lists. */
+/** Tells a peer which of its rumors were new to this node. Each id appears in only one of the lists. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** The ids of the rumors that were new, except those whose payload is being requested. */
+  /** The ids of the new rumors. Rumors whose payload this message requests are not included. */
   readonly needed: readonly number[]
   /** Ids that were already known. */
   readonly redundant: readonly number[]

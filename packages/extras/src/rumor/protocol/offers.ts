@@ -28,10 +28,7 @@ export class Offers {
     return this.#offers.has(peer)
   }
 
-  /**
-   * Returns how many of the `requested` payloads a peer may get. The result is deducted from the peer's count of
-   * offered rumors.
-   */
+  /** Returns how many of the `requested` payloads a peer may get, and deducts that number from the peer's allowance. */
   take(peer: PeerId, requested: number): number {
     const offer = this.#offers.get(peer)
     if (offer === undefined) return 0

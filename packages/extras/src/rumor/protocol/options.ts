@@ -20,14 +20,12 @@ export type StopKind =
 export interface RumorOptions {
   /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
-  /**
-   * The number of peers contacted per cycle. With `infect-and-die`, it applies per rumor. Default: 1, as in the papers.
-   */
+  /** The number of peers contacted per cycle, or per rumor with `infect-and-die`. Default: 1, as in the literature. */
   readonly fanout: number
   /**
-   * The parameter of the stopping rule: k for the coin and counter rules (Demers et al.), or ctrMax for the median
-   * counter (Karp et al.). Default: 4. With this default, push-pull and feedback, a rumor reaches all of 1000 nodes in
-   * over 99.9% of runs (experiment `rumor-layer-median-counter`).
+   * The parameter of the stopping rule. A higher value spreads each rumor for longer. It is k in the coin and counter
+   * rules (Demers et al.), and ctrMax in the median-counter rule (Karp et al.). Default: 4. With that value, push-pull
+   * and feedback, a rumor reaches all 1000 nodes in over 99.9% of runs (experiment `rumor-layer-median-counter`).
    */
   readonly k: number
   /**
@@ -36,8 +34,8 @@ export interface RumorOptions {
    */
   readonly cutOff: number
   /**
-   * The maximum number of exchanges accepted from peers per cycle. Default: 16 times `fanout`, more than a node
-   * receives when peers choose their partners at random.
+   * The maximum number of exchanges accepted from peers per cycle. Default: 16 times `fanout`. If peers choose their
+   * partners at random, a node stays below this default.
    */
   readonly maxIncomingCalls: number
   /** Maximum rumors spread at once. The oldest is dropped first. Default: 1000. */
@@ -58,21 +56,20 @@ export interface RumorOptions {
   /** Default: `'feedback-counter'`. */
   readonly stop: StopKind
   /**
-   * When payloads are sent. `'at-once'` includes them in every transmission, as in the papers. `'on-request'` sends ids
-   * first, so that each node fetches each payload once. Default: `'on-request'`.
+   * When payloads are sent. `'at-once'` includes them in every transmission, as in the original algorithms.
+   * `'on-request'` sends ids first, so that each node fetches each payload once. Default: `'on-request'`.
    */
   readonly bodies: 'at-once' | 'on-request'
   /**
-   * Whether a node answers peers from its current state (`'now'`) or from its state at the start of the cycle
-   * (`'cycle-start'`). `'cycle-start'` is the papers' synchronous model, and needs `phase: 'in-step'`. Default:
-   * `'now'`.
+   * Which state a node uses to answer peers: its current state (`'now'`), or its state when the cycle began
+   * (`'cycle-start'`). `'cycle-start'` models synchronous rounds, and needs `phase: 'in-step'`. Default: `'now'`.
    */
   readonly evaluateAt: 'cycle-start' | 'now'
   /** Whether each node's cycles start at a random offset, or at multiples of `cycleMs`. Default: `'random'`. */
   readonly phase: 'random' | 'in-step'
   /**
-   * Whether a node calls exactly `fanout` peers, or a Poisson-distributed number with that mean, as in Murmur. Default:
-   * `'fixed'`.
+   * How many peers a node contacts. `'fixed'` means exactly `fanout`. `'poisson'` means a Poisson-distributed number
+   * with mean `fanout`, as in the Murmur protocol. Default: `'fixed'`.
    */
   readonly fanoutDistribution: 'fixed' | 'poisson'
 }
@@ -118,10 +115,7 @@ export function rumorOptions(overrides: Partial<RumorOptions> = {}): RumorOption
   return options
 }
 
-/**
- * Rejects combinations of options that would deliver duplicates, retain no payload, or need a fractional number of
- * peers.
- */
+/** Throws if the options are incompatible with each other. */
 function checkCombination(options: RumorOptions): void {
   const { stop, mode, fanout, fanoutDistribution, seenTtlMs, cutOff, cycleMs, maxRetainedBytes, maxPayloadBytes } =
     options

@@ -1,6 +1,6 @@
 import type { PeerId } from 'hearsay/core'
 
-/** A peer that announced a rumor, with the peer's state under the median-counter stopping rule. */
+/** A peer that announced a rumor, and its counter for the median-counter stopping rule. */
 export interface RumorSource {
   readonly peer: PeerId
   readonly counter: number
@@ -16,7 +16,7 @@ interface PendingRequest {
 /** Pending requests for the payloads of announced rumors, bounded in total and per announcer. */
 export class PayloadRequests {
   readonly #requests = new Map<number, PendingRequest>()
-  /** The number of pending requests per peer. Each request is counted against the rumor's first announcer. */
+  /** The number of pending requests per peer. A request belongs to the peer that announced the rumor first. */
   readonly #countByPeer = new Map<PeerId, number>()
 
   get size(): number {
@@ -79,7 +79,7 @@ export class PayloadRequests {
 /** How many cycles to wait for each announcer. */
 const TIMEOUT_CYCLES = 2
 const MAX_ANNOUNCERS = 4
-/** The maximum number of cycles between a peer's announcement and the request to that peer. */
+/** For how many cycles a rumor's payload may be requested after it was announced. */
 export const REQUEST_WINDOW_CYCLES: number = TIMEOUT_CYCLES * MAX_ANNOUNCERS
 const MAX_PER_PEER = 128
 const MAX_REQUESTS = 4096

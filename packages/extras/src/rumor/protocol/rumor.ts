@@ -68,7 +68,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   readonly #streams: StreamRetry
   /** Rumors that are no longer spread. Their payloads are retained, because peers may still request them. */
   readonly #inactive = new Map<number, { readonly age: number; readonly since: number }>()
-  /** The cached entries for the current cycle's messages, or `undefined` if they must be rebuilt. */
+  /** A cache of the rumor entries to send in this cycle, or `undefined` if it is stale. */
   #entries: { readonly cycle: number; readonly rumors: readonly RumorEntry[] } | undefined
   #incoming = { cycle: -1, calls: 0 }
   #lastCycle = -1
@@ -236,8 +236,8 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 
   /**
-   * Returns the rumors to send in response to a pull. The `rumors` that the peer sent are left out, unless the stopping
-   * rule needs to exchange their counters.
+   * Returns the rumors to send in response to a pull. Omits the peer's own `rumors`, unless the stopping rule needs
+   * their counters.
    */
   #responseTo(rumors: readonly RumorEntry[], cycle: number): readonly RumorEntry[] {
     const outgoing = this.#entriesForCycle(cycle)
@@ -267,7 +267,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     if (requested.length > 0) this.#scheduleCycle()
   }
 
-  /** Passes a peer's state for each rumor to the stopping rule. A rumor that the peer omits counts as state 0. */
+  /** Passes a peer's counter for each rumor to the stopping rule. An omitted rumor has counter 0. */
   #recordPeerStates(rumors: readonly RumorEntry[], cycle: number): void {
     const counters = new Map(rumors.map(({ id, counter }) => [id, counter]))
     for (const { id } of this.#entriesForCycle(cycle)) this.#active.get(id)?.interest.onPeerState(counters.get(id) ?? 0)

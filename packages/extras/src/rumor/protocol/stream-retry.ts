@@ -3,13 +3,12 @@ import type { Env, UndeliverableEvent } from 'hearsay/core'
 
 /**
  * Retries messages whose stream failed. It uses exponential backoff with "equal jitter" (Brooker, "Exponential Backoff
- * And Jitter", 2015). The jitter keeps nodes from retrying at the same time after losing the same peer.
+ * And Jitter", 2015).
  */
 export class StreamRetry {
   readonly #env: Env
   readonly #timerKind: number
   readonly #waiting = new Map<number, UndeliverableEvent>()
-  /** The retry count of each message. The message alone is the key, because each message has only one receiver. */
   readonly #tries = new WeakMap<object, number>()
   #lastKey = 0
 
@@ -45,9 +44,6 @@ export class StreamRetry {
 
 /** Maximum delay before the first retry, in milliseconds. */
 const FIRST_MS = 200
-/**
- * The maximum number of retries. Four retries take up to 3 seconds. By then, the message has arrived by another path or
- * is stale.
- */
+/** The maximum number of retries. Four retries take up to 3 seconds, and later retries would rarely be useful. */
 const MAX_TRIES = 4
 const MAX_WAITING = 64

@@ -11,8 +11,8 @@ export interface WeightedOptions {
 }
 
 /**
- * Samples another sampler's peers by weight, for example to prefer nearby peers, the same zone or a compatible version.
- * Weights alone would split the cluster into disconnected groups, so a fraction of the picks is uniform.
+ * Wraps a peer sampler to pick peers by weight, for example to prefer nearby peers. Some picks ignore the weights, so
+ * that the cluster does not split into disconnected groups.
  *
  * @example
  * const sameZone = new Set(peers)

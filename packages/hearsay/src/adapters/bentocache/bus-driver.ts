@@ -53,7 +53,7 @@ export class BusDriver {
     return this
   }
 
-  /** Does nothing, because bentocache needs this hook only to flush its retry queue. */
+  /** Does nothing. bentocache uses this hook only to flush its retry queue. */
   onReconnect(): void {}
 
   async publish(channel: string, message: BusMessage): Promise<void> {
@@ -101,8 +101,8 @@ export class BusDriver {
   }
 
   /**
-   * Clears the local cache when a member restarts or returns after a failure. The member's last invalidations may have
-   * been lost without a `gap` event.
+   * Clears the local cache when a member restarts or recovers from a failure. Invalidations from that member may have
+   * been lost unnoticed.
    */
   async #watchMembers(): Promise<void> {
     const failed = new Set<string>()

@@ -10,9 +10,9 @@ export interface LocalCache {
 let lastId = 0
 
 /**
- * Applies the `cache` plugin's staleness limit to an in-memory (L1) driver. It stores a marker entry in one of the
- * plugin's caches. If a read finds that the plugin has dropped the marker, the driver is cleared and a new marker is
- * stored.
+ * Clears an in-memory (L1) driver when its entries may be stale. To detect staleness, the function stores a marker
+ * entry in the `cache` plugin. Every read checks the marker, and clears the driver if the plugin has dropped the
+ * marker.
  *
  * @returns The cache that holds the marker, for the caller to close.
  */

@@ -38,14 +38,14 @@ interface Subscriber {
 }
 
 /**
- * If an iterator's buffer is full, how many microtasks to wait for its consumer. graphql-js needs several microtasks
- * per payload, so without this wait a burst would overflow even a fast subscriber.
+ * How many microtasks to wait for the consumer of a full iterator. Without the wait, a burst would overflow even a fast
+ * subscriber, because graphql-js needs several microtasks per payload.
  */
 const GRACE_MICROTASKS = 100
 
 /**
- * A message on the topic. The payload is encoded separately, so that nodes without a subscriber for the trigger need
- * not decode it. A `null` trigger only announces a new engine.
+ * A message on the topic. The payload stays encoded until a subscriber needs it. A message with a `null` trigger
+ * announces a new publisher.
  */
 type Envelope = readonly [trigger: string | null, payload: Uint8Array]
 

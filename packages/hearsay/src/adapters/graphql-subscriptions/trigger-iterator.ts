@@ -12,9 +12,7 @@ export class TriggerIterator extends BoundedStream<{ readonly payload: unknown }
     this.#subscribe = subscribe
   }
 
-  /**
-   * Returns the iterator for the application. The buffer holds wrapped payloads, because a payload may be `undefined`.
-   */
+  /** Returns an iterator over the unwrapped payloads, for the application. */
   payloads(): AsyncIterableIterator<unknown> {
     const iterator: AsyncIterableIterator<unknown> = {
       next: () => this.#nextPayload(),

@@ -3,10 +3,7 @@ import type { Member } from '../../node/api.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { AddressSource, ServiceTarget } from './address-source.ts'
 
-/**
- * How often to recheck the members that are leaving. Polling is needed because no event is emitted if such a member
- * stays after all.
- */
+/** How often to poll members that are leaving. No event is emitted if a member cancels its leave. */
 const RECHECK_MS = 1000
 
 interface Watch {
@@ -18,10 +15,7 @@ interface Watch {
 export class MemberAddresses implements AddressSource {
   readonly #context: PluginContext
   readonly #watches = new Set<Watch>()
-  /**
-   * The member list at the time when the node closed. gRPC channels keep using it, so that the process can finish its
-   * work.
-   */
+  /** The last member list before the node closed. gRPC channels keep using this list afterwards. */
   #lastMembers: readonly Member[] | undefined
   #isScheduled = false
   #cancelRecheck: (() => void) | undefined
@@ -47,8 +41,8 @@ export class MemberAddresses implements AddressSource {
   }
 
   /**
-   * Schedules an update of the addresses. It waits for the node's first join, so that early gRPC calls wait instead of
-   * failing.
+   * Schedules an update of the addresses. The update waits until the node has tried to join, so that early gRPC calls
+   * do not fail.
    */
   #schedule(): void {
     if (this.#isScheduled || this.#watches.size === 0) return

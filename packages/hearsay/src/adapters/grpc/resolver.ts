@@ -64,8 +64,8 @@ class Resolver {
   }
 
   /**
-   * Called by grpc-js to ask for addresses. An unchanged list is not reported again, because grpc-js would ask in a
-   * busy loop while all the servers are down. Errors are repeated, because grpc-js 1.13 forgets them.
+   * Called by grpc-js to ask for addresses. An unchanged list is not reported again: grpc-js would spin while all
+   * servers are down. The error for an empty list is reported again, because grpc-js 1.13 forgets it.
    */
   updateResolution(): void {
     // grpc-js opens connections when it gets addresses, and they must not belong to the call that came first

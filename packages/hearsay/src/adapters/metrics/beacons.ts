@@ -3,18 +3,14 @@ import type { Topic, TopicMessage } from '../../features/topics/index.ts'
 import type { HearsayNode } from '../../plugins/plan-node.ts'
 
 const TOPIC = 'hearsay/beacon'
-/**
- * The interval between beacons. One per minute costs little in a large cluster, and gives even a small cluster enough
- * samples for an hourly 99th percentile.
- */
+/** The interval between beacons, the test messages that measure propagation time. */
 const PERIOD_MS = 60_000
 /** A delay above this value indicates a wrong clock, and is ignored. */
 const MAX_DELAY_MS = 3_600_000
 
 /**
  * Measures message propagation time with small test messages (beacons). At each metrics scrape, a node publishes a
- * beacon unless it has seen one in the last minute. So a monitored cluster sends about one beacon per minute, and an
- * unmonitored cluster sends none.
+ * beacon unless it has seen one in the last minute.
  */
 export class Beacons {
   readonly #times = new DurationHistogram()

@@ -26,7 +26,7 @@ export function nodeMetrics(node: HearsayNode): Metric[] {
   const [changes, beacons] = [new StateChanges(node), new Beacons(node)]
   let current: MetricsSnapshot | undefined
   /**
-   * Returns the node's current state. All metrics of one scrape share a snapshot, because they are read synchronously.
+   * Returns the node's current state. The result is cached until the next microtask, so one scrape uses one snapshot.
    */
   const snapshot = (): MetricsSnapshot => {
     if (current === undefined) queueMicrotask(() => (current = undefined))
@@ -50,8 +50,7 @@ export function nodeMetrics(node: HearsayNode): Metric[] {
 type NodeGroup = Map<string, readonly Metric[]>
 
 /**
- * The key under which a registry stores its {@link NodeGroup}. The group must survive when a development server reloads
- * this module.
+ * The key under which a registry stores its {@link NodeGroup}. It is a global symbol, so that it survives hot reloads.
  */
 const GROUP = Symbol.for('hearsay.metrics')
 

@@ -7,7 +7,7 @@ import type { HearsayNode } from '../../plugins/plan-node.ts'
  */
 export type ChangedState = Exclude<MemberStatus, 'leaving'> | 'none'
 
-/** How often members have changed from one given state to another, as seen by this node. */
+/** How often this node has seen members make one particular state transition. */
 export interface StateChange {
   readonly from: ChangedState
   readonly to: ChangedState

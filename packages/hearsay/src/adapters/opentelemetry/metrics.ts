@@ -3,7 +3,7 @@ import type { PluginContext } from '../../node/plugin.ts'
 import type { Labels } from '../metrics/family.ts'
 import { exportNode, type Metric } from '../metrics/node-metrics.ts'
 
-/** The subset of `Meter` from `@opentelemetry/api` that hearsay uses. Declared here so that the agent needs no such package. */
+/** The subset of OpenTelemetry's `Meter` that hearsay uses. It avoids a dependency on `@opentelemetry/api`. */
 export interface OpenTelemetryMeter {
   createObservableGauge(name: string, options: { description: string }): object
   createObservableCounter(name: string, options: { description: string }): object
@@ -25,8 +25,8 @@ export function exportMetrics(context: PluginContext, meter: OpenTelemetryMeter)
 }
 
 /**
- * Exports metrics through OpenTelemetry. The instruments have the Prometheus names and no unit, because exporters
- * disagree about appending a unit to a name.
+ * Exports metrics through OpenTelemetry, under their Prometheus names. The instruments have no unit, because some
+ * exporters would append the unit to the name.
  *
  * @returns A function that stops the export.
  * @example
@@ -80,10 +80,7 @@ function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 
   }
 }
 
-/**
- * Returns synthetic durations to record. Adding them to the histogram `before` gives the bucket counts and the sum of
- * `after`.
- */
+/** Makes up durations that, when recorded, turn the histogram `before` into `after`. */
 function addedDurations(before: DurationStats | undefined, after: DurationStats): [ms: number, count: number][] {
   const sumMs = after.sumMs - (before?.sumMs ?? 0)
   const addedUpTo = (i: number): number =>

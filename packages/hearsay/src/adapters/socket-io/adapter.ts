@@ -40,9 +40,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
   }
 
   /**
-   * Broadcasts a packet and collects acknowledgements. The adapter presents the whole cluster as one server, and calls
-   * `onCount` once, after all remote acknowledgements have arrived. Otherwise socket.io would keep waiting for the
-   * count of a server that has failed.
+   * Broadcasts a packet and collects acknowledgements. It calls `onCount` only once, with the client count of the whole
+   * cluster. With one count per server, socket.io would keep waiting for a server that has failed.
    */
   override broadcastWithAck(
     packet: Packet,
@@ -163,10 +162,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
     }
   }
 
-  /**
-   * Encodes `value`. If that fails, encodes the first fallback that works, so that one client's bad data does not fail
-   * a whole response.
-   */
+  /** Encodes the first value in the list that can be encoded. The later values are fallbacks. */
   #encodeFirst([value, ...fallbacks]: readonly unknown[], what: string): Frame[] {
     try {
       return this.#codec.encodeValue(value)

@@ -17,7 +17,7 @@ import { type AdapterNode, Servers } from './servers.ts'
 
 /** The longest time for which a server keeps a response open, even if the caller's timeout is longer. */
 const MAX_RESPONSE_MS = 3_600_000
-/** The maximum number of open responses. A call beyond the limit is reported as a gap, and its caller times out. */
+/** The maximum number of unfinished responses to other servers. Further calls are reported as gaps and time out. */
 const MAX_RESPONSES = 100_000
 const FLUSH_INTERVAL_MS = 5
 
@@ -39,10 +39,7 @@ export interface Reporter {
 interface Call {
   /** The members that may still respond. Undefined until the node has joined. */
   waiting: Set<Member> | undefined
-  /**
-   * The number of the next response part expected from each node instance. It is Infinity once the last part has
-   * arrived.
-   */
+  /** The number of the next expected response part, by responding instance. It is Infinity after the last part. */
   readonly nextParts: Map<Member['instance'], number>
   readonly onFrames: (frames: Frame[]) => void
   readonly settle: (error?: Error) => void
@@ -50,16 +47,15 @@ interface Call {
 
 /**
  * Connects a node's socket.io namespaces to the other servers. All commands share one topic, which keeps them in order.
- * Responses go only to the caller. The channel stays subscribed while it has a namespace, a pending call or an open
- * response.
+ * Responses go only to the caller.
  */
 export class Channel {
   reporter: Reporter
   readonly #node: AdapterNode
   readonly #name: string
   /**
-   * The topic handle for publishing. It is separate from the subscription, so that `disconnect` listeners can still
-   * emit after the server has closed.
+   * The topic handle for publishing. It outlives the subscription, so `disconnect` listeners can emit after the server
+   * closes.
    */
   readonly #publisher: Topic
   readonly #servers: Servers
@@ -102,10 +98,7 @@ export class Channel {
     this.#publisher.publish(encodeMessage(header, frames)).catch((error: Error) => this.report(error))
   }
 
-  /**
-   * Like {@link publish}, but reports errors instead of throwing. Use it if the command must still run for the local
-   * clients.
-   */
+  /** Like {@link publish}, but passes errors to `onError` instead of throwing. */
   tryPublish(command: Command, frames?: readonly Frame[]): void {
     try {
       this.publish(command, frames)
@@ -114,10 +107,7 @@ export class Channel {
     }
   }
 
-  /**
-   * Sends the published commands now, so that slow writes to local clients do not delay them. Flushes are rate limited,
-   * so that a burst is still batched.
-   */
+  /** Sends the queued commands now, unless the last flush was very recent. */
   flush(): void {
     const now = performance.now()
     if (now - this.#flushedAt < FLUSH_INTERVAL_MS) return
@@ -160,10 +150,7 @@ export class Channel {
     })
   }
 
-  /**
-   * Makes a call wait for every member that may run a socket.io server, including servers that have not announced
-   * themselves yet.
-   */
+  /** Records which members must respond to a call: all members that may run a socket.io server. */
   #expect(call: Call, info: CallInfo, isLate: boolean): void {
     const waiting = (call.waiting = new Set<Member>())
     for (const member of this.#servers.candidates()) {
@@ -190,10 +177,7 @@ export class Channel {
     if (call.waiting?.size === 0) call.settle()
   }
 
-  /**
-   * Opens the channel outside the current async context, because the channel serves all namespaces and not just the
-   * current request.
-   */
+  /** Opens the channel. It runs outside the current async context, because the channel outlives the current request. */
   #open(): void {
     if (this.#stop === undefined) detached(() => this.#subscribe())
   }
@@ -222,8 +206,8 @@ export class Channel {
   }
 
   /**
-   * Announces that this server has opened or closed. Errors are ignored: they occur only while the node is leaving, and
-   * the other members notice the leave anyway.
+   * Announces that this server has opened or closed. Errors are ignored, because they occur only while the node is
+   * leaving.
    */
   #announce(type: 'open' | 'close'): void {
     if (this.#node.members().length === 1) return // later members ask, and a leave would wait to deliver it
@@ -304,10 +288,7 @@ export class Channel {
     return response
   }
 
-  /**
-   * Handles one part of a response. An empty payload is ignored, because its sender is only checking whether this node
-   * runs a socket.io server.
-   */
+  /** Handles one part of a response. An empty payload is only a probe for a socket.io server, and is ignored. */
   #onResponse(from: string, payload: Uint8Array): void {
     if (payload.length === 0) return
     const { header, frames } = decodeMessage<ResponseHeader>(payload)

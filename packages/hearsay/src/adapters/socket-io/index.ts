@@ -28,10 +28,7 @@ export interface AdapterOptions {
   readonly onError?: ((error: Error) => void) | undefined
 }
 
-/**
- * The open channels, by node and key. A channel can outlive its server, because it stays open until its last calls have
- * finished.
- */
+/** The open channels, by node and key. After a server closes, its channel stays open until all calls have finished. */
 const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
 
 /**

@@ -35,10 +35,7 @@ export interface CallInfo extends CallId {
   readonly timeoutMs: number
 }
 
-/**
- * A message on the adapter's topic. A `remind` message repeats a call for a server that may have subscribed too late to
- * receive it.
- */
+/** A message on the adapter's topic. A `remind` message repeats a call for a server that may have missed the call. */
 export type TopicHeader =
   | Command
   | { readonly type: 'open' | 'close'; readonly instance: string }

@@ -42,7 +42,7 @@ interface Decoder {
   add(frame: Frame): void
 }
 
-/** An event that is already encoded for the clients. Its data is needed only by `onAnyOutgoing` listeners. */
+/** An event that is already encoded for the clients. Its `data` is decoded on demand. */
 export class EncodedEvent implements Packet {
   static readonly TYPE = 2
   readonly type: number = EncodedEvent.TYPE

@@ -10,10 +10,7 @@ export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'me
 
 const RETRY_MS = 200
 
-/**
- * Tracks which members run a socket.io server. Servers announce themselves on the topic. A member that has not
- * announced itself is asked once.
- */
+/** Tracks which members run a socket.io server. Servers announce themselves, and other members are queried once. */
 export class Servers {
   readonly #node: AdapterNode
   readonly #method: string
@@ -51,10 +48,7 @@ export class Servers {
     if (this.isLive({ name, instance })) this.#roles.set(instance, isServer)
   }
 
-  /**
-   * Forgets whether members run a server. `'gone'` forgets only the departed members. `'all'` forgets every member, and
-   * is used if announcements may have been missed.
-   */
+  /** Drops the cached results of {@link isServer}, either for departed members (`'gone'`) or for all members. */
   forget(which: 'gone' | 'all'): void {
     const kept = new Set(which === 'all' ? [] : this.candidates().map(({ instance }) => instance))
     for (const instance of this.#roles.keys()) if (!kept.has(instance)) this.#roles.delete(instance)

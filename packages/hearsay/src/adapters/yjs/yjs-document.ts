@@ -6,10 +6,7 @@ import { YjsState } from './yjs-state.ts'
 
 /** Transaction origin of updates that come from a peer or from another handle on this node. */
 const REMOTE_ORIGIN = Symbol('others')
-/**
- * The maximum nesting depth of a value. Yjs encodes recursively, and a `Y.Doc` loses all further edits after a stack
- * overflow.
- */
+/** The maximum nesting depth of a value. Deeper values could overflow the stack in Yjs, which breaks the `Y.Doc`. */
 const MAX_DEPTH = 256
 
 /**
@@ -35,10 +32,10 @@ export class YjsDocument {
   }
 
   /**
-   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if it would take the document over 8
-   * MiB, `ERR_NOT_PLAIN` for a value that is nested over 256 levels deep, and `ERR_CLOSED` after `close()`. Yjs cannot
-   * roll an edit back, so after such an error the `Y.Doc` refuses all further edits. Read this property again to get a
-   * new `Y.Doc`, without the refused edit.
+   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if the document would exceed 8 MiB. It
+   * throws `ERR_NOT_PLAIN` if a value is nested over 256 levels deep, and `ERR_CLOSED` after `close()`. Yjs cannot roll
+   * back a failed edit, so the `Y.Doc` then refuses all further edits. Read this property again to get a new `Y.Doc`
+   * without the failed edit.
    */
   get doc(): Y.Doc {
     this.#doc ??= this.#mirror()
@@ -88,10 +85,7 @@ function checkDepth({ doc, beforeState, afterState }: Y.Transaction): void {
   }
 }
 
-/**
- * Forwards updates from `shared` to `follower`. It stops when `follower` is garbage collected, because the adapter is
- * not notified when a handle closes.
- */
+/** Forwards updates from `shared` to `follower`, until `follower` is garbage collected. */
 function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
@@ -103,8 +97,8 @@ function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
 }
 
 /**
- * Makes a document refuse all further edits after one edit has failed. Peers never get the failed edit, so they could
- * not merge edits that build on it.
+ * Makes a document refuse all further edits after a failed edit. Later edits could depend on the failed edit, which
+ * peers never receive.
  */
 function refuseEdits(doc: Y.Doc, cause: unknown): void {
   doc.on('beforeTransaction', () => {

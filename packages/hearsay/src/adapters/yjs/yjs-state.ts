@@ -7,13 +7,12 @@ import { CausalContext } from '../../replication/clocks/causal-context.ts'
 const EMPTY_UPDATE = Uint8Array.of(0, 0)
 
 /**
- * The CRDT state of a Yjs document. Its summary is a Yjs snapshot: the state vector plus the delete set. A delta is
- * stored as an encoded update rather than as a document, because a document would need all earlier updates.
+ * The CRDT state of a Yjs document. The state is either a whole document or a delta, which is an encoded Yjs update.
  */
 export class YjsState implements CrdtState<YjsState> {
   /**
-   * The updates that have not been applied to a document. They are kept as a list, because merging each on arrival
-   * would take quadratic time.
+   * The updates that have not been applied yet. They stay in a list, because merging them one by one takes quadratic
+   * time.
    */
   #updates: Uint8Array[] = []
   #doc: Y.Doc | undefined
@@ -43,18 +42,15 @@ export class YjsState implements CrdtState<YjsState> {
     return true
   }
 
-  /**
-   * Returns the size of `delta` in bytes, or -1 if `delta` contains only deletions. An update without insertions starts
-   * with the byte 0.
-   */
+  /** Returns the size of `delta` in bytes, or -1 if `delta` contains only deletions. */
   growth(delta: YjsState): number {
     const update = delta.#encode()
     return update[0] === 0 ? -1 : update.length
   }
 
   /**
-   * Returns a compacted replacement for the update `own`. The result has the edits of the same Yjs clients, without the
-   * content that was deleted since. It also has all of the document's deletions.
+   * Returns a compacted version of the update `own`. The result omits deleted content, and lists all of the document's
+   * deletions.
    */
   compact(own: YjsState): YjsState {
     const others = Y.decodeStateVector(Y.encodeStateVector(this.doc))
@@ -114,8 +110,8 @@ function isEmptyUpdate(update: Uint8Array): boolean {
 }
 
 /**
- * Runs `action` and returns whether it changed the document. It also returns true if an update is waiting for missing
- * dependencies, so that anti-entropy is triggered.
+ * Runs `action` and returns whether it changed the document. An update that lacks its dependencies also counts as a
+ * change, so that anti-entropy fetches them.
  */
 function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false

@@ -15,7 +15,7 @@ import { LzwEncoder } from './lzw-encoder.ts'
 /** The message type of compressed data. */
 export const COMPRESS = 9
 
-/** The maximum decompressed size of a datagram. It is far above the limit of 64 KiB on the wire. */
+/** The maximum decompressed size of a datagram, in bytes. */
 export const PACKET_INFLATED_LIMIT = 1_048_576
 /** The maximum decompressed size of a stream. memberlist uses the same limit. */
 export const STREAM_INFLATED_LIMIT = 41_943_040
@@ -50,10 +50,7 @@ export function compressIfSmaller(writer: MsgpackWriter, start: number): boolean
   return true
 }
 
-/**
- * Compresses the writer's contents from `start` in place, even if that saves no space. memberlist does the same on
- * streams.
- */
+/** Compresses the writer's contents from `start` in place, even if that saves no space. */
 export function compress(writer: MsgpackWriter, start: number): void {
   const packed = encoder.encode(writer.view(start))
   writer.truncate(start)

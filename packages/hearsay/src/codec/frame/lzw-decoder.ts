@@ -1,10 +1,7 @@
 import { WireError } from 'hearsay-common'
 import { CLEAR, CODES, END, FIRST_ENTRY, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
-/**
- * Decompresses the output of Go's compress/lzw. Each dictionary entry is stored as an offset and a length, because its
- * string has already been written to the output.
- */
+/** Decompresses the output of Go's compress/lzw. Each dictionary entry is an offset and a length in the output. */
 export class LzwDecoder {
   readonly #offsets = new Uint32Array(CODES)
   readonly #lengths = new Uint32Array(CODES)

@@ -6,8 +6,7 @@ const MAX_RETAINED_BYTES = 131072
 
 /**
  * An LZW compressor that produces the same bytes as Go's compress/lzw. The dictionary is a hash table. Each entry packs
- * a prefix code (12 bits), the next byte, and the resulting code (12 bits). Short messages use only the start of the
- * table, so that it is cheap to clear and stays in the CPU's cache.
+ * a prefix code (12 bits), the next byte, and the resulting code (12 bits).
  */
 export class LzwEncoder {
   readonly #table = new Int32Array(CODES << SPARE_SLOT_BITS)
@@ -68,7 +67,7 @@ export class LzwEncoder {
     return width
   }
 
-  /** Writes one code. A code completes one or two output bytes, but the method always stores two to avoid a branch. */
+  /** Writes one code of `width` bits. It always stores two bytes, to avoid a branch. */
   #emit(code: number, width: number): void {
     const bits = this.#bits | (code << this.#bitCount)
     const count = this.#bitCount + width

@@ -3,8 +3,7 @@ const BLOCK = 16
 /**
  * Removes the PKCS#7 padding from the plaintext of encryption version 0.
  *
- * As in memberlist, only the last byte is checked. The padding length must be at least 1, and must not exceed one block
- * or the data. memberlist does not check this, and can crash on such input.
+ * As in memberlist, only the last byte is read. It holds the padding length, which must be 1 to 16 and fit the data.
  * @returns A view without the padding, or `undefined` if the padding is invalid.
  */
 export function unpadPkcs7(padded: Uint8Array): Uint8Array | undefined {
@@ -14,10 +13,7 @@ export function unpadPkcs7(padded: Uint8Array): Uint8Array | undefined {
   return padded.subarray(0, padded.length - padding)
 }
 
-/**
- * Pads to a multiple of 16 bytes, adding a full block if the input length is already a multiple. Only protocol version
- * 1 sends padding.
- */
+/** Adds PKCS#7 padding of 1 to 16 bytes, up to a multiple of 16. Only protocol version 1 sends padding. */
 export function padPkcs7(plain: Uint8Array): Uint8Array {
   const padding = BLOCK - (plain.length % BLOCK)
   const padded = new Uint8Array(plain.length + padding).fill(padding, plain.length)

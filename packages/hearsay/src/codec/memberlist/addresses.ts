@@ -43,10 +43,7 @@ export class Addresses {
     return this.#book.addressOf(peer)
   }
 
-  /**
-   * Keeps a peer id from being reassigned until `unpin`. Members need no call, because their ids stay pinned until they
-   * are reaped.
-   */
+  /** Keeps a peer id from being reassigned until `unpin`. The ids of members are already pinned. */
   pin(peer: PeerId): void {
     this.#book.pin(peer)
   }
@@ -57,8 +54,8 @@ export class Addresses {
   }
 
   /**
-   * Converts the rows of a member table, and pins their peer ids until all rows are done. Otherwise the address book
-   * could reassign ids in the middle of a large table.
+   * Converts the rows of a member table. Their peer ids are pinned meanwhile, so that a later row cannot reuse the id
+   * of an earlier row.
    */
   translateAll<R, T>(rows: readonly R[], translate: (row: R) => T & { readonly peer: PeerId }): T[] {
     const pinned: PeerId[] = []

@@ -1,8 +1,8 @@
 import { blob, bool, int, sharedBlob, type Struct, struct, text, u16, u32 } from 'hearsay-common/msgpack'
 
 /**
- * memberlist's wire structs, with Go's field names in declaration order. Absent and nil byte strings decode as empty.
- * The heartbeat struct and the key `Cluster` are hearsay extensions. `Cluster` is omitted when empty.
+ * memberlist's wire structs, with Go's field names and field order. The heartbeat struct and the `Cluster` field are
+ * hearsay extensions. An empty `Cluster` is omitted. Absent and nil byte strings decode as empty.
  */
 
 /** The body of a ping (type 0). */

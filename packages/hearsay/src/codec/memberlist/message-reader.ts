@@ -26,7 +26,7 @@ import { ACCUSATION, ACK, ALIVE, ERR, INDIRECT_PING, NACK, PING, type PushPullNo
 import { WIRE_IDS } from './message-ids.ts'
 import { VersionsReader } from './versions.ts'
 
-/** Limits the length of a peer's refusal reason, because the text appears in logs and join results. */
+/** The maximum length of the error text that a peer sends with a refusal. The text appears in logs and join results. */
 const MAX_REASON_LENGTH = 1024
 
 /**
@@ -95,9 +95,8 @@ export class MessageReader {
   }
 
   /**
-   * Returns whether to merge a push/pull row. Rows with an unknown state are skipped, as in memberlist. Rows with an
-   * invalid address are skipped too. They are not errors, because memberlist forwards such rows and every exchange
-   * would fail.
+   * Returns whether a member in a push/pull has a known state and a valid address. Skip an invalid member instead of
+   * throwing: memberlist keeps forwarding such members, so every push/pull would fail.
    */
   isUsable(node: PushPullNode): boolean {
     return this.addresses.isAddress(node.Addr) && MEMBER_STATES[node.State] !== undefined
@@ -160,10 +159,7 @@ export class MessageReader {
   }
 }
 
-/**
- * Returns the result of `read`, or `undefined` if `read` throws a WireError. An error with the code `fatal` is
- * rethrown.
- */
+/** Returns the result of `read`, or `undefined` on a WireError. If the error's code equals `fatal`, it is rethrown. */
 function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   try {
     return read()

@@ -13,8 +13,8 @@ export class VersionsReader {
   #last: Versions = NO_VERSIONS
 
   /**
-   * Returns the first six protocol version numbers. If there are fewer, returns an empty list, because forwarding an
-   * incomplete list would crash memberlist.
+   * Returns the first six protocol version numbers, or an empty list if there are fewer. A partial list would crash
+   * memberlist peers.
    */
   read(bytes: Uint8Array): Versions {
     if (bytes.length < COUNT) return NO_VERSIONS

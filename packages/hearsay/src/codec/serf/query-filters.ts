@@ -28,8 +28,8 @@ export function encodeFilter(filter: QueryFilter): Uint8Array {
 }
 
 /**
- * Decodes a query filter. A malformed or unrecognized filter is not an error, and gets the kind `'unknown'`. The query
- * can then still be forwarded to members that may understand the filter.
+ * Decodes a query filter. A malformed or unrecognized filter gets the kind `'unknown'`, so that the query can still be
+ * forwarded.
  */
 export function decodeFilter(bytes: Uint8Array): QueryFilter {
   try {

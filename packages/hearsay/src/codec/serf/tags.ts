@@ -1,17 +1,14 @@
 import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { encodeValue, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 
-/**
- * The first byte of member metadata that contains tags. Metadata without this byte is a role name from an old Serf
- * version.
- */
+/** The first byte of member metadata that contains tags. Old Serf versions omit this byte and send a role name. */
 const MAGIC = 0xff
 
 const TAGS = mapOf(text)
 
 /**
- * Encodes tags as member metadata: `ff` followed by a map sorted by the keys' UTF-8 bytes, so that equal tags give
- * equal bytes. The caller must check the limit of 512 bytes.
+ * Encodes tags as member metadata: the byte `ff`, then a sorted map. Equal tags give equal bytes. The caller must check
+ * the limit of 512 bytes.
  */
 export function encodeTags(tags: Readonly<Record<string, string>>): Uint8Array {
   const entries = Object.entries(tags).sort(([a], [b]) => compareBytes(encodeUtf8(a), encodeUtf8(b)))
@@ -23,8 +20,8 @@ export function encodeTags(tags: Readonly<Record<string, string>>): Uint8Array {
 }
 
 /**
- * Decodes tags from member metadata. Nodes older than protocol 3 send a role name instead, recognizable by the missing
- * `ff` prefix. Empty metadata, as from a plain memberlist member, yields no tags (Serf would show an empty role).
+ * Decodes tags from member metadata. Metadata without the `ff` prefix is a role name, as sent before Serf protocol 3.
+ * Empty metadata yields no tags, whereas Serf would show an empty role.
  * @returns An object without a prototype, because a tag may be named "__proto__".
  * @throws WireError if the map is malformed
  */

@@ -15,10 +15,7 @@ import type { StreamBuffer } from './stream-buffer.ts'
 /** The maximum size of one msgpack value, in bytes. It is far larger than any legitimate header or member row. */
 const MAX_OBJECT = 1_048_576
 
-/**
- * Reads msgpack values from a stream as each one becomes complete. The bytes of an incomplete value are not scanned
- * again.
- */
+/** Reads msgpack values from a stream as their bytes arrive. */
 class ValueReader {
   readonly #source: StreamBuffer
   readonly #reader = new MsgpackReader()

@@ -3,10 +3,7 @@ import { WireError } from 'hearsay-common'
 /** The maximum size of a stream, equal to the limit on decompressed data. */
 export const MAX_STREAM = 41_943_040
 
-/**
- * The bytes received on a stream. The buffer grows only as data arrives, and never to a length that the peer merely
- * declares.
- */
+/** The bytes received on a stream. The buffer grows only as data arrives, so a false length cannot waste memory. */
 export class StreamBuffer {
   /** The buffer. Only the first {@link length} bytes are valid. */
   bytes: Uint8Array

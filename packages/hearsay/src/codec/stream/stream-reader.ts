@@ -30,8 +30,8 @@ export interface StreamReader {
    */
   end(): void
   /**
-   * The cipher to use for the response, so that the peer can decrypt it. It is `undefined` if the message is not
-   * complete yet, or if the response may use any key.
+   * A cipher that encrypts the response with the request's key. It is `undefined` if the request is incomplete, or if
+   * the response may use any key.
    */
   readonly responseCipher: WireCipher | undefined
 }
@@ -110,8 +110,8 @@ export class FramedReader implements StreamReader {
 }
 
 /**
- * Parses an encrypted message: the type byte 10, a length, and that many encrypted bytes. The bytes are collected in
- * blocks, because a growing buffer would let an unauthenticated sender create a lot of garbage.
+ * Parses an encrypted message: the type byte 10, a length, and the encrypted bytes. The bytes are collected in blocks
+ * to avoid repeated reallocation, which an unauthenticated sender could abuse.
  */
 class EncryptedParser implements BodyParser {
   readonly #source: StreamBuffer

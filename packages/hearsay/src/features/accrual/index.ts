@@ -24,7 +24,7 @@ export interface AccrualPluginOptions {
 export interface AccrualDetectorStats {
   /** The phi at which this node currently suspects a member, including all adjustments. */
   readonly threshold: number
-  /** The number of times that this node suspected a member whose heartbeats then resumed. */
+  /** The number of false suspicions: this node suspected a member, and then the member's heartbeats resumed. */
   readonly falseSuspicions: number
   /** The fraction of recent probes that did not get a direct ack in time. Present only with the `adaptive` option. */
   readonly probeLoss?: number

@@ -33,11 +33,11 @@ export interface GaugeHost {
 }
 
 /**
- * A numeric value that each node sets locally, such as its load, and that is aggregated across the cluster or a group
- * every 30 seconds. Create one with `node.aggregate()`.
+ * A number that each node sets locally, such as its load. The nodes' values are aggregated across the cluster or a
+ * group, in rounds of 30 seconds. Create a gauge with `node.aggregate()`.
  *
- * `ready()` resolves when a round has completed, and by default waits for three. Closing the last gauge with a name
- * withdraws this node's value.
+ * `ready()` resolves when a round has completed. Its default timeout is three rounds. This node's value is withdrawn
+ * when the node has closed all gauges of the same name.
  *
  * @example
  * const load = node.aggregate('load')
@@ -70,9 +70,9 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
   /**
    * Sets this node's value.
    *
-   * The value normally takes effect in the next 30-second round. If the node had no value before and the current round
-   * is still young, the value takes effect at once. Gauges with the same name and `by` on one node share one value; the
-   * last `set()` wins.
+   * The value normally takes effect in the next 30-second round. A node's first value takes effect at once if it is set
+   * in the first third of a round. Gauges with the same name and `by` on one node share one value; the last `set()`
+   * wins.
    *
    * @param value - A finite number, or a function that is called once per round. If the function does not return a
    *   finite number, this node contributes no value to that round. An exception also emits the warning `ERR_CALLBACK`.
@@ -86,9 +86,9 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
   }
 
   /**
-   * The result of the last round. Undefined until this node has completed a round in its current group, and if no node
-   * had a value. Also undefined if the gauge is over the limit of 64 names per cluster or group, which emits the
-   * warning `ERR_GAUGE_LIMIT`.
+   * The result of the last aggregation round. Undefined if this node has not completed a round in its current group, or
+   * if no node had a value. A cluster or group can have at most 64 gauge names. A gauge over that limit has no result,
+   * and causes the warning `ERR_GAUGE_LIMIT`.
    */
   get latest(): Aggregate | undefined {
     return this.#host.latest(this)

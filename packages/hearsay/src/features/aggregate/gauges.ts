@@ -22,7 +22,7 @@ export interface AggregationSettings {
   /** The interval between the exchanges that a node starts, in milliseconds. Default: 1000. */
   readonly periodMs?: number | undefined
   /**
-   * The number of exchange periods (`periodMs`) in one aggregation round, from 6 to 500. Each period at least halves
+   * The length of an aggregation round, as a number of periods (`periodMs`) from 6 to 500. Each period at least halves
    * the error of the results. Default: 30.
    */
   readonly cycles?: number | undefined

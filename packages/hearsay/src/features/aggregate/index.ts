@@ -16,8 +16,8 @@ export interface AggregateApi {
    * the node's own region, zone or other group.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION`, also if `by` is `region` or `zone` and the node has none; `ERR_BUSY` if 64
-   *   gauges are already open; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid argument, or if the node lacks the region or zone that `by`
+   *   needs; `ERR_BUSY` if 64 gauges are already open; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const load = node.aggregate('load')
    * load.set(0.7)

@@ -11,7 +11,7 @@ import { toMs } from './protocol/state-entry.ts'
 
 /** The size limit for one `share()` call. It is well below the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
-/** The number of rounds for which a leaving node keeps gossiping its most recently shared state. */
+/** The number of gossip rounds that a leaving node waits, so that its last updates can spread. */
 const LINGER_ROUNDS = 5
 
 /**

@@ -4,9 +4,9 @@ import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 /** Options for the `cache` plugin. */
 export interface CachePluginOptions {
   /**
-   * How long the caches wait for a failed member to return, in milliseconds. A failed member may still be running
-   * behind a partition, so entries older than `maxStaleMs` are not served during the wait. Only nodes in the majority
-   * stop waiting after this time. `Infinity` is allowed. Default: 300000.
+   * How long the caches wait for a failed member to return, in milliseconds. The member may still be invalidating
+   * entries behind a partition. During the wait, the caches therefore do not serve entries older than `maxStaleMs`. The
+   * timeout applies only on the majority side of a partition. `Infinity` is allowed. Default: 300000.
    */
   readonly failedTimeoutMs?: number | undefined
 }
@@ -41,9 +41,9 @@ export interface CacheOptions<T = unknown> {
   /** How long an entry is served, from the start of its load, in milliseconds. `Infinity` is allowed. Default: 3600000. */
   readonly ttlMs?: number | undefined
   /**
-   * The maximum time for which this node serves a value after a member has invalidated it, in milliseconds. If the node
-   * cannot confirm that it has received all invalidations, it reloads entries that are older than this. A setting below
-   * about 5000 causes reloads even in a healthy cluster. Default: 10000.
+   * How long this node may still serve a value after a member has invalidated it, in milliseconds. While the node may
+   * be missing invalidations, it reloads entries older than `maxStaleMs`. A setting below about 5000 causes reloads
+   * even in a healthy cluster. Default: 10000.
    */
   readonly maxStaleMs?: number | undefined
   /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
@@ -88,8 +88,8 @@ export interface CacheRedis {
 export type CacheLoader<T> = (context: { readonly key: string; readonly signal: AbortSignal }) => T | Promise<T>
 
 /**
- * Options for `cache.wrap()`. Pass the same `tags` and `ttlMs` in every call for a key, because only the options of the
- * call that loads the value take effect.
+ * Options for `cache.wrap()`. Only the call that loads a value sets its `tags` and `ttlMs`, so pass the same values in
+ * every call for a key.
  */
 export interface WrapOptions {
   /** Up to 64 tags for {@link Cache.invalidateTag}, each of at most 1,024 bytes. Default: none. */
@@ -115,13 +115,13 @@ export interface WrapOptions {
  * this node. Until then, the node may drop cached entries as it joins the cluster. `close()` removes this node's
  * entries, and reports the invalidations that Redis has missed. Invalidations made before `close()` are still sent.
  *
- * The methods that invalidate take effect on this node at once, and also revoke the loads in flight. They do not wait
- * for other members. If the cache uses Redis, they resolve when Redis has responded or timed out. They reject with
- * `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument, and with `ERR_CLOSED` once the cache has closed or the node
- * has handed over its state.
+ * An invalidation takes effect on this node at once. Affected loads that are in progress are not cached. The
+ * invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has responded or
+ * timed out. They reject with `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument. They reject with `ERR_CLOSED`
+ * once the cache has closed or the leaving node has handed over its state.
  */
 export interface Cache<T = unknown> extends Handle<CacheEvents> {
-  /** Whether this node has confirmed that it has received every invalidation older than `maxStaleMs`. */
+  /** Whether this node is certain that it has received every invalidation older than `maxStaleMs`. */
   readonly isConfirmed: boolean
   /**
    * Returns the cached value of a key, or loads and caches it. Concurrent calls share one load. If the key is invalidated
@@ -155,8 +155,8 @@ export interface CacheEvents extends HandleEvents {
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
   /**
    * This node has dropped all entries, because it may have missed an invalidation. The reason `joined` is normal in a
-   * node's first seconds. `unconfirmed` occurs after a member failure or a partition, and `suspended` after a jump of
-   * the wall clock. One cause can emit several events.
+   * node's first seconds. The reason `unconfirmed` follows a member failure or a partition. The reason `suspended`
+   * follows a jump of the wall clock. One cause can emit several events.
    */
   gap: [gap: { readonly reason: CacheGapReason }]
 }

@@ -33,10 +33,7 @@ type Header = [cache: string, key: string, tags: string[], ageMs: number, ttlMs:
 let current: AsyncLocalStorage<{ origin: Origin | undefined }> | undefined
 let loaders = 0
 
-/**
- * Runs `call`, which calls a loader. Until `call` has settled, every cache entry that the loader reads is recorded as a
- * dependency of `origin`.
- */
+/** Runs a loader through `call`. Every cache entry that the loader reads becomes a dependency of `origin`. */
 export async function trackDependencies<T>(origin: Origin, call: () => Promise<T>): Promise<T> {
   const hooks = current === undefined ? globalThis.process?.getBuiltinModule?.('async_hooks') : undefined
   current ??= hooks && new hooks.AsyncLocalStorage()
@@ -91,8 +88,8 @@ export function packValue(
 }
 
 /**
- * Reverses {@link packValue}. `loadedAt` is the earliest time at which the load can have started. Returns `undefined`
- * if a dependency may have been invalidated, or belongs to a cache that this node does not have open.
+ * Reverses {@link packValue}. `loadedAt` is a lower bound for the load's start time. Returns `undefined` if a
+ * dependency may have been invalidated, or if its cache is not open on this node.
  */
 export function unpackValue(
   bytes: Uint8Array,

@@ -2,10 +2,7 @@ import type { Invalidation } from './protocol/messages.ts'
 import type { CacheStore } from './api.ts'
 import type { Origin } from './dependencies.ts'
 
-/**
- * The maximum number of pending tag invalidations, which every read must check. When the limit is reached, one scan of
- * the store removes the affected entries.
- */
+/** The number of invalidated tags that triggers a scan of the store to remove their entries. */
 const MAX_TAGS = 4096
 
 /** A value, and the load that it came from. */
@@ -21,13 +18,13 @@ export interface Load {
 }
 
 interface Entry extends Loaded {
-  /** Distinguishes this cache's entries from a previous cache's entries in the same store. */
+  /** Identifies the cache that wrote this entry. A store may still hold entries from an earlier cache. */
   readonly owner: symbol
   /** The number of tag invalidations before the entry was stored. */
   readonly version: number
 }
 
-/** The first level of a cache: the entries in its store, and its loads in flight. */
+/** The local level of a cache: its stored entries and its loads in progress. */
 export class Entries {
   readonly #store: CacheStore
   #owner = Symbol('cache')

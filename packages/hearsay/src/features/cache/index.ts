@@ -15,8 +15,8 @@ import { INVALIDATION_PROTOCOL } from './protocol/messages.ts'
 export type * from './api.ts'
 
 /**
- * The wall-clock jump, in milliseconds, that counts as a suspend of the machine. A suspended node may have missed
- * invalidations. The monotonic clock stops during a suspend, so only the wall clock reveals one.
+ * A wall-clock jump above this many milliseconds means that the machine was suspended. The monotonic clock cannot
+ * detect this, because it stops during a suspend.
  */
 const SUSPEND_MS = 1000
 /**

@@ -8,8 +8,8 @@ import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 const MAX_WAITING = 10_000
 
 /**
- * A request to a key's owner. A request with `maxAgeMs` asks for a value whose load started at most that long ago. A
- * request with `lease` ends the lease, and supplies the loaded value if there is one.
+ * A request to a key's owner. With `maxAgeMs`, it asks for a value no older than that. With `lease`, it ends that lease
+ * and supplies the loaded value, if any.
  */
 type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }
 
@@ -39,9 +39,8 @@ interface Lease {
 
 /**
  * Combines concurrent loads of a key across the cluster (Nishtala et al., *Scaling Memcache at Facebook*, 2013). The
- * key's owner on the hash ring lets one member load the key, and passes the value to the other members that ask for it.
- * Each receiver checks the value against the invalidations that it has applied, so the owner and the loading member
- * need not be up to date.
+ * key's owner on the hash ring gives one member a lease to load the value. The owner then passes the value to the other
+ * members that asked. The value may be stale, so each receiver checks it against the invalidations it has applied.
  */
 export class Leases {
   readonly #host: Host
@@ -112,8 +111,8 @@ export class Leases {
   }
 
   /**
-   * Ends a lease, and sends the loaded value to each waiting request for which the value is recent enough. The first
-   * request that is still waiting gets the next lease.
+   * Ends a lease, and answers the waiting requests. If some requests need a newer value, the first of them gets the
+   * next lease.
    */
   #end(key: string, { grantedAt, waiters, cancelExpiry }: Lease, bytes: Uint8Array | undefined): void {
     cancelExpiry()

@@ -5,9 +5,8 @@ import type { Context } from '../../plugin-api/context.ts'
 const POLL_MS = 250
 
 /**
- * Searches for members that run the cache plugin but that this new node cannot see. The node's caches stay unconfirmed
- * until the search ends. If all visible members run the plugin, the search is skipped, because the invalidation
- * protocol gives the answer.
+ * Searches for members that run the cache plugin but are not visible to this new node. The node's caches stay
+ * unconfirmed until the search ends. The search runs only if some visible member lacks the plugin.
  */
 export function searchForMembers(
   context: Context,

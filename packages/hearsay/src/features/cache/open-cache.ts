@@ -54,8 +54,8 @@ const READY_POLL_MS = 50
 const DEFAULT_ENTRIES = 10_000
 const MAX_VALUE_BYTES = 8 * 1024 * 1024
 /**
- * The fraction by which another machine's clock may run slower than this node's. The age of a shared value is increased
- * by this fraction.
+ * The maximum clock drift between machines, as a fraction. A value from another machine is assumed to be this much
+ * older than reported.
  */
 const MAX_CLOCK_DRIFT = 0.01
 
@@ -73,10 +73,7 @@ export interface CacheOwner {
   watermark(): number
   /** Whether the other members have stopped sending invalidations to this node. */
   hasLeft(): boolean
-  /**
-   * Sends invalidations to the other members. It first waits for `isInRedis`, which says whether Redis has applied
-   * them.
-   */
+  /** Waits for the result of the Redis update (`isInRedis`), then sends the invalidations to the other members. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
   /** Returns an open cache. */
   readonly find: (cache: string) => CacheControl | undefined
@@ -87,10 +84,7 @@ export interface CacheOwner {
 export interface CacheControl extends OriginCache {
   onInvalidated(items: readonly Invalidation[]): void
   onGap(reason: CacheGapReason): void
-  /**
-   * Sends the other members, including new members, every invalidation that Redis has not applied. Returns whether
-   * there are any.
-   */
+  /** Republishes the invalidations that Redis has not applied. Returns whether there are any. */
   handOver(): boolean
   isRedisBehind(): boolean
   stats(): CacheStats
@@ -240,10 +234,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
     return unconfirmed
   }
 
-  /**
-   * Returns whether a value is certain to be at most `maxStaleMs` out of date. The value is known to be correct as of
-   * `loadedAt` or the watermark, whichever is later.
-   */
+  /** Returns whether a value is certain to be at most `maxStaleMs` out of date. */
   #isFresh(loadedAt: number, now: number): boolean {
     return now - Math.max(loadedAt, this.#owner.watermark()) < this.#maxStaleMs && !this.#owner.hasLeft()
   }
@@ -349,10 +340,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
     )
   }
 
-  /**
-   * Decodes a value that was loaded elsewhere, `ageMs` before this node requested it. Returns `undefined` if the value
-   * is too old.
-   */
+  /** Decodes a value from Redis or another member. Returns `undefined` if the value is too old or invalid. */
   #accept(
     origin: Origin,
     { bytes, ageMs = 0 }: { readonly bytes?: Uint8Array | undefined; readonly ageMs?: number },
@@ -410,7 +398,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   }
 }
 
-/** Builds the report for a cache that is stopping before Redis has applied all of its invalidations. */
+/** Builds the report that a stopping cache has invalidations that Redis has not applied. */
 export function redisBacklog(name: string): UnconfirmedState {
   const message = `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
   return { kind: 'cache', name, reason: 'timeout', isOnDisk: false, message }

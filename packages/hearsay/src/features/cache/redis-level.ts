@@ -10,17 +10,19 @@ const RETRY_MS = 1000
 /** How long a closed cache keeps trying to send its pending invalidations to Redis. */
 const CLOSED_RETRY_MS = 3_600_000
 /**
- * The maximum number of invalidations per Redis call. A longer backlog is split across calls. If Redis is failing, a
- * longer backlog is replaced by one `clear` instead.
+ * The maximum number of invalidations per Redis call. While Redis is failing, a longer backlog is replaced by one
+ * `clear`.
  */
 const MAX_ITEMS = 1000
 
 /**
- * The Lua script for all Redis operations. Each entry is a hash whose `version` is the start time of its load, in
- * microseconds. A hash without `value2` is a lease, and a value is stored only while its lease exists. Invalidating a
- * key deletes the hash. Invalidating a prefix, a tag or the whole cache adds a mark to a sorted set, which makes
- * matching entries with lower versions stale. Trimming or evicting marks raises the minimum valid version, and so makes
- * all entries stale.
+ * The Lua script for all Redis operations.
+ * - Each entry is a hash. Its `version` is the start time of its load, in microseconds. Its value is in `value2`.
+ * - A miss creates a hash without a value, called a lease. `fill` stores a value only if that lease still exists.
+ * - Invalidating a key deletes its hash.
+ * - Invalidating a prefix, a tag or the whole cache adds a timestamp, called a mark, to a sorted set. Matching entries
+ *   older than the mark are stale.
+ * - When marks are trimmed or evicted, the `floor` mark rises. All entries older than `floor` are stale.
  *
  * hearsay 0.2.0 stores values in the field `value`, in a different format. Nodes that run 0.2.0 therefore share
  * invalidations with newer nodes, but not values.
@@ -73,10 +75,7 @@ export interface RedisEntry {
   readonly bytes: Uint8Array | undefined
 }
 
-/**
- * The second level of a cache, stored in Redis. This node reads from Redis only if Redis has applied every invalidation
- * that this node knows of.
- */
+/** The second level of a cache, stored in Redis. Reads wait until Redis has applied all known invalidations. */
 export class RedisLevel {
   readonly #context: Context
   readonly #client: CacheRedis
@@ -93,7 +92,10 @@ export class RedisLevel {
   #retryUntil = Number.POSITIVE_INFINITY
   errors = 0
 
-  /** @param onRecovered - Receives this node's invalidations that reached Redis only after a failure. */
+  /**
+   * @param onRecovered - Called with this node's invalidations when a retry has delivered them to Redis.
+   * @param onRecovered - Receives this node's invalidations that reached Redis only after a failure.
+   */
   constructor(
     context: Context,
     client: CacheRedis,
@@ -143,10 +145,7 @@ export class RedisLevel {
     return this.#isFailing ? [...this.#applying, ...this.#backlog] : []
   }
 
-  /**
-   * Stops the retries. If Redis still lacks some invalidations, retries are first allowed to continue for up to
-   * `CLOSED_RETRY_MS`.
-   */
+  /** Stops retrying. If invalidations are still pending, retries continue for up to `CLOSED_RETRY_MS`. */
   close(): void {
     const isBehind = this.#backlog.length + this.#applying.length > 0
     this.#retryUntil = this.#context.host.now() + (isBehind ? CLOSED_RETRY_MS : 0)

@@ -79,8 +79,8 @@ export interface ExternalNode extends NodeUpdate {
 }
 
 /**
- * The catalog indexes at which this node first saw a record and last saw it change. Compare them with the result of
- * {@link CatalogView.indexOf}.
+ * The catalog indexes of a record's first appearance and latest change, as seen by this node. Compare them with the
+ * result of {@link CatalogView.indexOf}.
  */
 export interface Indexed {
   readonly createIndex: number
@@ -117,15 +117,15 @@ export interface ServiceInstance extends Service, Indexed {
 export type CatalogResource = 'services' | `service:${string}` | 'nodes' | `node:${string}` | 'checks'
 
 /**
- * Synchronous reads of a local copy of the catalog. Results are frozen, and a method returns the same object until its
- * result changes, so a result can be the key of a `WeakMap` cache.
+ * Synchronous reads of a local copy of the catalog. Results are frozen. A method returns the same object until the data
+ * changes, so you can use a result as a `WeakMap` key.
  */
 export interface CatalogView {
   readonly datacenter: string
   /** Returns all nodes, sorted by name. */
   nodes(): readonly CatalogNode[]
   node(name: string): CatalogNode | undefined
-  /** Returns each service's name and the sorted union of its instances' tags, sorted by name. */
+  /** Returns a map from each service name to all tags of that service's instances. Names and tags are sorted. */
   services(): ReadonlyMap<string, readonly string[]>
   /**
    * Returns all instances of a service, healthy or not, sorted by node name and id. The service name is not
@@ -178,8 +178,8 @@ export interface WatchOptions extends InstanceQuery {
 export interface CatalogOptions {
   /**
    * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Members of a different datacenter are
-   * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. A library node that omits this option may join any
-   * datacenter, but an agent may not.
+   * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. If this option is omitted, a node created with `createNode()`
+   * may join any datacenter. An agent may join only its own datacenter.
    */
   readonly datacenter?: string | undefined
   /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */

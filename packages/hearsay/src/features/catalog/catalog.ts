@@ -63,7 +63,9 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   readonly #rtt: (a: string, b?: string) => number | undefined
   readonly #watches: Watches
   readonly #waiters: Waiters
-  /** The version of this node's entries just before it announced a restart. Undefined if no restart is announced. */
+  /**
+   * The version of this node's entries just before the node announced a restart. Undefined if no restart is announced.
+   */
   #announcedAfter: number | undefined
   readonly #restart: { isAnnounced: boolean }
   #hasLocalNodes = false
@@ -296,8 +298,8 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   }
 
   /**
-   * Removes this node's services as soon as the node starts to leave, because leaving can take seconds. If a restart
-   * was announced, keeps the services and sends the announcement.
+   * Removes this node's services at the start of a leave. If the leave is a restart, sends the restart announcement
+   * instead.
    */
   async #leave(): Promise<void> {
     const { host, node } = this.#context
@@ -324,13 +326,13 @@ export interface CatalogHooks {
   /**
    * Registers a loader for the external nodes that are not gossiped (`gossip: false`). The catalog is not ready until
    * the loader has finished.
-   * @param load - Called when the first copy of the catalog has arrived. `isInUse` says whether any member lists nodes
-   *   that are not gossiped. The returned promise must settle when the node closes.
+   * @param load - Called when the first copy of the catalog has arrived. `isInUse` says whether any member has such
+   *   external nodes. The returned promise must not stay pending after this node closes.
    */
   loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
   /**
-   * Calls `action` when this node joins a cluster that does not know the node or has declared it failed. `action` runs
-   * before the node's entries are gossiped.
+   * Calls `action` when this node joins a cluster in which it is unknown or marked as failed. `action` runs before the
+   * node's entries are gossiped.
    */
   onReturn(action: () => void): void
 }

@@ -11,7 +11,7 @@ export interface RestartPolicy {
   /** Whether the member has announced that its next leave is a restart. */
   readonly isAnnounced: boolean
   /**
-   * Whether this member lists external nodes without gossiping them. If so, a new member must load those nodes from
+   * Whether this member has external nodes that it does not gossip. If so, a joining member must load those nodes from
    * another source.
    */
   readonly hasLocalNodes?: boolean
@@ -25,7 +25,7 @@ export type CatalogRecord =
   | { readonly kind: 'node'; readonly node: NodeDescription }
   | { readonly kind: 'service'; readonly node: string; readonly service: Service }
 
-/** Returns the key of a node's entry, or of one of its services. The node's key is a prefix of its services' keys. */
+/** Returns the entry key for a node, or for a service on that node. A node's key is a prefix of its services' keys. */
 export function keyOf(node: string, serviceId = ''): string {
   return `${node}\n${serviceId}`
 }

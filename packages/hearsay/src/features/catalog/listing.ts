@@ -34,7 +34,7 @@ interface Owner {
   readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
   isFailed: boolean
-  /** When the entries expire. Set only after the member has gone, while the catalog waits for it to restart. */
+  /** When the entries expire. Set only while the catalog waits for a departed member to restart. */
   expiresAt: number | undefined
 }
 
@@ -57,7 +57,7 @@ interface Claim {
 }
 
 const RANKS = { member: 0, local: 1, external: 2, failedExternal: 3 } as const
-/** The placeholder owner of the external nodes that this node lists but does not gossip. No member has this name. */
+/** The placeholder owner name for external nodes that are not gossiped. No real member has this name. */
 const LOCAL = ''
 
 /** Decides what the catalog lists, from each member's entries and its status in the member list. */
@@ -296,8 +296,8 @@ export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean
 }
 
 /**
- * Returns a service from before its node's restart, as it should be listed now. The service keeps the node's old
- * address. It stays critical if the node was failed or critical before the restart.
+ * Returns the listing for a service that was registered before its node restarted. The service keeps the node's old
+ * address. If the node was failed or critical before the restart, the service is critical.
  */
 function asBefore(service: Service, { node, isFailed }: Inherited, current: NodeDescription): Service {
   const address = service.address || (node.address === current.address ? '' : node.address)

@@ -42,9 +42,9 @@ export class CatalogTable implements CatalogView {
   #sortedNodes: readonly CatalogNode[] | undefined
   #tags: ReadonlyMap<string, readonly string[]> | undefined
   #index: number
-  /** The index that is reported for any resource that does not exist. It is the index of the most recent removal. */
+  /** The change index that is reported for a missing resource. It equals the index of the most recent removal. */
   #absentIndex: number
-  /** The changes of the current batch, and the index that they get. */
+  /** The resources that the current batch has changed, and their new change index. */
   #batch: { readonly changed: Set<CatalogResource>; readonly index: number } | undefined
 
   /**
@@ -105,7 +105,7 @@ export class CatalogTable implements CatalogView {
     return () => void this.#listeners.delete(subscription)
   }
 
-  /** Makes several writes under one index, and notifies the subscribers once. */
+  /** Runs `write` as one batch: its changes share one change index, and subscribers are notified once. */
   batch(write: () => void): void {
     if (this.#batch !== undefined) return write()
     const changed = new Set<CatalogResource>()
@@ -262,10 +262,7 @@ export class CatalogTable implements CatalogView {
   }
 }
 
-/**
- * Returns a value for detecting changes to an instance's checks. It includes the service's name and tags, because check
- * listings show them.
- */
+/** Returns the parts of an instance that a listing of health checks shows. Used to detect changes. */
 function describeChecks(instance: ServiceInstance | undefined): unknown {
   return instance === undefined || instance.checks.length === 0 ? null : [instance.name, instance.tags, instance.checks]
 }

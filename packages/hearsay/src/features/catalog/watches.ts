@@ -8,7 +8,7 @@ type Instances = readonly ServiceInstance[]
  * next result.
  */
 export class Watches {
-  /** The functions that wake the iterators that are waiting for a change. */
+  /** The callbacks that wake waiting iterators when a resource changes. */
   readonly #waiting = new KeyedListeners<CatalogResource>()
   #isReady = false
   #isClosed = false

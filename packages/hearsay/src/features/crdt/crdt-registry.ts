@@ -102,8 +102,8 @@ export class CrdtRegistry {
   }
 
   /**
-   * Implements `node.crdt` for a durable value. Concurrent calls for one name run one at a time, because each locks the
-   * folder.
+   * Implements `node.crdt` for a durable value. Calls with the same name are queued, so that they do not compete for
+   * the folder's lock.
    */
   async openDurable<S extends CrdtState<S>, Api>(
     name: string,

@@ -9,10 +9,7 @@ import { Escrow, type EscrowResult } from './protocol/types/escrow.ts'
 import type { Stock } from './protocol/types/stock.ts'
 
 const DEFAULT_TAKE_TIMEOUT_MS = 10_000
-/**
- * How often `take()` retries while the value is unchanged. If a request for units is overdue, the retry asks a
- * different replica.
- */
+/** How often `take()` retries while the value is unchanged. */
 const TAKE_RETRY_MS = 250
 
 /** Options for `node.crdt` and for the methods of a {@link ReplicatedValue}. */
@@ -42,8 +39,8 @@ export interface ReplicatedValueOwner<Api> {
   /** Resolves when the updates so far are on disk. */
   flush(): Promise<void>
   /**
-   * Called when a handle closes. If it was the last handle, hands the state over to a peer. Resolves with a report of
-   * any state that no peer confirmed.
+   * Called when a handle closes. Closing the last handle hands the state over to a peer. Resolves with a report if the
+   * handover was incomplete.
    */
   onClose(closed: ReplicatedValue<Api>, options: LeaveOptions): Promise<UnconfirmedState | undefined>
 }

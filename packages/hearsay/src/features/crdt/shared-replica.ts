@@ -14,8 +14,8 @@ import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
 /**
- * How long a closing replica keeps waiting for its disk after the close timeout. This wait must end before the deadline
- * for a `drain` hook's result.
+ * How long a closing replica keeps waiting for its disk after the close timeout. It must be short enough for the
+ * `drain` hook to report in time.
  */
 const DISK_GRACE_MS = 400
 

@@ -18,10 +18,7 @@ const HEADER_KEY = '\0crdt'
 const CHECKSUM_BYTES = 4
 /** The approximate storage overhead of a row, in bytes. */
 const ROW_COST = 64
-/**
- * The minimum log size for compaction. The log is replaced by a snapshot once it exceeds both this size and the size of
- * the last snapshot.
- */
+/** The delta log is replaced by a snapshot once it exceeds both this size and the size of the last snapshot. */
 const MIN_COMPACTION_BYTES = 65_536
 
 /** Identifies the value that a folder belongs to, and the rows that hold its state. */
@@ -29,7 +26,7 @@ interface Header {
   version: number
   readonly name: string
   readonly kind: string
-  /** The number of the first row. That row holds the snapshot, if there is one, and the following rows hold deltas. */
+  /** The number of the first storage row. The rows hold an optional snapshot, followed by deltas. */
   first: number
   /** The number of the last row, plus one. */
   next: number
@@ -57,7 +54,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   #closing: Promise<void> | undefined
 
   /**
-   * Reads a folder, or creates it. If opening fails because of the folder's contents, the folder is not modified.
+   * Reads a folder, or creates it. A folder with invalid contents is left unmodified.
    * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `host.openStorage`.
    */
   static async open<S extends CrdtState<S>>(
@@ -163,7 +160,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     else this.#waiting.push({ writes: this.#writes, callback })
   }
 
-  /** Resolves when the deltas are on disk or the storage has failed, and the folder is unlocked. */
+  /** Saves the pending deltas and unlocks the folder. Resolves even if the storage has failed. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -207,7 +204,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     this.#release(Number.POSITIVE_INFINITY)
   }
 
-  /** Repeats the writes that have failed, and saves the later changes as a snapshot. */
+  /** Retries the failed writes, and saves a snapshot of any changes made since the failure. */
   async #recover(): Promise<void> {
     const { failure } = this
     await this.#storage.retry?.()

@@ -7,8 +7,8 @@ import { CONFIRM_PROTOCOL, CONFIRM_TAGS, type ConfirmMessage, digestOf } from '.
 import { Witness } from './witness.ts'
 
 /**
- * Enables the `confirm` option of `node.topic()`. With this plugin, the node also confirms messages for other members.
- * It does so on every topic that it subscribes to with the `validate` or `confirm` option.
+ * Enables the `confirm` option of `node.topic()`. The node also answers other members' confirmation requests. It
+ * answers for each topic that it subscribes to with the `validate` or `confirm` option.
  *
  * @example
  * const node = await createNode({ plugins: [crossValidation()] })
@@ -42,7 +42,7 @@ export function crossValidation(...none: []): Plugin {
       })
 
       context.use(confirmers).open = (topic, options) => {
-        /** The messages that need confirmation, but that no member has been asked about yet, by publisher. */
+        /** The messages whose confirmation requests have not been sent yet, by publisher. */
         let unasked = new Map<string, Question[]>()
         const ask = (): void => {
           const batches = unasked

@@ -93,10 +93,7 @@ export class Polls {
     )
   }
 
-  /**
-   * Explains why too few members can confirm a message. The text lists the first few ineligible members, each with a
-   * reason.
-   */
+  /** Returns an error text that explains why too few members can confirm a message. */
   #describeShortage(publisher: string, eligible: readonly string[], { quorum, names }: ConfirmOptions): string {
     const { node, membership } = this.#context
     const reason = (name: string): string => {

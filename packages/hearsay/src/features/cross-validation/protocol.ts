@@ -9,8 +9,8 @@ export const CONFIRM_TAGS = { ask: 0, answer: 1 } as const
 export const MAX_BATCH = 1024
 
 /**
- * A member's answer about one message: which payload it accepted. `subject` identifies the message, as a digest of its
- * topic, publisher and id.
+ * A member's answer to a confirmation request. `subject` identifies the message: it is a digest of the topic, publisher
+ * and message id.
  */
 export interface Answer {
   readonly subject: string

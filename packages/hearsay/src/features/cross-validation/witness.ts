@@ -2,7 +2,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { type Answer, CONFIRM_TAGS, type ConfirmMessage, MAX_BATCH } from './protocol.ts'
 
-/** The minimum number of recent validation results that are remembered. The maximum is twice this number. */
+/** At least this many recent validation results are remembered, and at most twice as many. */
 const MIN_VERDICTS = 32_768
 /**
  * The maximum number of unanswered questions per member. If a member exceeds this limit, the older half of its
@@ -18,7 +18,7 @@ export class Witness {
   readonly #context: Context
   readonly #send: (to: PeerId, message: ConfirmMessage) => void
   readonly #waitMs: number
-  /** The payload digest that this node accepted for each message, or undefined if it rejected the message. */
+  /** The digest of each message's accepted payload. The value is undefined for a rejected message. */
   #verdicts = new Map<string, string | undefined>()
   #olderVerdicts = new Map<string, string | undefined>()
   /** The expiry times of the unanswered questions, by asking member and then by message. */

@@ -49,8 +49,8 @@ export class Diagnosis {
   }
 
   /**
-   * The names of the live members that have refused to admit this node: after a second state exchange, they still did
-   * not list it as a member.
+   * The names of the live members that have refused to admit this node. A member counts as refusing if its member table
+   * still omits this node after a second state exchange.
    */
   get refusedBy(): readonly string[] {
     return this.#refusals.members

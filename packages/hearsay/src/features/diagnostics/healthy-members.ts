@@ -11,8 +11,7 @@ export interface HealthyHistory {
 }
 
 /**
- * Stores the histories of uneventful members in about 40 bytes each, in rows indexed by peer id. A virtual cluster of a
- * thousand nodes has a million such histories.
+ * Compactly stores the histories of members that have only joined and acked probes. Each history takes about 40 bytes.
  */
 export class HealthyMembers {
   #names: (string | undefined)[] = []
@@ -40,10 +39,7 @@ export class HealthyMembers {
     this.#rows[peer * COLUMNS + COLUMN.rttMs] = rttMs
   }
 
-  /**
-   * Returns a member's history. The lookup is by name and takes linear time, so it works even if the member no longer
-   * has a peer id.
-   */
+  /** Returns a member's history. Takes linear time. */
   get(name: string): HealthyHistory | undefined {
     const row = this.#names.indexOf(name)
     return row < 0 ? undefined : this.#historyAt(row)

@@ -12,8 +12,8 @@ export type HistoryEntryData =
   /** The member's heartbeats stopped and its phi reached the threshold. */
   | { readonly type: 'silence'; readonly phi: number; readonly threshold: number }
   /**
-   * The member named `by` raised a suspicion (`suspect`) or confirmed one (`second`). `refused` is true if the
-   * suspected member refused a connection from `by`.
+   * The member named `by` raised a suspicion (`suspect`) or confirmed one (`second`). `refused` is true if `by` tried
+   * to connect to the suspect and was refused.
    */
   | { readonly type: 'suspect' | 'second'; readonly by: string; readonly refused: boolean }
   /** The member was declared failed. `by` is the member that declared it, if known. */

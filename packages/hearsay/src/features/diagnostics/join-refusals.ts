@@ -4,8 +4,8 @@ import type { PluginContext } from '../../node/plugin.ts'
 
 const MAX_MEMBERS = 64
 /**
- * How long a peer may take to add this node to its member table. The peer sends its own table first, so its first
- * response may not list this node.
+ * How long a peer may take to add this node to its member table. Until then, a table without this node does not count
+ * as a refusal.
  */
 const MERGE_MS = 1000
 
@@ -15,10 +15,7 @@ const MERGE_MS = 1000
  */
 export class JoinRefusals {
   readonly #context: PluginContext
-  /**
-   * The members whose latest member table did not list this node. Each entry records when the omission was first seen,
-   * and whether it counts as a refusal yet.
-   */
+  /** The members whose latest member table omitted this node. `since` is the time of the first omission. */
   readonly #unlisted = new BoundedMap<string, { readonly since: number; readonly isRefusal: boolean }>(MAX_MEMBERS)
 
   constructor(context: PluginContext) {

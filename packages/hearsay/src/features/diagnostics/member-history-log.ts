@@ -18,7 +18,7 @@ const MAX_VALUES = 60
 /** The largest phi that is recorded. A cap is needed because JSON cannot represent infinity. */
 const MAX_PHI = 99
 
-/** The history of a member that has done more than join and ack probes. */
+/** The full history of a member. Members that have only joined and acked probes use a compact form instead. */
 interface DetailedHistory {
   entries: readonly HistoryEntry[]
   lastAck: LastAck | null
@@ -33,9 +33,7 @@ export class MemberHistoryLog {
   /** The compact histories of uneventful members. A member is never in both `#healthy` and `#detailed`. */
   readonly #healthy = new HealthyMembers()
   readonly #detailed = new BoundedMap<string, DetailedHistory>(MAX_MEMBERS)
-  /**
-   * The most recent failure declaration. The next `fail` event reads it to find out which member declared the failure.
-   */
+  /** The most recent failure declaration. It tells the next `fail` event which member declared the failure. */
   #verdict: Extract<DetectionEvent, { readonly type: 'verdict' }> | undefined
 
   /**
@@ -177,10 +175,7 @@ function isAccusation(entry: HistoryEntry): entry is Extract<HistoryEntry, { rea
   return entry.type === 'suspect' || entry.type === 'second'
 }
 
-/**
- * Returns whether `entry` repeats the accusation in `last` within a second. Gossip delivers the same accusation several
- * times.
- */
+/** Returns whether `entry` and `last` are accusations by the same member, less than a second apart. */
 function isSame(last: HistoryEntry | undefined, entry: Extract<HistoryEntry, { readonly type: 'accused' }>): boolean {
   return last?.type === 'accused' && last.by === entry.by && entry.at - last.at < 1000
 }

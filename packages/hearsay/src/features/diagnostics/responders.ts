@@ -92,7 +92,7 @@ function respondWithView(node: BaseNode, payload: Uint8Array, maxBytes: number):
   return encodeLargestPrefix(members, (some) => ({ members: some, more: some.length < members.length }), maxBytes)
 }
 
-/** Responds with the named members, and with the members that this node has probed most recently. */
+/** Responds with a report on the requested members and on the members that this node probed most recently. */
 export function respondWithReport(
   { node, host }: PluginContext,
   history: MemberHistoryLog,

@@ -9,7 +9,7 @@ import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
  * are transferred.
  */
 export const GROUPS = 32
-/** The digest size per group. Across all groups, about one comparison in 10^8 has a collision. */
+/** The size of one group's digest. A comparison of two member lists hits a collision about once in 10^8. */
 const DIGEST_BYTES = 4
 
 /**

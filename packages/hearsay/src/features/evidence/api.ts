@@ -18,10 +18,7 @@ export interface EquivocationProof {
 export interface Revocation {
   /** The revoked key. */
   readonly publicKey: string
-  /**
-   * The name of the member that had the key. Absent if this node did not know the key's owner when it learned of the
-   * revocation.
-   */
+  /** The name of the member that had the key. Absent if this node did not know the name when the revocation arrived. */
   readonly name?: string
   /** The public key of the operator that signed the revocation. */
   readonly operator: string
@@ -31,7 +28,7 @@ export interface Revocation {
 
 /** The node events that report equivocation proofs and key revocations in strict mode. */
 export type EvidenceEvent =
-  /** This node has found or received the proof of a new offense. */
+  /** This node has detected that a member signed conflicting statements, or has received a new proof of that. */
   | { readonly type: 'equivocation'; readonly proof: EquivocationProof }
   /** This node has learned that a key is revoked. It may be this node's own key. */
   | { readonly type: 'revocation'; readonly revocation: Revocation }

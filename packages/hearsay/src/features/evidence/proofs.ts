@@ -10,8 +10,8 @@ const MAX_OFFENDERS = 4096
 /** The number of offenses that are remembered per offender, so that each offense counts only once. */
 const MAX_OFFENSES = 256
 /**
- * Offenses by one member within this interval count as one. Otherwise an offender could flood the cluster with proofs
- * against itself.
+ * A member's offenses within this interval count as one offense. This keeps an offender from flooding the cluster with
+ * proofs.
  */
 const MIN_INTERVAL_MS = 5000
 
@@ -54,10 +54,7 @@ export class Proofs {
     return [...this.#offenders.values()].map(({ proof }) => proof)
   }
 
-  /**
-   * Adds a valid proof. The proof's id identifies the offense, so all nodes that detect the same offense produce the
-   * same id.
-   */
+  /** Adds a valid proof. Proofs of the same offense count only once. */
   add(valid: Proof): void {
     const { signer, statements } = valid
     const [{ stream, first }, other] = statements
@@ -80,8 +77,8 @@ export class Proofs {
   }
 
   /**
-   * Stops spreading the proof against a revoked key, and lifts the quarantine that the proof caused. The member's name
-   * can then be used with a new key.
+   * Stops spreading the proof against a revoked key. Also lifts the member's quarantine, so that it can rejoin with a
+   * new key.
    */
   #onRevoked(publicKey: string): void {
     const offender = this.#offenders.get(publicKey)

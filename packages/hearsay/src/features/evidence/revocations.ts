@@ -56,8 +56,8 @@ export class Revocations {
   }
 
   /**
-   * Handles a revocation that a member sent. `'invalid'` means a bad signature, which is the sender's fault.
-   * `'untrusted'` means an unknown operator, which the sender may legitimately trust.
+   * Handles a revocation from a member. Returns `'invalid'` for a bad signature. Returns `'untrusted'` for an unknown
+   * operator, which is not the sender's fault.
    */
   receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
     const revocation = readRevocation(this.#context.host.crypto, bytes)

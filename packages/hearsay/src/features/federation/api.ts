@@ -10,9 +10,8 @@ export type WanNode = RpcApi &
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
   /**
-   * The WAN node that makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN node, and never
-   * closes the WAN node. Without this option, the member reaches other datacenters through the local gateways. Default:
-   * none.
+   * The WAN node that makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN node, but never
+   * closes it. Without this option, the member reaches other datacenters through the local gateways. Default: none.
    */
   readonly wan?: WanNode | undefined
   /**
@@ -44,7 +43,7 @@ export interface Datacenter {
    */
   readonly ageMs: number | undefined
   /**
-   * The round-trip time between the local gateway and this datacenter's gateways, in milliseconds. Undefined until it
+   * The round-trip time from the local gateway to the listed datacenter's gateways, in milliseconds. Undefined until it
    * has been measured.
    */
   readonly rttMs: number | undefined
@@ -70,8 +69,9 @@ export interface FederatedQuery {
    */
   readonly datacenter?: string | undefined
   /**
-   * The datacenters to try if no local instance matches: either a list of names in order, or how many of the nearest
-   * datacenters to try. A `current` copy is preferred to a `stale` copy. Default: all datacenters, nearest first.
+   * The datacenters to try if no local instance matches. Pass a list of names to try in order, or a number to try that
+   * many nearest datacenters. Datacenters whose copy is `current` are preferred to `stale` ones. Default: all
+   * datacenters, nearest first.
    */
   readonly failover?: number | readonly string[] | undefined
   /** Selects only the instances that have all of these tags. Tags are not case-sensitive. */
@@ -89,8 +89,8 @@ export interface FederatedInstances {
   /** The time since `datacenter` last confirmed the instances, in milliseconds. 0 for the local datacenter. */
   readonly ageMs: number
   /**
-   * The datacenters that were skipped because their copy is `syncing` or `expired`. Includes the local datacenter if no
-   * local gateway could list the other datacenters.
+   * The datacenters that were skipped because their copy is `syncing` or `expired`. If the local gateways could not
+   * list the other datacenters, this list includes the local datacenter.
    */
   readonly unavailable: readonly string[]
 }
@@ -128,8 +128,8 @@ export type FederationHandler<Request = Uint8Array, Response = string | Uint8Arr
 /** `node.federation`: the services of all datacenters. Every member can use it, whether or not it is a gateway. */
 export interface Federation {
   /**
-   * Returns the datacenters that a local gateway knows: the local one first, then the others by round-trip time. If this
-   * datacenter has no gateway, it returns only the local one.
+   * Returns the datacenters that a local gateway knows. The local datacenter comes first, and the others follow by
+   * round-trip time. Without a local gateway, only the local datacenter is returned.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no gateway responds; `ERR_NOT_CAUGHT_UP` if the gateway's WAN node is
    *   not ready; `ERR_TIMEOUT`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -155,16 +155,16 @@ export interface Federation {
   watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
   /**
    * Yields the replicated services of all other datacenters, sorted by datacenter name. Yields again whenever a service
-   * or the state of a copy changes. A datacenter that is not listed may still have services, because gateways on either
-   * side may not have joined yet. Once listed, a datacenter stays listed at least until its copy has expired.
+   * or the state of a copy changes. A datacenter may be missing from the list until both its gateways and the local
+   * gateways have joined. Once listed, a datacenter stays listed at least until its copy has expired.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   imports(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<readonly DatacenterImport[]>
   /**
-   * Returns the copy of a replicated service, or undefined if the gateways have no copy. The copy includes the indexes
-   * that blocking queries need. The call causes no traffic between datacenters. The copy is kept up to date until one
-   * minute after `signal` aborts.
+   * Returns the local gateways' copy of another datacenter's service, or undefined if they have no copy. The copy
+   * includes the indexes for blocking queries. The call causes no traffic between datacenters. The copy is kept up to
+   * date until one minute after `signal` aborts.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` after the timeout; `ERR_BUSY`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
@@ -203,7 +203,7 @@ export interface Federation {
 export interface FederationStats {
   /** The number of copies of other datacenters' services that this node keeps up to date. */
   readonly copies: number
-  /** The number of this node's calls to gateways that have no response yet, including long polls. */
+  /** The number of unanswered calls from this node to gateways, including long polls. */
   readonly pending: number
   /** The number of times that a gateway stopped responding. */
   readonly gatewayFailures: number

@@ -5,19 +5,18 @@ import type { FederatedInstances, FederatedQuery } from './api.ts'
 import type { Mirror } from './mirror.ts'
 import type { RemoteCatalogs } from './remote-catalogs.ts'
 
-/** How long failover waits for the first copy of a datacenter's services before it tries the next datacenter. */
+/** How long failover waits for a datacenter's services to load before it tries the next datacenter. */
 const FIRST_COPY_TIMEOUT_MS = 1500
 
 /** The state of a lookup. `result` is unset while the outcome is still unknown. */
 export interface Lookup {
   readonly result?: FederatedInstances
-  /** Set if nothing was found, and waiting for the unavailable datacenters is unlikely to help. */
+  /** Set if the lookup found no instances and further waiting is unlikely to help. */
   readonly error?: HearsayError | undefined
 }
 
 /**
- * Finds the datacenter that can answer a query, using the copies that this node already has. Requests the missing
- * copies.
+ * Searches this node's cached catalogs for a datacenter that can answer a query. Starts fetching any missing catalog.
  */
 export function lookUp(
   host: Host,

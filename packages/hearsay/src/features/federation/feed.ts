@@ -4,7 +4,7 @@ import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
-/** The target size of a chunk, in bytes. A chunk ends with the entry that takes it over this size. */
+/** The target size of a chunk, in bytes. The last entry may take a chunk over this size. */
 const CHUNK_BYTES = 64 * 1024
 /** The number of deletions that a feed remembers. A reader that has missed more gets a full copy. */
 const MAX_TOMBSTONES = 4096
@@ -20,9 +20,7 @@ interface Version {
   source: Source
 }
 
-/**
- * A numbered log of the changes to one scope of a catalog. All readers share the feed, which keeps no state per reader.
- */
+/** A numbered log of the changes to one part of a catalog. Each reader tracks its own position in the log. */
 export class Feed {
   readonly view: CatalogView
   readonly changed: Waiters

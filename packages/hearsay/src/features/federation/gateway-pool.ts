@@ -3,15 +3,12 @@ import type { Host } from '../../host/host.ts'
 import { RemoteError, type RpcApi } from '../rpc/index.ts'
 import { METHODS } from './wire.ts'
 
-/** How long this node waits for a silent gateway that owes it a response, before pinging the gateway. */
+/** How long a gateway may stay silent during a call before this node pings it. */
 const SILENCE_MS = 1000
 const PING_TIMEOUT_MS = 3000
 /** How long calls avoid a gateway that has failed to answer a ping. */
 const SKIP_MS = 6000
-/**
- * The maximum number of this node's pending requests to one datacenter. Long polls are limited separately, by the
- * number of catalog copies.
- */
+/** The maximum number of pending requests to one datacenter, not counting long polls. */
 const MAX_CALLS = 2048
 const MAX_CALL_BYTES = 32 * 1024 * 1024
 const MAX_IDLE_PEERS = 4096
@@ -125,10 +122,7 @@ export class GatewayPool {
     throw failure
   }
 
-  /**
-   * Returns the gateways in the order in which to try them. The order is stable for each node but differs between
-   * nodes, which spreads the load.
-   */
+  /** Returns the gateways in the order to try them. Each node has its own fixed order, to spread the load. */
   #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Peer[] {
     const rank = ({ name, failedAt }: Peer): number =>
       failedAt !== undefined ? 3 : name === avoid ? 2 : name === prefer ? 0 : 1

@@ -13,18 +13,12 @@ import { WanDirectory } from './wan-directory.ts'
 import { CALL, DATACENTERS, GATEWAY_SERVICE, METHODS, OUTCOME, PULL, PULLED, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
-/**
- * How long a gateway that has no copy of the catalog yet keeps a poll waiting. After this time, the caller tries
- * another gateway.
- */
+/** How long a poll may wait for this gateway to load the catalog. The caller then tries another gateway. */
 const SYNC_WAIT_MS = 2000
 const MAX_WAIT_MS = 5000
 const MAX_RESPONSE_BYTES = 15 * 1024 * 1024
 
-/**
- * Serves this datacenter's catalog to other datacenters (the WAN pool), and their catalogs to local members (the LAN
- * pool).
- */
+/** Connects this datacenter to the others. It serves the local catalog to them, and their catalogs to local members. */
 export class Gateway {
   readonly pool: GatewayPool
   readonly mirrors: ScopeCache<Mirror>
@@ -37,8 +31,7 @@ export class Gateway {
   readonly #guard: ServingGuard
   readonly #feeds: ScopeCache<Feed>
   /**
-   * The abort controllers of the requests that callers can retry on another gateway. A leaving gateway does not wait
-   * for these requests.
+   * The abort controllers of retryable requests. A leaving gateway aborts these requests instead of waiting for them.
    */
   readonly #interruptible = new Set<AbortController>()
   #removeHandlers: () => void = () => {}
@@ -152,9 +145,7 @@ export class Gateway {
     return this.#mirror({ datacenter, service: '', isReplicated: true })
   }
 
-  /**
-   * Returns whether a request is for this datacenter. Requests from the WAN pool may not ask for any other datacenter.
-   */
+  /** Returns whether a request is for this datacenter. Throws if a WAN request asks for a different datacenter. */
   #isLocal(datacenter: string, isFromWan: boolean): boolean {
     if (this.#isStopped) throw new HearsayError('ERR_UNAVAILABLE', `gateway ${this.#context.node.name} is stopping`)
     if (datacenter === this.#catalog.view.datacenter) return true
@@ -164,8 +155,8 @@ export class Gateway {
   }
 
   /**
-   * Returns the mirror that serves a scope in another datacenter. A replicated service is served from the shared mirror
-   * of all replicated services.
+   * Returns the mirror for part of another datacenter's catalog. All replicated services of a datacenter share one
+   * mirror.
    */
   #mirrorFor(scope: Scope): Mirror {
     const replicated = this.#replicated(scope.datacenter)

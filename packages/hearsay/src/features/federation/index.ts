@@ -69,10 +69,7 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   const servicesOf = new WeakMap<object, { index: number; services: Map<string, readonly ServiceInstance[]> }>()
   const none = new Map<string, readonly ServiceInstance[]>()
 
-  /**
-   * Yields each result of `read` that differs from the previous result. Results are compared by the items that
-   * `identify` returns.
-   */
+  /** Yields the result of `read` each time it changes. `identify` returns the values to compare. */
   function follow<T>(
     service: string,
     signal: AbortSignal | undefined,

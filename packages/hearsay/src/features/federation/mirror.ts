@@ -6,10 +6,7 @@ import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'
 import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } from './wire.ts'
 
-/**
- * How long a long poll may run beyond its requested wait time. This timeout detects a slow gateway. A frozen gateway is
- * detected sooner, by the pool's pings.
- */
+/** How long a long poll may run beyond its requested wait time before it times out. */
 const POLL_TIMEOUT_MS = 15_000
 const MIN_RETRY_MS = 100
 const MAX_RETRY_MS = 2000
@@ -18,7 +15,7 @@ const MAX_BYTES = 64 * 1024 * 1024
 const RTT_SAMPLES = 5
 const START: Cursor = { epoch: '', sequence: 0, base: 0 }
 
-/** The ages at which a catalog copy becomes stale or expired, and the duration of a long poll. */
+/** The timing settings for copies of remote catalogs. `waitMs` is the duration of a long poll. */
 export interface Timing {
   readonly expireAfterMs: number
   readonly staleAfterMs: number
@@ -36,7 +33,7 @@ export interface MirrorContext {
 
 type SizedEntry = Entry & { readonly bytes: number }
 
-/** A copy of one scope of another datacenter's catalog, which long polls keep up to date. */
+/** A local copy of part of another datacenter's catalog. It updates itself by long polling. */
 export class Mirror {
   readonly table: CatalogTable
   /** Notified after each complete update, and each failure. */
@@ -45,8 +42,8 @@ export class Mirror {
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
   /**
-   * A sample of the remote datacenter's members, from the last complete update. Each poll includes the sample, so that
-   * a restarted gateway can check that it has rejoined those members.
+   * A sample of the remote datacenter's members. Each poll sends it, so that a restarted gateway can check that it has
+   * rejoined those members.
    */
   witnesses: readonly string[] | undefined
   readonly #context: MirrorContext
@@ -90,7 +87,7 @@ export class Mirror {
     return state === 'current' || state === 'stale'
   }
 
-  /** Whether the last poll failed. A refusal from a gateway that is still syncing does not count. */
+  /** Whether the last poll failed for any reason except that the gateway is still syncing. */
   get hasFailed(): boolean {
     return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
   }

@@ -9,14 +9,11 @@ import { ScopeCache } from './scope-cache.ts'
 import { DATACENTERS, GATEWAY_SERVICE, METHODS, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
-/**
- * How often the list of datacenters is refreshed while it is in use. If the list is older than this, a refresh is
- * attempted before the list is used.
- */
+/** The age at which the list of datacenters is refreshed on its next use. */
 const LIST_INTERVAL_MS = 2000
 const MAX_LIST_AGE_MS = 15_000
 
-/** A member's copies of other datacenters, fetched through the local gateways. It has no timer while it is unused. */
+/** Caches the catalogs of other datacenters, and fetches them through the local gateways. */
 export class RemoteCatalogs {
   readonly pool: GatewayPool
   readonly mirrors: ScopeCache<Mirror>
@@ -43,7 +40,10 @@ export class RemoteCatalogs {
     this.#mirrorContext = { host, timing, pool: this.pool, onChange: ({ service }) => this.#listeners.notify(service) }
   }
 
-  /** Returns the copy of a scope, which is kept up to date for a while. @throws {HearsayError} `ERR_BUSY` */
+  /**
+   * Returns a local copy of part of a remote catalog. The copy stays up to date while it is in use.
+   * @throws {HearsayError} `ERR_BUSY`
+   */
   mirror(scope: Scope): Mirror {
     this.#startTicks()
     return this.mirrors.get(scope, () => new Mirror(this.#mirrorContext, scope))

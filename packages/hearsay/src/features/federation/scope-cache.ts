@@ -3,16 +3,13 @@ import type { Host } from '../../host/host.ts'
 import { keyOf, type Scope } from './wire.ts'
 
 const MAX_SCOPES = 4096
-/**
- * How long an unused item is kept. `IDLE_WHEN_FULL_MS` applies instead if the cache is full. Both are longer than a
- * long poll.
- */
+/** How long an unused item stays in the cache. This value and `IDLE_WHEN_FULL_MS` are longer than a long poll. */
 const IDLE_MS = 60_000
 const IDLE_WHEN_FULL_MS = 10_000
-/** How long an unused item is kept if its datacenter does not exist. Such an item holds only an error. */
+/** How long an unused item stays in the cache if its datacenter does not exist. */
 const IDLE_WHEN_USELESS_MS = 1500
 
-/** Holds one item per scope, for as long as it is used. */
+/** Caches one item per {@link Scope}, and drops unused items. */
 export class ScopeCache<T extends { readonly isUseless?: boolean; close(): void }> {
   readonly #host: Host
   readonly #items = new Map<string, { readonly item: T; usedAt: number }>()

@@ -9,23 +9,19 @@ import type { Catalog } from '../catalog/index.ts'
 import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
 
 /**
- * How long a new member's services are assumed to take to reach the gateway's catalog. A gateway also waits this long
- * after it starts.
+ * The time allowed for a new member's services to reach the gateway's catalog. A gateway also waits this long at
+ * startup.
  */
 const SETTLE_MS = 3000
-/**
- * The maximum number of members that a gateway pings per update. Pings are sent only while a member is suspected. A
- * member that misses two pings counts as silent.
- */
+/** The maximum number of members that a gateway pings at once to check whether it is cut off. */
 const MAX_PINGS = 64
-/** The format of a witness, `INSTANCE ADDRESS NAME`, which identifies a member that a caller saw in this datacenter. */
+/** Matches a witness: a member that a caller saw in this datacenter, written as `INSTANCE ADDRESS NAME`. */
 const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
 /**
- * Decides whether a gateway's catalog is complete enough to serve to other datacenters. Nodes that restart together can
- * form a separate cluster whose catalog is ready but empty. To detect this, each caller sends a list of witnesses:
- * members that the caller last saw in this datacenter. A newly started gateway serves once it sees a witness, or has
- * evidence that the witnesses are gone.
+ * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may be in a
+ * separate cluster with an empty catalog. Callers therefore name the members that they last saw here ("witnesses"). The
+ * gateway serves once it finds a witness, or learns that the witnesses are gone.
  */
 export class ServingGuard {
   readonly #context: Context
@@ -33,20 +29,21 @@ export class ServingGuard {
   readonly #startedAt: number
   readonly #maxWaitMs: number
   readonly #missing: MissingMembers
-  /** The time at which each live member's services are assumed to have reached the catalog, by instance id. */
+  /** When each live member's services should have reached the catalog, by instance id. */
   #settledAt = new Map<string, number>()
   #live: readonly Member[] = []
   /** The witnesses whose addresses have refused a connection. */
   readonly #exited = new BoundedMap<string, true>(MAX_DATACENTERS)
-  /** The witnesses whose addresses have been tried since the last update. */
+  /** The witnesses that this gateway has tried to contact since the last `update()`. */
   readonly #tried = new Set<string>()
   /** The number of consecutive unanswered pings, by member name. */
   #unanswered = new Map<string, number>()
   #isCutOff = false
-  /** The names of the witnesses that this gateway was still waiting for when it refused the latest caller. */
+  /** The names of the members that this gateway must hear from before it serves its catalog. */
   #awaited: readonly string[] = []
 
   /**
+   * @param maxWaitMs - How long to wait for a silent member before treating it as failed.
    * @param maxWaitMs - The time after which silent members are treated as failed. The callers' copies have expired by
    *   then.
    */
@@ -86,8 +83,8 @@ export class ServingGuard {
   }
 
   /**
-   * Pings members to find out quickly whether this gateway is cut off. SWIM probes only one member at a time, so
-   * without the pings a cut-off gateway could report healthy members as failed.
+   * Pings members to find out quickly whether this gateway is cut off. A cut-off gateway would otherwise report healthy
+   * members as failed.
    */
   #ping(members: readonly Member[]): void {
     const { membership } = this.#context

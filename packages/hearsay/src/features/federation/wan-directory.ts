@@ -12,10 +12,7 @@ export class WanDirectory {
   isJoined = false
   readonly #wan: WanNode
   readonly #local: string
-  /**
-   * The gateways of each datacenter. A datacenter whose gateways have gone stays in this map until {@link forgetIfGone}
-   * removes it.
-   */
+  /** The gateways of each datacenter. Only {@link forgetIfGone} removes a datacenter. */
   readonly #gateways = new Map<string, Member[]>()
   #members: readonly Member[] = []
 

@@ -33,8 +33,8 @@ export interface Scope {
 }
 
 /**
- * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's last sequence number when the
- * current transfer began.
+ * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's sequence number when the
+ * reader began its last full copy.
  */
 export interface Cursor {
   readonly epoch: string
@@ -54,8 +54,7 @@ export interface Pull {
 }
 
 /**
- * A change to one catalog node (if `id` is empty) or service instance. An entry with neither `node` nor `service` is a
- * deletion.
+ * A change to a service instance, or to a catalog node if `id` is empty. A deletion has neither `node` nor `service`.
  */
 export interface Entry {
   readonly nodeName: string
@@ -75,13 +74,15 @@ export interface Chunk {
   readonly entries: readonly Uint8Array[]
 }
 
-/** The response to a {@link Pull}. `heldMs` is how long the gateway waited, and `ageMs` the age of its own copy. */
+/**
+ * The response to a {@link Pull}. `heldMs` is how long the gateway waited. `ageMs` is the age of the gateway's copy.
+ */
 export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
   /**
-   * A sample of the members in the gateway's datacenter. The caller includes the sample in later requests, so that a
-   * restarted gateway can check that it has rejoined those members.
+   * A sample of the members in the gateway's datacenter. Callers send it back, so that a restarted gateway can check
+   * that it has rejoined them.
    */
   readonly witnesses?: readonly string[] | undefined
 }
@@ -96,9 +97,7 @@ export interface Call {
   readonly witnesses?: readonly string[] | undefined
 }
 
-/**
- * The outcome of a handler. Handler errors travel in the response, so that they are not mistaken for gateway errors.
- */
+/** A handler's response or error. It keeps handler errors distinct from gateway errors. */
 export interface Outcome {
   readonly gateway: string
   readonly payload: Uint8Array
@@ -160,7 +159,7 @@ export const CALL: PayloadCodec<Call> = codecOf(
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
   record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
 )
-/** The response to `list`. The first item is the local datacenter, which is `syncing` if the list may be incomplete. */
+/** The response to `list`. The local datacenter comes first. Its state is `syncing` if the list may be incomplete. */
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({

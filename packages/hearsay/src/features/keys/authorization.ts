@@ -36,7 +36,7 @@ export interface Grant {
   readonly ring: readonly string[]
 }
 
-/** Implements `authorizeKeyChange()`. The steps of a rotation are signed separately, so that no member can skip ahead. */
+/** Implements `authorizeKeyChange()`. Each step of a rotation gets its own signature. */
 export function signKeyChange(crypto: HostCrypto, now: number, change: KeyChange): string {
   const { operation, key, ring, operatorKey, keepMs = DEFAULT_KEEP_MS } = change
   const expiresAt = now + GRANT_MS + (operation === 'rotate' ? keepMs : 0)
@@ -50,10 +50,7 @@ export function signKeyChange(crypto: HostCrypto, now: number, change: KeyChange
     : sign(operation)
 }
 
-/**
- * Returns the last grant in `authorization` that covers `operation` on `key`. Returns undefined if no grant matches, or
- * if the matching grant lacks an operator's signature.
- */
+/** Returns the last grant in `authorization` for `operation` on `key`, provided that an operator has signed it. */
 export function findGrant(trust: Trust, authorization: string, operation: string, key: KeyInput): Grant | undefined {
   const hash = hashOf(operation, key)
   const prefix = `${operation}:${hash.slice(0, 8)}`
@@ -93,10 +90,7 @@ export function authorize(
   throw new HearsayError('ERR_OPERATOR_KEY', `${problem}: ${advice}`)
 }
 
-/**
- * Returns the SHA-256 hash of a key. For `use` and `remove`, `key` may be a fingerprint (a prefix of the hash), which
- * is returned unchanged.
- */
+/** Returns the SHA-256 hash of a key. For the operations `use` and `remove`, a fingerprint is returned unchanged. */
 function hashOf(operation: string, key: KeyInput): string {
   const isInstalled = operation === 'use' || operation === 'remove'
   return isInstalled && typeof key === 'string' && FINGERPRINT.test(key) ? key : hashKey(parseKey(key))

@@ -6,16 +6,12 @@ import { isRetiring } from './keyring-file.ts'
 
 const METHOD = 'hearsay.keys.retire'
 const TIMEOUT_MS = 3000
-/**
- * The limit on the combined size of a handover request and the receiver's own rotation state. It allows for thousands
- * of offline members.
- */
+/** The size limit for key rotation state, counting both this node's state and the state handed over to it. */
 const MAX_BYTES = 1 << 20
 
 /**
- * Passes an unfinished key rotation to another member when this node leaves. Members are asked in name order, so that a
- * rolling restart leaves the rotation with few members. This node also keeps the rotation state, so that it can remove
- * its own old keys if it returns.
+ * Passes an unfinished key rotation to another member when this node leaves. All nodes try members in name order, so
+ * that a rolling restart does not spread the rotation over many members.
  */
 export function handOverDeprecation(context: PluginContext, deprecation: KeyDeprecation, isOnDisk: boolean): void {
   const { node } = context

@@ -58,10 +58,7 @@ export function keys({ keyring: path }: KeysOptions = {}): Plugin<KeysApi> {
   }
 }
 
-/**
- * Reports old keys that remain after a rotation, for example because the member responsible for removing them has
- * crashed.
- */
+/** Reports old keys that are still installed long after a rotation. */
 function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
   const { host } = context
   let changedAt = host.elapsed()
@@ -75,8 +72,8 @@ function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
 }
 
 /**
- * Switches to the new key if this node installed that key but was down for the rest of the rotation. The node notices
- * this when a peer refuses its join and encrypts the refusal with the new key.
+ * Switches to the new key if this node went down in the middle of a key rotation. The trigger is a join refusal that is
+ * encrypted with the new key.
  */
 function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
   const { swim } = context.membership

@@ -5,8 +5,8 @@ export interface KeyOptions {
   /** Aborts the operation. Changes that members have already applied are not rolled back. */
   readonly signal?: AbortSignal | undefined
   /**
-   * How long each step waits for a member, across all attempts, in milliseconds. A member that does not respond in time
-   * is reported as if it had refused. Default: three times the query timeout.
+   * How long each step waits for a member to respond, in milliseconds, including retries. A timeout counts as a
+   * refusal. Default: three times the query timeout.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -34,7 +34,9 @@ export interface KeyChange {
   readonly ring: readonly string[]
   /** The operator's private key. */
   readonly operatorKey: string
-  /** For `rotate`: how long the new key can be given to members that were offline, in milliseconds. Default: 72 hours. */
+  /**
+   * For `rotate`: how long an offline member has to return and receive the new key, in milliseconds. Default: 72 hours.
+   */
   readonly keepMs?: number | undefined
 }
 

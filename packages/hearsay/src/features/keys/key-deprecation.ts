@@ -11,30 +11,24 @@ import { readRetiring, writeRetiring } from './keyring-file.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 
 /**
- * The interval between checks for returning members, in milliseconds. It is short, because a member without the new key
- * cannot decrypt probes and would soon be marked failed.
+ * How often to check for members that have come back online. They must get the new key quickly, or they are marked
+ * failed.
  */
 const POLL_INTERVAL_MS = 500
-/**
- * The timeout for a query to a returning member, in milliseconds. It is short, because the query may have to be
- * repeated with each key.
- */
+/** The query timeout for a member that has come back online. It is short because each key may need its own attempt. */
 const RESPONSE_TIMEOUT_MS = 1000
 const RETRY_MS = 10_000
 
 /**
- * Removes old keys once every member has the new one. A member that was offline during the rotation can still join with
- * an old key, and is then given the new key.
+ * Removes old keys once every member has the new key. Members that missed the rotation get the new key when they
+ * rejoin.
  */
 export class KeyDeprecation {
   readonly #context: PluginContext
   readonly #client: KeyQueryClient
   readonly #keyringManager: KeyringManager
   #state: RetiringKeys | undefined
-  /**
-   * The earliest time for the next attempt to send each member the new key. The entry `''` holds the time for the next
-   * attempt to remove the old keys.
-   */
+  /** When to retry sending the new key, by member name. The entry `''` says when to retry removing the old keys. */
   readonly #notBefore = new Map<string, number>()
   #queue: Promise<unknown> = Promise.resolve()
   #isScheduled = false
@@ -71,10 +65,7 @@ export class KeyDeprecation {
     return this.#state && keys.length > 0 ? { ...this.#state, keys } : undefined
   }
 
-  /**
-   * Takes over a rotation from a leaving member, and returns true. Returns false if this node would be unable to remove
-   * the old keys.
-   */
+  /** Takes over a key rotation from a leaving member. Returns false if this node cannot remove the old keys. */
   async adopt({ keys, awaited, authorization: signed = '' }: RetiringKeys): Promise<boolean> {
     const { trust } = this.#context
     const canRemove = (key: string): boolean =>
@@ -103,7 +94,7 @@ export class KeyDeprecation {
   }
 
   /**
-   * Removes the old keys now if no member is awaited, and otherwise schedules their removal.
+   * Removes the old keys, or schedules their removal if some members still need the new key.
    * @returns The number of members that removed the keys, or `undefined` if removal is still pending.
    */
   async finish(): Promise<number | undefined> {
@@ -118,7 +109,7 @@ export class KeyDeprecation {
     this.#schedule()
   }
 
-  /** Resumes any deprecation that a previous instance of the node left unfinished. */
+  /** Resumes removing old keys after a restart. */
   #start(): void {
     const { host } = this.#context
     const { path } = this.#keyringManager
@@ -185,7 +176,7 @@ export class KeyDeprecation {
     if (remaining.length === 0 && this.#isDue('')) await this.#remove()
   }
 
-  /** Returns whether an attempt is due and, if so, starts its retry delay. */
+  /** Returns whether the retry delay for `target` has passed. If so, restarts the delay. */
   #isDue(target: string): boolean {
     const now = this.#context.host.wallClock()
     if ((this.#notBefore.get(target) ?? 0) > now) return false
@@ -236,7 +227,7 @@ export class KeyDeprecation {
     return response?.isSuccess === true ? response : undefined
   }
 
-  /** Removes the old keys, unless a member still encrypts with an old key and would be disconnected. */
+  /** Removes the old keys, unless a member still encrypts with one of them. */
   async #remove(): Promise<number | undefined> {
     const old = this.#oldKeys()
     if (Object.keys(this.#state?.awaited ?? {}).length > 0) return undefined
@@ -271,10 +262,7 @@ export class KeyDeprecation {
   }
 }
 
-/**
- * Returns whether a member encrypts with a key. Serf 0.9.2 and earlier do not report their primary key, and are assumed
- * to use the given key.
- */
+/** Returns whether a member's primary key is `key`. Assumes true for Serf 0.9.2 and earlier, which do not report it. */
 function encryptsWith(response: KeyResponse | undefined, key: string): boolean {
   return response?.isSuccess === true && (response.primaryKey === key || response.primaryKey === '')
 }

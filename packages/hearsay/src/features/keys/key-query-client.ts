@@ -13,8 +13,8 @@ import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
  */
 const TRIES = 3
 /**
- * The number of bytes that a retried query may use to name its recipients. If the names do not fit, the retry goes to
- * all of the original recipients.
+ * The maximum size of the recipient names in a retried query. If the names do not fit, all original recipients get the
+ * retry.
  */
 const NAMES_BYTES = 512
 const NO_KEY = new Uint8Array(0)

@@ -20,7 +20,7 @@ const EMPTY_RESPONSE = { message: '', keys: [], primaryKey: '' }
 /** Serf's error messages, copied exactly so that operators can search for them. */
 const NO_KEYRING = 'No keyring to modify (encryption not enabled)'
 const EMPTY_KEYRING = 'Keyring is empty (encryption not enabled)'
-/** Limits error messages, which may contain long paths, to fit in a response. */
+/** Error messages are cut to this length, so that they fit in a response. */
 const MAX_MESSAGE_LENGTH = 200
 
 /**

@@ -1,10 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import { fingerprint, hasKey } from '../../transport/keyring.ts'
 
-/**
- * The maximum number of keys in a keyring. The limit is low, because a node tries all of its keys before it rejects a
- * packet.
- */
+/** The maximum number of keys in a keyring. It is low because a node tries every key on an invalid packet. */
 export const MAX_KEYS = 12
 
 /**

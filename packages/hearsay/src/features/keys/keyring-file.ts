@@ -34,8 +34,7 @@ export function writeKeyringFile(writer: FileWriter, path: string, keys: readonl
 }
 
 /**
- * Reads the deprecation state, or returns `undefined` if there is none. The state is stored next to the keyring file,
- * and identifies keys only by fingerprint.
+ * Reads the list of old keys that await removal, or returns `undefined` if there is none.
  * @throws {HearsayError} `ERR_FILE`.
  */
 export function readRetiring(files: FileSystem, keyringPath: string): RetiringKeys | undefined {
@@ -48,7 +47,7 @@ export function readRetiring(files: FileSystem, keyringPath: string): RetiringKe
 }
 
 /**
- * Writes the deprecation state, or deletes its file if `state` is `undefined`.
+ * Writes the list of old keys that await removal. Deletes the file if `state` is `undefined`.
  * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
  */
 export async function writeRetiring(
@@ -63,13 +62,13 @@ export async function writeRetiring(
   })
 }
 
-/** The history of a node's keys, in a file next to the keyring. Keys appear as their {@link hashKey}. */
+/** The history of a node's keys, stored next to the keyring file. Keys are identified by {@link hashKey}. */
 export interface KeyHistory {
   /** The keys that were removed, or replaced as the primary key, oldest first. */
   readonly retired: readonly string[]
   /** The key that was installed last. */
   readonly installed?: string | undefined
-  /** The estimate of `NodeKeys.usage`, and the fingerprint of the key that it applies to. */
+  /** The saved value of `NodeKeys.usage`. `key` is the fingerprint of the key that was measured. */
   readonly usage?: { readonly key: string; readonly ratio: number }
 }
 
@@ -78,7 +77,7 @@ export function hashKey(key: Uint8Array): string {
   return toHex(sha256(key))
 }
 
-/** Reads the history of a keyring, which is empty if it has no file. @throws {HearsayError} `ERR_FILE`. */
+/** Reads a keyring's history. Returns an empty history if the file is missing. @throws {HearsayError} `ERR_FILE`. */
 export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHistory {
   const path = `${keyringPath}.history`
   const history = readJson(files, path, { retired: [] }) as KeyHistory | null | undefined

@@ -32,11 +32,14 @@ import { errorsByMember, rotate } from './rotate.ts'
  */
 const MAX_MESSAGES = { hearsay: 2 ** 40, memberlist: 2 ** 32 }
 const WARNING_RATIO = 0.5
-/** The number of encrypted messages between updates of the key usage estimate. Counting messages avoids a timer. */
+/** The key usage estimate is updated each time this many messages have been encrypted. */
 const BATCH = 1024
 const SAVE_INTERVAL_MS = 600_000
 
-/** Estimates the cluster's use of the primary key, as if every live member encrypted as many messages as this node. */
+/**
+ * Estimates how much the cluster has used the primary key. Assumes that every live member encrypts as much as this
+ * node.
+ */
 function trackKeyUsage(context: PluginContext, manager: KeyringManager): () => number {
   const { keyring } = manager
   let usage = manager.history.usage
@@ -99,8 +102,8 @@ export class NodeKeys {
   }
 
   /**
-   * An estimate of how worn the primary key is: the messages that the cluster has encrypted with the key, divided by
-   * the safe limit. Rotate the key before the value reaches 1. The value survives a restart only with a keyring file.
+   * The estimated number of messages that the cluster has encrypted with the primary key, divided by the safe limit.
+   * Rotate the key before this value reaches 1. The value survives a restart only with a keyring file.
    */
   get usage(): number {
     return this.#usage?.() ?? 0
@@ -207,7 +210,7 @@ export class NodeKeys {
     }
   }
 
-  /** Validates the options of a change, and returns the options for its requests. */
+  /** Validates the options of a key change, and converts them to query options. */
   #request(operation: 'install' | 'use' | 'remove', key: KeyInput, options: KeyChangeOptions): KeyQueryOptions {
     checkOptions(options, CHANGE_OPTION_RULES)
     this.#assertEncrypted()
@@ -243,7 +246,7 @@ function memberNames(responses: KeyResponses, predicate: (response: KeyResponse)
   return [...responses].filter(([, response]) => response !== undefined && predicate(response)).map(([name]) => name)
 }
 
-/** Decodes a key in a member's response. Invalid text yields an empty key, which matches no real one. */
+/** Decodes a key in a member's response. Returns an empty key if the text is invalid. */
 function decodeListedKey(text: string): Uint8Array {
   return fromBase64(text) ?? new Uint8Array(0)
 }

@@ -69,10 +69,7 @@ function awaitedBy({ state }: KeyDeprecation): readonly string[] {
   return Object.keys(state?.awaited ?? {}).toSorted()
 }
 
-/**
- * Checks that every member installed the new key. If any failed, rolls the installation back and throws, because using
- * the key would disconnect that member.
- */
+/** Checks that every member installed the new key. Otherwise rolls the installation back and throws. */
 async function assertInstalled(
   { context, client }: RotationDeps,
   key: Uint8Array,

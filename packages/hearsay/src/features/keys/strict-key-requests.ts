@@ -16,16 +16,14 @@ const METHOD = 'hearsay.keys'
 const TIMEOUT_MS = 5000
 
 /**
- * Registers the handler for key requests in strict mode, and returns a function that sends key requests. The requests
- * use authenticated connections instead of gossip, because a revoked member still has the cluster key and could read
- * gossip. Responses list only fingerprints.
+ * Handles key requests in strict mode, and returns a function that sends them. The requests use authenticated
+ * connections, because a revoked member can still read gossip.
  */
 export function strictKeyRequests(context: PluginContext, trust: Trust, manager: KeyringManager): KeySender {
   const requests = context.use(rpc())
   const edit = authorizedEdits(context, trust, manager)
   /**
-   * The last grant that this node applied for each operation. With these grants, this node can send the key from
-   * another member's newer rotation to returning members.
+   * The last grant that this node applied, by operation. This node reuses it to update members that missed the change.
    */
   const applied = new Map<string, string>()
   requests.handle(METHOD, (payload) => {
@@ -59,9 +57,9 @@ export function strictKeyRequests(context: PluginContext, trust: Trust, manager:
 }
 
 /**
- * Returns a function that applies a keyring edit only if the operator's grant is valid and is not a replay. To detect
- * replays, the node stores when the latest grant was issued: one time for each key, and one for the choice of primary
- * key. A new node has no stored times, and relies on the grant's `expiresAt` and `ring`.
+ * Returns a function that applies a keyring edit if an operator has signed it. To stop replays, the function rejects a
+ * grant that is older than the last applied grant for the same key. All `use` grants are compared with each other,
+ * whatever their key.
  */
 function authorizedEdits(
   { host }: PluginContext,

@@ -131,7 +131,10 @@ export class Partition {
     this.#repairs.push(repair)
   }
 
-  /** @internal Returns this node's lease, and calls a listener when it changes. Only the ring plugin uses it. */
+  /**
+   * @internal Returns this node's quorum lease, and calls `listener` when the lease changes.
+   * @internal Returns this node's lease, and calls a listener when it changes. Only the ring plugin uses it.
+   */
   watchLease(listener: () => void): QuorumLease {
     this.#leaseListeners.push(listener)
     return this.#guard.lease
@@ -142,7 +145,7 @@ export class Partition {
     this.#context.run(() => this.#guard.setLeaseWanted(isWanted))
   }
 
-  /** Hands this node's vote over. If the handover times out, the node still announces that it has left. */
+  /** Hands this node's vote over to the remaining members. Announces the departure even if the handover times out. */
   async #drain(drain: Drain, departed: Promise<void>): Promise<void> {
     const { signal } = drain
     const { node } = this.#context

@@ -3,7 +3,7 @@ import type { Host } from '../../host/host.ts'
 import { CHUNK_BYTES, HASH_BYTES } from './protocol/manifest.ts'
 import type { Content } from './content.ts'
 
-/** Hashing yields to the event loop after this many chunks (1 MiB, 1 to 2 ms), even if the content is in memory. */
+/** Hashing yields to the event loop after this many chunks (1 MiB, which takes 1 to 2 ms). */
 const CHUNKS_PER_TURN = 16
 
 /**

@@ -15,7 +15,7 @@ export interface TransferContext extends Pick<PluginContext, 'host' | 'run'> {
 /** Called when content cannot be read for a peer. */
 export type OnContentError = (content: Content, error: HearsayError) => void
 
-/** Serves chunks to peers. A chunk is read only once the connection to the peer has drained. */
+/** Serves chunks to peers. It waits for a peer's send buffer to drain before it reads the next chunk. */
 export class ContentSource implements PartSource {
   readonly #context: TransferContext
   readonly #content: Content

@@ -13,7 +13,7 @@ export interface Content {
   read(chunk: number, buffer: Uint8Array): Promise<Uint8Array>
   /** Returns whether this content is the file at `path` and is unmodified. */
   isAt(path: string): Promise<boolean>
-  /** Returns whether the content's file, if any, is still at its path with the same size and modification time. */
+  /** Returns false if the content's file has been moved, deleted or modified. */
   isInPlace(): Promise<boolean>
   close(): Promise<void>
 }

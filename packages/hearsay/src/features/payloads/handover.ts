@@ -11,16 +11,13 @@ import { isPayloadId, MAX_PAYLOADS, type PayloadOfferHandler } from './payload-a
 const ACCEPTOR = { kind: 'payload', name: 'acceptPayloads' }
 /** The rpc methods. Requests and responses are words separated by spaces. */
 const METHODS = { find: '_hearsay_find_payloads', offer: '_hearsay_offer_payload' }
-/** The word in a `find` response that means that the member accepts offers. */
+/** A member adds this word to its `find` response if it accepts payload offers. */
 const ACCEPTING = 'accepting'
 /** A request timeout that never expires in practice. The drain's abort signal ends the requests instead. */
 const NO_TIMEOUT_MS = 0x7fffffff
 const CONCURRENT_FINDS = 16
 const CONCURRENT_OFFERS = 8
-/**
- * How long a leaving node waits for members to report their copies of a payload, before it starts to offer the payload.
- * The wait also lets members start fetching a newly announced payload.
- */
+/** How long a leaving node looks for existing copies of a payload before it offers the payload to other members. */
 const GRACE_MS = 1000
 
 /** The operations on a node's payload transfers that the handover needs. */
@@ -36,7 +33,7 @@ export interface HandoverHost {
   cancelCalls(): void
 }
 
-/** Ensures that another member holds each payload of a leaving node, and answers other leaving members' requests. */
+/** Hands a leaving node's payloads over to other members. Implements both the sending and the receiving side. */
 export class Handover {
   readonly state: DrainState
   readonly #context: Context
@@ -148,10 +145,7 @@ export class Handover {
     }
   }
 
-  /**
-   * Sends a request to a member, and marks the payloads in the response as held by that member. A leaving member
-   * refuses the request.
-   */
+  /** Sends a handover request to a member, and records which payloads the member holds. */
   async #ask(member: string, method: string, request: readonly string[], signal: AbortSignal): Promise<string[]> {
     // Each request gets its own signal, because Node.js warns about more than 10 listeners on one.
     const options = { signal: forkSignal(signal), timeoutMs: NO_TIMEOUT_MS }

@@ -50,8 +50,9 @@ export interface PayloadsApi {
    * Registers a handler for payload offers. A leaving member offers each of its payloads that no other member holds.
    * With a handler on every node, payloads survive the replacement of all nodes.
    *
-   * @param handler - Called for each offer. When the handler's result settles, the offer counts as accepted if this
-   *   node is sharing the payload. An exception declines the offer, and emits the warning `ERR_CALLBACK`.
+   * @param handler - Called for each offer. To accept the offer, fetch the payload and return the promise. The offer is
+   *   accepted if this node shares the payload when the handler finishes. An exception declines the offer, and emits
+   *   the warning `ERR_CALLBACK`.
    * @returns A handle whose `close()` removes the handler.
    * @throws {HearsayError} `ERR_BUSY` if the node already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example

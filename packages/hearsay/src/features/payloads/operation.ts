@@ -25,7 +25,7 @@ export class Operation {
     else signal?.addEventListener('abort', this.#onAbort, { once: true })
   }
 
-  /** Fails the operation with `error` once no local I/O has happened for `timeoutMs` milliseconds. */
+  /** Fails the operation with `error` if it stays idle for `timeoutMs` milliseconds. */
   setIdleTimeout(timeoutMs: number, error: HearsayError): void {
     this.#progressAt = this.#host.now()
     const schedule = (ms: number): void => {

@@ -9,9 +9,8 @@ const EXPIRY_MS = 5000
 const POLL_MS = 100
 
 /**
- * Gives one fetch exclusive use of a partial file, across nodes and processes. Node.js has no `flock()`, so the lock is
- * a file that its holder keeps rewriting with the payload id. The waiting process times the expiry on its own clock, so
- * clocks need not agree.
+ * Gives one fetch exclusive use of a partial file, across processes. Node.js has no `flock()`, so the holder keeps
+ * rewriting a lock file. The lock expires when that file stops changing.
  */
 export class PartLock {
   readonly #host: Host
@@ -29,7 +28,7 @@ export class PartLock {
   }
 
   /**
-   * Takes the lock, waiting for as long as another fetch keeps renewing it. The other fetch has its own timeout.
+   * Takes the lock. Waits for as long as another fetch holds it.
    *
    * @returns Whether the call had to wait.
    * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL`, `ERR_FILE`, or the error that canceled the operation.
@@ -83,8 +82,8 @@ export class PartLock {
   }
 
   /**
-   * Removes an expired lock. If the lock was for a different payload, the partial file is removed too, because the old
-   * lock holder may only be frozen and could write to the file again.
+   * Removes an expired lock. Also removes the partial file if it belongs to a different payload, because a frozen
+   * holder could resume writing to it.
    */
   async #break(): Promise<void> {
     const { files } = this.#host

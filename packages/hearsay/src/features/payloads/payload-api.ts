@@ -1,6 +1,6 @@
 /**
- * The maximum number of payloads that a node shares or fetches at once. Each payload needs an open file, and causes a
- * message to three members every 30 seconds.
+ * The maximum number of payloads that a node shares or fetches at once. Each payload costs an open file and periodic
+ * messages.
  */
 export const MAX_PAYLOADS = 256
 
@@ -39,7 +39,7 @@ export interface PayloadProgress {
 
 /** Options for `node.share()`. */
 export interface ShareOptions {
-  /** Cancels the operation, or stops sharing the payload if the operation has completed. */
+  /** Cancels the operation. After the operation has completed, aborting stops sharing the payload. */
   readonly signal?: AbortSignal | undefined
   /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined

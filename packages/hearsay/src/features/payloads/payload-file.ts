@@ -71,10 +71,7 @@ export class PayloadFile implements Content {
     }
   }
 
-  /**
-   * Flushes the file and records its mtime. The flush keeps a power failure from leaving a file that only looks
-   * complete.
-   */
+  /** Flushes the file to disk, so that a power failure cannot lose its data. Then records its mtime. */
   async finalize(): Promise<void> {
     await this.#handle.sync()
     this.#finalMtime = (await this.#handle.stat()).modifiedAtMs

@@ -34,8 +34,7 @@ import { TargetFile } from './target-file.ts'
 
 const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /**
- * The maximum number of bytes that this node rehashes when a leaving member asks it to verify its copies. The limit
- * keeps the leaving member from waiting too long.
+ * The maximum number of bytes that this node rehashes for one handover request. It limits the leaving member's wait.
  */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 
@@ -255,9 +254,7 @@ function checkFetch(id: string, path: string, options: FetchOptions): void {
   checkOptions(options, { ...SHARE_OPTION_RULES, idleTimeoutMs: positiveNumbers(), maxBytes: numbers(0) })
 }
 
-/**
- * Returns whether an error is a disk fault. Other errors, such as a target that is a folder, are the caller's fault.
- */
+/** Returns whether an error is a disk fault, rather than a caller's mistake such as a bad path. */
 function isDiskFault(error: unknown): boolean {
   const { code, cause } = error as { code?: string; cause?: { code?: string } }
   return code === 'ERR_DISK_FULL' || cause?.code === 'EIO'

@@ -8,8 +8,8 @@ import type { ReadyCheck } from 'hearsay-common/io'
  * A handle to a payload that this node shares with the cluster until the handle is closed. Returned by `node.share()`
  * and `node.fetch()`.
  *
- * It is ready from the start. Once all handles to the payload are closed, the node withdraws it without a handover, and
- * closes its file. The file is not deleted.
+ * The handle is ready immediately. When the last handle is closed, the node stops sharing the payload and closes its
+ * file. The payload is not handed over to another member, and the file is not deleted.
  *
  * @example
  * await using model = await node.share('model.bin')

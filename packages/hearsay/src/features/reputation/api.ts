@@ -7,7 +7,10 @@ export type ReportOutcome = 'accept' | 'reject' | 'ignore'
 /** A member that this node has quarantined. `endsAt` is in milliseconds since the Unix epoch. */
 export interface QuarantinedMember extends QuarantineRecord {}
 
-/** A member's score in one scope, with counts of the messages judged since the score was last zero. */
+/**
+ * A member's score for one scope (a kind of message, such as a topic). The message counts start when the score was last
+ * zero.
+ */
 export interface MemberScore extends Score {
   readonly name: string
 }
@@ -35,8 +38,8 @@ export interface ReputationStats {
   readonly quarantined: number
   readonly quarantinedBy: number
   /**
-   * The total number of quarantines started. `prevented` counts the quarantines that the limit blocked, and `rejected`
-   * counts the messages judged invalid.
+   * The total number of quarantines started. `prevented` counts the quarantines blocked by `maxShare`. `rejected`
+   * counts invalid messages.
    */
   readonly quarantines: number
   readonly prevented: number

@@ -16,8 +16,8 @@ export interface ReputationApi {
 }
 
 /**
- * The default plugin that quarantines members that send invalid messages. With `false`, only an operator can quarantine
- * a member.
+ * The default plugin that quarantines senders of invalid messages. If `settings` is `false`, only an operator can
+ * quarantine a member.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example

@@ -39,10 +39,10 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   /** The per-key state that moves to a key's new owner: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**
-   * Merges two states of the same key. Two states arise if a member takes a key over without its state, after a
-   * partition or a long pause. The function may be called again with a state that it has already merged. Without
-   * `merge`, the node emits the warning `ERR_HANDOFF_CONFLICT` and keeps one state: the local one if the node is
-   * serving the key, and otherwise the received one.
+   * Merges two states of the same key. After a partition or a long pause, two members may each have state for the key.
+   * `merge` may be called again with a state that it has already merged. Without `merge`, the node emits the warning
+   * `ERR_HANDOFF_CONFLICT` and keeps only one state. It keeps the local state if it is serving the key, and otherwise
+   * the received state.
    */
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
   /**
@@ -63,9 +63,9 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
    */
   readonly balance?: boolean | BalanceOptions | undefined
   /**
-   * How long a handoff may stall before the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. After the warning, the new
-   * owner keeps waiting as long as the old owner is alive. The timeout also limits how long a `state` hook may run, and
-   * how long running work may delay a key's move. Default: 10000.
+   * How long a handoff may stall, in milliseconds. The node then emits the warning `ERR_HANDOFF_TIMEOUT`, but the new
+   * owner keeps waiting while the old owner is alive. The same timeout applies to `state` hooks, and to running work
+   * that delays a key's move. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
@@ -124,10 +124,11 @@ export interface BalanceOptions {
 /**
  * A ring that this node has joined.
  *
- * `ready()` resolves when this node has heard from every live member, and the keys that it owns have been handed to it.
- * With `requireQuorum`, it also waits for a majority, and a node that owns keys waits for every member that may still
- * hold a lease. `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still
- * send requests.
+ * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
+ * `ready()` also waits for a majority. If this node owns keys, it then also waits for every member that may still hold
+ * a lease.
+ *
+ * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */
 export interface Ring<Request = unknown, Response = unknown> extends Handle<RingEvents> {
   /**
@@ -201,9 +202,9 @@ export interface KeyHold {
   /** Lets the key move again. Further calls have no effect. */
   readonly release: () => void
   /**
-   * Aborted when another member takes the key over. The work must then stop, and must not report success. This happens
-   * if the ring closes, or the node loses its `requireQuorum` lease. It also happens if the key has to move and the
-   * hold is not released within `handoffTimeoutMs` (half that time in a ring with `state`).
+   * Aborted when this node loses the key. Your work must then stop, and must not report success. The node loses the key
+   * if the ring closes or the `requireQuorum` lease ends. If the key has to move, you have `handoffTimeoutMs` to
+   * release the hold before the signal aborts. A ring with `state` allows half that time.
    */
   readonly signal: AbortSignal
 }

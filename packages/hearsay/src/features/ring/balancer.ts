@@ -11,7 +11,7 @@ const REPORT_INTERVALS = 2.5
 const IDLE_INTERVALS = 12
 /** A shard is moved only if it carries at least this fraction of its owner's load. */
 const MIN_SHARE = 0.005
-/** A shard moves only if its load is at most this fraction of the load difference between its owner and the target. */
+/** A shard is moved only if its load is at most this fraction of the load gap between the two members. */
 const MAX_GAP_FRACTION = 0.75
 
 /** How a balancer reaches other members. */
@@ -21,19 +21,16 @@ export interface BalancerPort {
   offer(member: string, shards: readonly number[]): Promise<unknown>
 }
 
-/**
- * Balances load. If this node is overloaded, it moves its busiest shards to the least loaded member that it has heard
- * from.
- */
+/** Moves this node's busiest shards to the least loaded member when this node is overloaded. */
 export class Balancer {
   readonly #ring: RingContext
   readonly #settings: BalanceSettings
   readonly #port: BalancerPort
   readonly #reports = new Map<string, { readonly load: number; readonly at: number }>()
-  /** The shards that this node has accepted, with the number of intervals for which each has been idle. */
+  /** The shards taken over from overloaded members. Each value counts the intervals that the shard has been idle. */
   readonly #accepted = new Map<number, number>()
   #requestsByShard = new Map<number, number>()
-  /** No shards are moved or accepted before this time, so that load reports can first reflect the previous move. */
+  /** Balancing pauses until this time, so that load reports can catch up with the last move. */
   #restUntil = 0
   #cancelTimer: () => void
 

@@ -19,8 +19,8 @@ const MAX_BACKOFF_MS = 500
 const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
 
 /**
- * The calling side of a ring. A member that does not own a key redirects the caller instead of forwarding the request, so
- * members that disagree never wait for each other.
+ * Sends requests to the owners of keys. If a member does not own the key, it redirects the client. Members never
+ * forward requests, so they cannot end up waiting for each other.
  */
 export class RingClient {
   readonly #ring: RingContext
@@ -29,8 +29,7 @@ export class RingClient {
 
   /**
    * @param waiters - Notified when the ownership changes.
-   * @param isCutOff - Returns whether this node has lost its quorum. Requests then wait, because a request that was
-   *   written to a dead connection cannot be retried.
+   * @param isCutOff - Returns whether this node has lost its quorum. If so, requests wait instead of being sent.
    */
   constructor(ring: RingContext, waiters: Waiters, isCutOff: () => boolean) {
     this.#isCutOff = isCutOff
@@ -72,10 +71,7 @@ export class RingClient {
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
       new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
     let lost: string | undefined
-    /**
-     * Returns the error to throw when the last attempt did not run the handler. If an earlier attempt may have run it,
-     * the result is `ERR_MEMBER_LOST`.
-     */
+    /** Returns `error`, or `ERR_MEMBER_LOST` if an earlier attempt may have run the handler. */
     const refusal = (error: HearsayError): HearsayError =>
       lost === undefined
         ? error

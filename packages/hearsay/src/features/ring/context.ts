@@ -21,10 +21,7 @@ export interface RingContext {
   readonly isNodeBusy: () => boolean
   /** Returns false if the ring requires a quorum, and the node has none. */
   readonly hasQuorum: () => boolean
-  /**
-   * Describes the live members whose protocol version is incompatible, or returns undefined if there are none. This
-   * node cannot tell which keys those members serve.
-   */
+  /** Describes the live members with an incompatible protocol version. Returns undefined if there are none. */
   readonly describeIncompatible: () => string | undefined
   /** Runs `action`. Every call that changes the ring's ownership must go through this function. */
   readonly run: <T>(action: () => T) => T

@@ -14,7 +14,7 @@ const MAX_RINGS = 10_000
 
 /** One member's report on its own state in one ring. */
 interface RingReport extends Pick<RingStats, 'name' | 'weight' | 'served' | 'waiting' | 'keysToSend'> {
-  /** The shards that were moved to the member, each with the generation number of its move. */
+  /** The shards that were moved to the member. Each value is the generation number of the move. */
   readonly claims: ReadonlyMap<number, number>
 }
 

@@ -11,10 +11,7 @@ export class HandoffReceiver {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
-  /**
-   * A promise for the latest installation of each key's state. The next installation waits for this promise, so a key's
-   * hooks never overlap.
-   */
+  /** The latest `state` update of each key. The next update waits for it, so that a key's hooks never overlap. */
   readonly #installing = new Map<string, Promise<number>>()
 
   constructor(ring: RingContext, holds: Holds, sender: HandoffSender) {
@@ -57,7 +54,7 @@ export class HandoffReceiver {
     }
   }
 
-  /** Installs a key's state. With synchronous hooks, no request can run between `get` and `set`. */
+  /** Installs a key's state. If the hooks are synchronous, `get` and `set` run in the same tick. */
   #write({ key, bytes }: KeyState, from: string, timeout: AbortController): unknown {
     const { settings, ownership, counters, warn } = this.#ring
     const { state, merge } = settings

@@ -10,10 +10,7 @@ import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
 const MAX_BATCH_BYTES = 1024 * 1024
 /** The number of keys that a scan examines in one turn of the event loop. */
 const KEYS_PER_STEP = 10_000
-/**
- * The range of the backoff after a batch was refused or not delivered. The maximum is also the retry delay after a hook
- * has failed.
- */
+/** The minimum delay before a failed batch is retried. */
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 
@@ -34,16 +31,13 @@ export class HandoffSender {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #onProgress: () => void
-  /**
-   * The keys to hand over, with their shards. Another member owns each of these keys, but this node still has work or
-   * state for it.
-   */
+  /** The keys that this node must still hand over to their new owners, mapped to their shards. */
   readonly #outgoing = new Map<string, number>()
   /** The number of outgoing keys in each shard. */
   readonly #keysByShard = new Map<number, number>()
   /**
-   * The keys being sent, with their recipients. While a key is listed here, this node neither serves it nor installs
-   * state for it, even after regaining ownership.
+   * The keys in transit, mapped to their recipients. This node must not serve these keys or install state for them,
+   * even if it owns them again.
    */
   readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
@@ -86,17 +80,15 @@ export class HandoffSender {
   }
 
   /**
-   * Adds a hold on a key that is being handed over, if the key currently admits new requests (see `Loans`). Otherwise
-   * returns `undefined`.
+   * Adds a hold on a key that is waiting to move. Returns `undefined` unless {@link Loans} allows more requests for the
+   * key.
    */
   lend(key: string): Hold | undefined {
     const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
     return isLent && this.#holds.has(key) ? this.#holds.add(key) : undefined
   }
 
-  /**
-   * Finds the keys to hand over after the placement has changed, in short steps. Rethrows errors from the `keys` hook.
-   */
+  /** Finds the keys that now belong to other members. Yields regularly, and rethrows errors from the `keys` hook. */
   *scan(): Generator<void, void> {
     const { ownership, settings } = this.#ring
     let count = 0
@@ -153,10 +145,7 @@ export class HandoffSender {
     this.#onProgress()
   }
 
-  /**
-   * Schedules the eviction of a key's current holds, so that one slow request cannot stall the handoff. Holds that are
-   * added later get their own timeout.
-   */
+  /** Sets a deadline for the work now running on a key, so that a slow request cannot stall the handoff. */
   #scheduleEviction(key: string, mayLend = true): void {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return

@@ -3,7 +3,7 @@ import type { Host } from '../../host/host.ts'
 
 /** The maximum number of keys in one batch. This also limits the concurrent hook calls per member. */
 export const MAX_BATCH_KEYS = 512
-/** How long the sender or the receiver of a batch waits for the state hooks of the batch's keys. */
+/** How long a handoff batch waits for `state` hooks, on the sender and on the receiver. */
 export const BATCH_WAIT_MS = 250
 
 /** The outcome that the receiver of a batch reports for each key. A `pending` key is sent again, alone. */
@@ -21,8 +21,8 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /**
- * Calls the handoff hooks of a ring, with a timeout. Each successful hook restarts the timeout of all running hooks,
- * because they may be queued behind a shared connection or lock.
+ * Calls a ring's handoff hooks with a timeout. Hooks may queue behind each other, so each success restarts the timeout
+ * of the others.
  */
 export class HookRunner {
   readonly #host: Host
@@ -43,10 +43,7 @@ export class HookRunner {
     return this.#writing.has(key)
   }
 
-  /**
-   * Like {@link call}, for a hook that changes a key. `onEnd` is called when the hook has ended, even if it has already
-   * timed out.
-   */
+  /** Like {@link call}, for a hook that changes a key. Calls `onEnd` when the hook ends, even after a timeout. */
   write(key: string, hook: () => unknown, onEnd = (): void => {}): Promise<unknown> {
     const end = (): void => {
       const count = (this.#writing.get(key) ?? 1) - 1

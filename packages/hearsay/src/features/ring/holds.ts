@@ -50,7 +50,7 @@ export class Holds {
     for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
   }
 
-  /** Returns the application's holds on a key. Holds that are taken to install the key's state are left out. */
+  /** Returns the application's holds on a key, without the ring's internal holds. */
   evictable(key: string): Hold[] {
     return [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)
   }

@@ -56,16 +56,13 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           ? undefined
           : `members of another version may serve its keys; upgrade or stop them: ${names}`
       }
-      /**
-       * Whether the node has joined a cluster. No handoff can finish before that, and `ERR_NO_SEED` already reports the
-       * problem.
-       */
+      /** Whether the node has joined a cluster. */
       let hasJoined = false
       void context.joined.then(() => (hasJoined = true))
       let isLeaving = false
       /**
-       * Set if the node closes while work on a key is running. The node then does not confirm that it has given up its
-       * keys, so peers wait as they would after a crash.
+       * Whether the node closed while work on a key was still running. If so, peers must wait for its keys as after a
+       * crash.
        */
       let isAbandoned = false
 

@@ -1,12 +1,12 @@
 import type { Host } from '../../host/host.ts'
 
 /**
- * The minimum time for which a moving key admits, or refuses, new requests. It must cover a round trip, so that a
- * request can arrive in time.
+ * The minimum length of an open or closed phase (see {@link Loans}). It must exceed one network round trip, or a
+ * redirected request would arrive after the open phase has ended.
  */
 const MIN_PHASE_MS = 100
 
-/** A key that has to move, and is still in use. */
+/** A key that must move to a new owner, but still has running handlers on this node. */
 interface Loan {
   readonly startedAt: number
   readonly endsAt: number
@@ -47,8 +47,8 @@ export class Loans {
   }
 
   /**
-   * Handles a new owner's request to borrow `key`. Returns true if the new owner should redirect its waiting request to
-   * this node.
+   * Called when the new owner of `key` has a waiting request. Returns true if this node is willing to serve that
+   * request.
    */
   ask(key: string): boolean {
     const loan = this.#loans.get(key)

@@ -51,15 +51,9 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly server: RingServer
   readonly receiver: HandoffReceiver
   readonly balancer: Balancer | undefined
-  /**
-   * The description of the error that the `keys` hook threw. While this field is set, the node does not know which keys
-   * to hand over.
-   */
+  /** The error message from the last call of the `keys` hook, if that call threw. */
   scanFailure: string | undefined
-  /**
-   * How to report a failed handover. A feature that is built on this ring sets it, so that the report names the
-   * feature.
-   */
+  /** A custom report for a failed handover. Features built on a ring, such as singletons, set it to name themselves. */
   reportAs: UnconfirmedState | undefined
   readonly #owner: RingOwner
   readonly #holds = new Holds((key) => this.#sender.enqueue(key))
@@ -67,7 +61,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly #client: RingClient
   readonly #waiters: Waiters
   #weight: number
-  /** The placement that the last scan for outgoing keys used. The last `change` event describes this placement. */
+  /** The shard placement at the time of the last completed scan for keys to hand over. */
   #scanned = new Placement([])
   /** The running scan for keys to hand over. This node sends no status to its peers until the scan has ended. */
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
@@ -75,10 +69,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly #logged = { keysSent: 0, keysReceived: 0 }
   #isReadyDue = true
   #isProgressDue = false
-  /**
-   * Whether this node has ever had a quorum. It distinguishes a node that has lost its quorum from one that is still
-   * joining.
-   */
+  /** Whether this node has ever had a quorum. */
   #hadQuorum = false
   #isLeaving = false
   /** Whether the ring has stopped. A closing ring keeps working until it has handed its keys over. */
@@ -115,8 +106,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Whether this node needs a quorum lease. In a ring with `requireQuorum`, it needs one as long as it may serve keys
-   * or still has work running.
+   * Whether this node needs a quorum lease: the ring has `requireQuorum`, and the node may own keys or has work
+   * running.
    */
   get needsLease(): boolean {
     const { settings, ownership } = this.context
@@ -160,8 +151,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Acquires a key. If `borrowAfterMs` is set and the key is still moving, the old owner may serve the key instead. In
-   * that case, resolves with the old owner, or with a hold if the old owner is this node.
+   * Like `acquire`, but `borrowAfterMs` lets the old owner of a moving key do the work. Resolves with a `Member` if the
+   * work must go to that member.
    */
   async acquireOrBorrow(
     key: string,
@@ -242,7 +233,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     return Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs)
   }
 
-  /** Hands all keys over, until no more can be moved or `limits` ends the wait. Resolves with the keys that remain. */
+  /** Hands this node's keys over to other members. Resolves with the keys that could not be moved within `limits`. */
   async handOver(limits: WaitOptions): Promise<string[]> {
     const { ownership, counters, run } = this.context
     const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
@@ -346,7 +337,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     if (keys > 0) this.context.log({ keys }, message)
   }
 
-  /** Starts the handoffs that a change requires, and then tells the peers which shards this node still holds. */
+  /** Starts handing over the keys that have a new owner. Then tells the peers which shards this node still holds. */
   flush(): void {
     const { ownership, run, warn } = this.context
     const { placement } = ownership

@@ -9,17 +9,15 @@ import type { Hold, Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** The interval between requests to a moving key's old owner to serve the key once more. `Loans` explains why. */
+/** How often a key's new owner asks the old owner to serve a waiting request. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
 
-/**
- * The old owner of a moving key. It has agreed to serve one more request while it waits for the key's running handlers.
- */
+/** The old owner of a moving key, which has agreed to serve one more request for the key. */
 interface Lender {
   readonly lender: string
 }
 
-/** The requests that wait on this node for one key, and that may be redirected to the key's old owner. */
+/** Counts the requests that are waiting for one key to arrive. They may be redirected to the key's old owner. */
 interface Borrowers {
   count: number
   loan?: Lender | undefined
@@ -84,10 +82,10 @@ export class RingServer {
   }
 
   /**
-   * Holds a key. Returns a promise only if the key has not arrived yet; the promise resolves with `undefined` on
-   * timeout.
-   * @param borrowAfterMs - If set, the key's old owner may serve the key instead. If the old owner is another node, the
-   *   call first waits this long.
+   * Acquires a hold on a key, so that work on the key can run. If the key has not been handed to this node yet, returns
+   * a promise. The promise resolves with `undefined` on timeout.
+   * @param borrowAfterMs - If set, the key's old owner may serve the key instead. The request is redirected to another
+   *   node only after it has waited this long.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
     const { host, ownership, counters, settings } = this.#ring
@@ -119,10 +117,7 @@ export class RingServer {
     return this.#holds.has(key) ? Uint8Array.of(Number(this.#sender.loans.ask(key))) : new Uint8Array(0)
   }
 
-  /**
-   * Repeatedly asks a key's old owner to lend the key. Stops when no request is waiting here, or the old owner no
-   * longer uses the key.
-   */
+  /** While requests are waiting for a key to arrive, repeatedly asks the key's old owner to serve them. */
   async #borrow(key: string, borrowers: Borrowers): Promise<void> {
     const { host, ownership, settings, call } = this.#ring
     const writer = writerFor(settings.name)
@@ -170,7 +165,7 @@ export class RingServer {
   }
 }
 
-/** Returns the error for work that has outlasted the node's lease. */
+/** Returns the error for work that was still running when this node lost its lease. */
 export function leaseLost(ring: string): HearsayError {
   const problem = 'a majority of the voters did not renew its lease, because of a partition or a pause'
   return new HearsayError('ERR_NO_QUORUM', `the owner stopped serving ring "${ring}" during this work: ${problem}`)
@@ -185,8 +180,8 @@ export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8
 }
 
 /**
- * Waits for a handler's result, but rejects if the key is evicted first. The request must then fail, because the
- * handler's writes did not move with the key.
+ * Waits for a handler's result. Rejects if the key is evicted (moved by force) first, because the new owner will not
+ * see the handler's writes.
  */
 function untilEvicted(result: PromiseLike<unknown>, hold: Hold, context: HandlerContext): Promise<unknown> {
   return new Promise((resolve, reject) => {

@@ -8,8 +8,8 @@ const MAX_VALUE_BYTES = 15 * 1024 * 1024
 export const METHODS = {
   request: 'hearsay.ring.request',
   /**
-   * The method for requests that a node sends while it is running handlers. One of those handlers may be waiting for
-   * the response.
+   * Replaces `request` while the sender is running handlers. The receiver may then redirect the request to the key's
+   * old owner to avoid a deadlock (see `Loans`).
    */
   nested: 'hearsay.ring.nested',
   borrow: 'hearsay.ring.borrow',
@@ -47,8 +47,8 @@ type Part = 'request' | 'response' | 'state'
 type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
 
 /**
- * Encodes a request, response or state. The first byte says whether there is a value, so the codec does not have to
- * encode `undefined`. If the codec has a schema, the schema can still reject `undefined`.
+ * Encodes a request, response or state. The first byte says whether a value is present. A codec's schema may reject
+ * `undefined`.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
 export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {

@@ -105,12 +105,12 @@ export interface RequestOptions {
 
 /** The rpc part of `node.stats()`. */
 export interface RpcStats {
-  /** The requests that this node has made, and how many of them were rejected. */
+  /** The number of requests that this node has made. `failed` counts those that were rejected. */
   readonly requests: number
   readonly failed: number
   /** This node's requests that are waiting for a response. */
   readonly pending: number
-  /** The requests that this node has passed to a handler, and how many of them are still running. */
+  /** The number of requests that this node has passed to a handler. `running` counts the unfinished ones. */
   readonly handled: number
   readonly running: number
 }

@@ -72,7 +72,7 @@ export function openHandler<Call>(
   return new HandlerHandle(context, { kind: 'request', name, signal: options.signal }, onRequest, register)
 }
 
-/** Returns the codec for a request or a response. The built-in codecs send an absent value as no bytes. */
+/** Returns the codec for a request or a response. The built-in codecs encode `undefined` as an empty payload. */
 function partCodec(option: CodecOption = 'bytes', what: string): PartCodec {
   const codec: Codec<unknown> = resolveCodec(option)
   const hasUndefined = option === 'json' || option === 'structured'

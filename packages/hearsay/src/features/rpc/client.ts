@@ -110,7 +110,7 @@ export class RpcClient {
 
   /**
    * Rejects the requests to a peer.
-   * @param hasLeft - Whether this node has announced its leave. Members then stop responding, so the peer is not at fault.
+   * @param hasLeft - Whether this node has left the cluster. If so, the error is `ERR_CLOSED`.
    */
   onLost(peer: PeerId, reason: string, hasLeft: boolean): void {
     const code = hasLeft ? 'ERR_CLOSED' : 'ERR_MEMBER_LOST'

@@ -47,8 +47,8 @@ export type RpcMessage = { readonly id: number } & (
    */
   | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
   /**
-   * Asks a caller to confirm, with `flushed`, that all responses have arrived. A leaving node sends it as the last
-   * message in both of its send queues (small and large).
+   * Asks a caller to reply with `flushed`, which proves that all earlier responses have arrived. A leaving node sends
+   * it last on each of its two send queues.
    */
   | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
   | { readonly tag: typeof RPC_TAGS.flushed }

@@ -13,7 +13,7 @@ interface LastResponse {
   flushes?: Set<number>
 }
 
-/** The last response to each caller, so that a leaving node can make sure that all responses have arrived. */
+/** Tracks the last response to each caller. A leaving node uses it to check that all responses have arrived. */
 export class RecentResponses {
   readonly #host: Pick<Host, 'now'>
   readonly #outbox: Outbox

@@ -11,9 +11,8 @@ interface HeldEvent {
 }
 
 /**
- * Sends a node's user events. An event that is sent before the node has joined is delivered locally at once, but
- * gossiped only when the node is ready. Without the cluster's Lamport time, the event would look old, and members would
- * discard it.
+ * Sends a node's user events. Before the node has joined, an event is delivered locally, and its gossip is delayed. The
+ * node must first learn the cluster's Lamport time, or members would discard the event as old.
  */
 export class EventSender {
   readonly #context: Context

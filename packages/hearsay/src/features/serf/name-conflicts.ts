@@ -7,17 +7,16 @@ import type { QueryEngine } from './query-engine.ts'
 
 /** The query that asks each member which address owns a name. */
 const CONFLICT_QUERY = '_serf_conflict'
-/** The query that asks a node with the same name whether it is older. Serf agents ignore it because of its prefix. */
+/** The query that asks a node with the same name whether it is older. Serf agents ignore unknown `_serf_` queries. */
 const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
- * How long a name conflict must last before a vote decides it, in milliseconds. The delay keeps a restarted member from
- * losing to its own old instance. Peers need up to 30 seconds to mark that instance failed, and memberlist releases the
- * name 30 seconds later.
+ * How long to wait before voting on a name conflict. A restarted member conflicts with its own old instance until peers
+ * release the name, which takes up to 60 seconds. An earlier vote could close the restarted member.
  */
 const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */
 const VOTE_JITTER_MS = 10_000
-/** After this node has asked a node with the same name to close, it refuses to close itself for this long. */
+/** How long a node stays open, whatever the vote says, after it has told a node with the same name to close. */
 const KEEP_MS = 60_000
 const SENIORITY_ATTEMPTS = 5
 /** The maximum number of conflicting addresses that are queried in one round. */
@@ -34,9 +33,8 @@ interface Vote {
 }
 
 /**
- * Resolves name conflicts, because two nodes with the same name would refute each other forever. As in Serf, the
- * members vote on which address owns the name. A node closes if a rival address wins a majority of the proven members.
- * If no address wins a majority, the older node asks the newer node to close. One of the two always survives.
+ * Resolves a conflict between two nodes with the same name by closing one of them. As in Serf, the members vote on
+ * which node owns the name. If neither node wins a majority, the newer node closes.
  */
 export class NameConflicts {
   readonly #context: PluginContext
@@ -53,7 +51,7 @@ export class NameConflicts {
     this.#startedAt = context.host.now()
   }
 
-  /** Responds to other members' votes, and starts a vote when another address claims this node's name. */
+  /** Answers name conflict queries, and starts a vote when another address claims this node's name. */
   listen(): void {
     const { node, settings, membership } = this.#context
     this.#queries.handle(CONFLICT_QUERY, (payload) => this.#holderOf(decodeUtf8(payload)))
@@ -79,8 +77,8 @@ export class NameConflicts {
   }
 
   /**
-   * Answers a seniority query, which contains the sender's instance id and uptime. The response is one byte: 1 if this
-   * node is older and keeps the name.
+   * Answers `SENIORITY_QUERY` with one byte: 1 if this node is older than the sender. `text` holds the sender's
+   * instance id and uptime.
    */
   #onSeniorityQuery(text: string): Uint8Array | undefined {
     const { node, host } = this.#context

@@ -39,8 +39,8 @@ export interface QueryAnswer {
  */
 export interface QuerySummary {
   /**
-   * The live members that, as far as this node knows, match the query's filters. Any other member that replied is
-   * included too.
+   * The live members that match the query's filters, as far as this node knows. Also includes any other member that
+   * replied.
    */
   readonly asked: readonly string[]
   /** Members that responded. */

@@ -1,8 +1,7 @@
 /**
- * Regular expressions in the syntax of RE2 and Go, which Serf and Consul use for filters. They arrive from the network,
- * so they cannot be given to `RegExp`, which backtracks. They are compiled to an automaton that follows all of its paths at
- * once, in time linear in the text (Thompson, 1968; Cox, "Regular Expression Matching Can Be Simple And Fast", 2007).
- * `RegExp` only tests single characters, for its Unicode tables.
+ * Regular expressions in the RE2 syntax, which Serf and Consul use for filters. `RegExp` backtracks, so a malicious
+ * expression from the network could block the process. This module matches in linear time instead (Thompson, 1968; Cox,
+ * "Regular Expression Matching Can Be Simple And Fast", 2007).
  */
 
 /** Tests one code point. */
@@ -145,7 +144,9 @@ class Parser {
     return Number(min) <= Number(max) ? [Number(min), Number(max)] : this.#fail('invalid repeat count')
   }
 
-  /** Parses the next atom. Returns no terms for a flag group such as `(?i)`, and one term per character for `\Q…\E`. */
+  /**
+   * Parses the next atom, such as a character or a group. `(?i)` yields no terms, and `\Q…\E` yields one per character.
+   */
   #atoms(): Term[] {
     if (this.#take(/\(/y)) return this.#group()
     const quoted = this.#take(/\\Q(.*?)(?:\\E|$)/sy)?.[1]

@@ -2,9 +2,8 @@ import type { TagFilter } from '../../membership/serf/messages.ts'
 import { compileExpression } from './re2.ts'
 
 /**
- * The maximum cost of a query's filters, in matching steps per character of a tag. A typical expression needs about a
- * hundred steps, but a peer could send `(a?b?c?){1000}`, which needs thousands. A thousand steps take tens of
- * milliseconds on the longest tag.
+ * The maximum cost of a query's filters, in matching steps per character of a tag. It keeps a peer's expensive
+ * expression, such as `(a?b?c?){1000}`, from blocking this node. A typical expression needs about 100 steps.
  */
 const MAX_STEPS = 1000
 const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g
@@ -37,10 +36,7 @@ export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'express
   return steps
 }
 
-/**
- * Returns an upper bound on the size of the compiled program, counting repeated characters and groups once per
- * repetition.
- */
+/** Returns an upper bound on the number of matching steps that an expression needs per character. */
 function estimateSteps(expression: string): number {
   let [steps, factor] = [expression.length + 1, 1]
   if (steps > MAX_STEPS) return steps

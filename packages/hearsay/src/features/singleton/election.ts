@@ -19,7 +19,9 @@ export interface Election {
   readonly isOwner: boolean
   /** Registers the listener that is called when `isCandidate` or `isOwner` changes. */
   onChange(listener: () => void): void
-  /** Renews this node's claim if it was dropped. Called after each change in the election while the task runs. */
+  /**
+   * Restores this node's claim to be the owner, if the claim was lost. Called after each change while the task runs.
+   */
   reassert?(): void
   /** Returns the condition that the singleton's `ready()` waits for. */
   readyCheck(): ReadyCheck

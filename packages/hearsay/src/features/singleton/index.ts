@@ -11,7 +11,7 @@ import { overlapOf, SingletonRunner } from './runner.ts'
 const CLAIM_TIMEOUT_MS = 30_000
 
 /**
- * Creates an election based on a ring with a single key. The key's owner wins, and pins the key to itself so that new
+ * Creates an election from a ring with a single key. The key's owner wins. It then pins the key to itself, so that new
  * members do not take over.
  */
 function ringElection(owners: OpenRing, key: string, self: string): Election {

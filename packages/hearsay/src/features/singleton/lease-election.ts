@@ -9,14 +9,14 @@ import type { StrictSingletonOptions } from './api.ts'
 import type { Election, Term } from './election.ts'
 
 /**
- * When to renew the lease, as a fraction of its time to live. After the fraction `VALID_FOR`, the lease is no longer
- * trusted. The remaining time allows for clock drift and lets the task stop.
+ * The fraction of the lease's TTL after which this node renews the lease. Without a renewal, the node aborts the task
+ * at the fraction `VALID_FOR`. The rest of the TTL is a margin for clock drift and for stopping the task.
  */
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8
 const RETRY_MS = 1000
 
-/** This node's ownership of the election key. It is valid until its controller is aborted. */
+/** This node's ownership of the election key. The ownership ends when `validity` is aborted. */
 interface Hold {
   readonly fencingToken: number
   readonly validity: AbortController
@@ -39,7 +39,7 @@ export class LeaseElection implements Election {
   /** The state of the election key when this node last saw it. */
   #seen: { readonly revision: number; readonly entry: StrongEntry | undefined } | undefined
   #hold: Hold | undefined
-  /** The number of leases that may still exist from this node's attempts to claim the key. */
+  /** The number of this node's attempts to claim the key that may still hold a lease. */
   #claims = 0
   #isClosing = false
 
@@ -112,7 +112,7 @@ export class LeaseElection implements Election {
     return this.#hold === undefined
   }
 
-  /** Stops the election, and lets the lease expire instead of revoking it, because the task may still be running. */
+  /** Stops the election. The task may still be running, so the lease is left to expire rather than revoked. */
   stop(): void {
     this.#stop.abort()
     this.#hold?.validity.abort()
@@ -140,8 +140,8 @@ export class LeaseElection implements Election {
   }
 
   /**
-   * Renews the lease until it is lost or released. This node counts the lease's lifetime from the start of each renewal
-   * call, including process pauses. It therefore gives the lease up before the store expires it.
+   * Renews the lease until it is lost or released. The TTL is measured from the start of each renewal call, so this
+   * node gives the lease up before the store expires it.
    */
   async #keepAlive({ validity }: Hold, { id, ttlMs }: StrongLease, grantedAt: number): Promise<void> {
     const { host } = this.#context

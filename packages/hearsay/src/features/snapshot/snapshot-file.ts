@@ -21,8 +21,8 @@ const RECOVERY_MS = 30_000
 const MAX_WAIT_MS = 1000
 
 /**
- * An append-only file that is rewritten when it grows too large or after a write fails. One write is in flight at a
- * time, and lines appended meanwhile are batched into the next, so a slow disk does not block the node.
+ * An append-only file with asynchronous, batched writes. It is rewritten when it grows too large or after a write
+ * fails.
  */
 export class SnapshotFile {
   readonly #path: string
@@ -142,7 +142,7 @@ export class SnapshotFile {
     this.#limit = Math.max(MIN_COMPACTION_BYTES, 2 * this.#size)
   }
 
-  /** Handles a failed write by scheduling a full rewrite, because the file may now end in a partial line. */
+  /** Schedules a rewrite of the whole file after a failed write, which may have left a partial line. */
   async #fail(reason: unknown): Promise<void> {
     this.#isFailing = true
     this.#failure = reason

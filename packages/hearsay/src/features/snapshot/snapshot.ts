@@ -49,9 +49,8 @@ function notASnapshot(path: string, reason: string): HearsayError {
 const BATCH_SIZE = 3
 
 /**
- * The addresses of the members that a node knew before it restarted. While the node is alone, it tries a few addresses
- * at a time. After joining, it makes one more attempt for each address that belongs to no live member. This reunites a
- * cluster that restarted all at once and formed separate groups.
+ * The addresses of the members that a node knew before it restarted. While alone, the node tries them a few at a time.
+ * After joining, it tries each missing member once more, in case the restarted cluster has formed separate groups.
  */
 export class FormerMembers {
   #addresses: readonly string[]
@@ -80,7 +79,7 @@ export class FormerMembers {
   }
 }
 
-/** The file keeps at most this many members that the node has not seen since its restart. */
+/** How many members the snapshot keeps that this node has not seen since its restart. */
 const MAX_UNCONFIRMED = 1000
 
 /**
@@ -92,10 +91,10 @@ export class Snapshot {
   readonly #state: SnapshotState
   /** The snapshot file, or `undefined` if the existing file is unreadable or is not a snapshot. */
   readonly #file: SnapshotFile | undefined
-  /** The members from the file that this instance has not seen, oldest first. */
+  /** The members in the snapshot that this node has not seen since its restart, oldest first. */
   readonly #unconfirmed = new Set<string>()
   /**
-   * Whether this node is leaving in order to restart. Members that leave meanwhile stay in the file, because they may
+   * Whether this node is leaving in order to restart. If so, departing members stay in the snapshot, because they may
    * be restarting too.
    */
   #isRestarting = false
@@ -163,8 +162,8 @@ export class Snapshot {
   }
 
   /**
-   * Drops the oldest unconfirmed members until at most `MAX_UNCONFIRMED` remain. No event would ever remove a member
-   * that vanished while this node was down.
+   * Trims `#unconfirmed` to `MAX_UNCONFIRMED` members, dropping the oldest. Otherwise, members that left while this
+   * node was down would stay in the snapshot forever.
    */
   #limitUnconfirmed(): void {
     for (const node of this.#unconfirmed) {

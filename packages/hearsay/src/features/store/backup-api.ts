@@ -19,8 +19,8 @@ export interface BackupProgress {
 /** Options for `store.backup()`. */
 export interface BackupOptions {
   /**
-   * Skips two safety checks. It allows a backup before the replica has caught up, and lets an empty backup replace any
-   * file. Default: false.
+   * Allows a backup before the replica has caught up. Also lets an empty backup replace any existing file. Default:
+   * false.
    */
   readonly force?: boolean | undefined
   /** Stops the operation when aborted. */
@@ -57,8 +57,8 @@ export interface RestoreChange {
 /** Options for `store.restore()`. */
 export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelection {
   /**
-   * With `'merge'`, the default, records keep their timestamps, so newer writes and deletions win. With `'overwrite'`,
-   * the backup's values are written as new writes, which undoes later writes and deletions of those keys.
+   * How to apply the backup. `'merge'` (the default) keeps the records' timestamps, so newer writes and deletions win.
+   * `'overwrite'` writes the backup's values as new writes, which undoes later changes to those keys.
    */
   readonly mode?: 'merge' | 'overwrite' | undefined
   /** Writes nothing, and reports what the restore would do now. Default: false. */
@@ -81,13 +81,13 @@ export interface RestoreResult {
    */
   readonly quarantined: number
   /**
-   * The number of records that were skipped: tombstones that deleted nothing, expired values, and records for which the
-   * store has the same or a newer version.
+   * The number of records that were skipped. A record is skipped if it has expired, or is a tombstone that deletes
+   * nothing. It is also skipped if the store has the same or a newer version.
    */
   readonly skipped: number
   /**
-   * How many values were skipped because the store has a newer deletion or a different, newer value. The mode
-   * `'overwrite'` would restore the skipped values.
+   * How many values were skipped because a newer write has changed or deleted the key. The mode `'overwrite'` would
+   * restore these values.
    */
   readonly superseded: number
   /** When the backup was started, in milliseconds since the Unix epoch. */

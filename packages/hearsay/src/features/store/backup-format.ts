@@ -9,10 +9,7 @@ const MAGIC = encodeUtf8('hearsay backup\n')
 const FORMAT_VERSION = 1
 const FRAME = { header: 1, records: 2, trailer: 3 } as const
 const LENGTH_BYTES = 4
-/**
- * The frame size limit. It is far above the largest record that a write may create, because merging concurrent values
- * can enlarge a record.
- */
+/** The maximum size of a frame. It is far above the limit for one write, because merged records can be larger. */
 const MAX_FRAME_BYTES = 0x10000000
 
 /** The start of a backup. */

@@ -47,7 +47,10 @@ export type AnyOpenStore = Pick<
   | 'release'
 >
 
-/** Connects a store's protocol layer to promises, the codec and the node's lifecycle. The public handles share it. */
+/**
+ * An open store. It wraps the store's protocol layer with promises and the codec. All public handles of the store share
+ * it.
+ */
 export class OpenStore<T> {
   readonly name: string
   readonly context: Context
@@ -69,7 +72,7 @@ export class OpenStore<T> {
   #failure: HearsayError | undefined
   #isClosed = false
   #handover: Promise<UnconfirmedState[]> | undefined
-  /** A function that stops waiting for a peer to confirm the handover. */
+  /** Cancels the wait for a peer to confirm the handover. */
   #stopHandover = (): void => {}
   #releasing: Promise<void> | undefined
 
@@ -165,7 +168,7 @@ export class OpenStore<T> {
     }
   }
 
-  /** Encodes validated writes, applies them to the replica or one of its sessions, and waits as `options` say. */
+  /** Encodes writes and applies them to the replica or to one of its sessions. The writes must already be validated. */
   write(
     into: Pick<StoreReplica, 'batch'>,
     writes: readonly StoredWrite<T>[],
@@ -395,10 +398,7 @@ function translated(error: unknown): unknown {
   return error
 }
 
-/**
- * Returns whether a store's partition policy allows writes now. Every policy except `'serve'` also requires the node's
- * own `partition.mayWrite` to be true.
- */
+/** Returns whether a store's partition policy allows writes now. */
 function allowsWrites(
   policy: PartitionPolicy<string>,
   partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
@@ -426,7 +426,7 @@ function assertMayWrite(
   throw new HearsayError('ERR_READ_ONLY_PARTITION', message)
 }
 
-/** Wraps a storage so that its asynchronous `onDurable` callbacks run as inputs to the node, as timers do. */
+/** Wraps a storage so that its asynchronous `onDurable` callbacks run inside `context.run()`. */
 class AsyncStorageAdapter implements RecordStorage {
   readonly #storage: RecordStorage
   readonly #context: Pick<PluginContext, 'run'>
@@ -452,10 +452,7 @@ class AsyncStorageAdapter implements RecordStorage {
     isWriting = false
   }
 
-  /**
-   * Makes the adapter ignore further writes, without acknowledging them. This is needed because callbacks of the last
-   * flush may still try to write.
-   */
+  /** Makes the adapter silently drop all further writes. Callbacks from the final flush may still try to write. */
   detach(): void {
     this.#isDetached = true
   }

@@ -41,7 +41,7 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * complete replica, or hear from every member that may have a replica. The default timeout is extended as long as
  * records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes during the
  * sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure. `close()` waits until
- * a peer confirms that it has all records.
+ * a peer confirms having all of this node's records.
  *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
@@ -244,13 +244,13 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   }
 
   /**
-   * Verifies a backup, and then writes its records to the store, from where they replicate. Keys that are not in the
-   * backup are left alone. Resolves when the records are durable on this node. A restore that fails after the
-   * verification keeps what it has written, and can be repeated.
+   * Verifies a backup, and then writes its records to the store. The records replicate to the other nodes. Keys that
+   * are not in the backup are left alone. Resolves when the records are durable on this node. If the restore fails
+   * midway, the records written so far remain, and you can run it again.
    *
    * @param source - The path of a file, or a function that returns the chunks.
    * @throws {HearsayError} `ERR_CORRUPT` if the backup is damaged or truncated, or has a bad signature; `ERR_BAD_OPTION` if it is not a backup, or
-   *   that of another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_KEY` if it is empty, has nothing under
+   *   belongs to another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_KEY` if it is empty, has nothing under
    *   `prefix` or lacks one of `keys`; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of {@link batch}.
    * @example
    * await store.restore('inventory.backup', { mode: 'overwrite', keys: ['stock/apples'] }) // undoes later changes
@@ -304,8 +304,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
 }
 
 /**
- * Yields all keys for a watcher to replay. Only the last key gets `version`, and the others get 0. A watcher that stops
- * midway therefore starts over when it resumes.
+ * Yields each key with version 0, except that the last key gets `version`. If a watcher stops midway, it resumes from
+ * version 0 and so misses no key.
  */
 function* replayAll(keys: Iterable<string>, version: number): Generator<readonly [key: string, version: number]> {
   let previous: string | undefined

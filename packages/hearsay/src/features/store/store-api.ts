@@ -74,8 +74,8 @@ export interface WriteAckOptions {
 /** Options for {@link ReplicatedStore.set}. */
 export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {
   /**
-   * Skips the write if this node already has exactly this value. A skipped write gets no new timestamp, so even an
-   * older concurrent write from another node may win. A write is never skipped if it sets or removes a TTL, resolves a
+   * Skips the write if this node already has exactly this value. The value then keeps its old timestamp, so an earlier
+   * write from another node may still replace it. A write is never skipped if it sets or removes a TTL, resolves a
    * conflict, waits for `replicas` or belongs to a session. Default: `false`.
    */
   readonly ifChanged?: boolean | undefined
@@ -84,9 +84,9 @@ export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {
 /** Options for {@link ReplicatedStore.watch}. */
 export interface WatchOptions {
   /**
-   * The `version` of an earlier change, or an earlier `store.version`. The watch first replays the latest change of
-   * each key that has changed since then. It replays all keys and remembered deletions if the version is 0, came from
-   * another process, or is more than 16,384 changes old. By default, only future changes are reported.
+   * The version to resume from: a change's `version`, or an earlier `store.version`. The watch first replays each key's
+   * latest change since that version. If the version is 0, came from another process, or is more than 16,384 changes
+   * old, the watch replays all keys and remembered deletions. By default, only future changes are reported.
    */
   readonly since?: number
   /** Stops the operation when aborted. */
@@ -121,8 +121,8 @@ export interface StoredEntry<T = Uint8Array> {
   /** In strict mode, the name of the member that signed the newest value. */
   readonly writer?: string | undefined
   /**
-   * In strict mode, the writer of each concurrent value, in the order of `values`. If the key has a merge function, the
-   * order is that of the function's input.
+   * In strict mode, the writer of each concurrent value, in the order of `values`. If the key has a merge function,
+   * these are the writers of the function's input values, in the same order.
    */
   readonly writers?: readonly string[] | undefined
   /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
@@ -164,8 +164,8 @@ export interface StoreInfo {
   /** The last completed comparison, if any. */
   readonly comparison: ComparisonInfo | undefined
   /**
-   * For each peer whose replica differed from this one, the last comparison. Differences are normal under a heavy write
-   * load.
+   * The last comparison with each peer whose replica differed from this node's. Differences are normal under a heavy
+   * write load.
    */
   readonly divergent: readonly DivergenceInfo[]
 }
@@ -188,8 +188,8 @@ export interface ComparisonInfo {
  */
 export interface DivergenceInfo extends ComparisonInfo {
   /**
-   * Every comparison since this time has found differences. It is the start of the first such comparison, in
-   * milliseconds since the Unix epoch.
+   * The start time of the first comparison that found differences, in milliseconds since the Unix epoch. Every
+   * comparison since then has found differences too.
    */
   readonly since: number
 }

@@ -5,8 +5,8 @@ import type { ConflictPolicy as ReplicaPolicy } from './protocol/replica/policie
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
 /**
- * A placeholder value that carries the error of a merge function. The error is not thrown, because that would abort an
- * iteration over the store's keys.
+ * A placeholder value that carries a merge function's error. Throwing the error would abort an iteration over the
+ * store's keys.
  */
 class FailedMerge extends Uint8Array {
   readonly cause: unknown
@@ -50,7 +50,7 @@ export function encodedPolicies<T>(
 }
 
 /**
- * Merges encoded values. If one of them cannot be decoded, it is returned unmerged, so that the read reports the key as
+ * Merges encoded values. If a value cannot be decoded, returns that value instead. The read then reports the key as
  * undecodable.
  */
 function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {

@@ -5,8 +5,8 @@ import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
 
 /**
- * A store counts as verified after this many complete syncs, even if the replicas still differ. Under constant writes,
- * the replicas would never be equal.
+ * The maximum number of syncs with a peer to verify a store. Without a limit, constant writes would keep the
+ * verification from ending.
  */
 const MAX_ROUNDS = 3
 
@@ -21,9 +21,8 @@ interface PeerProgress {
 }
 
 /**
- * The data and verification phases of partition healing. Each store first fetches its missing records from every peer.
- * It then asks each peer to fetch the records that the peer lacks, and repeats the comparison until the digests are
- * equal.
+ * Syncs the stores after a partition. Each store first fetches its missing records from every peer. It then verifies
+ * the result: each peer fetches from this node until the replicas match.
  */
 export class StoreHealing implements DataRepair {
   readonly #context: Context
@@ -62,8 +61,8 @@ export class StoreHealing implements DataRepair {
   }
 
   /**
-   * Starts a store's next repair or verification. It fetches from one peer at a time, because the peers across the
-   * partition all have the same records.
+   * Starts a store's next repair or verification. Repairs run one peer at a time, because parallel repairs would fetch
+   * the same records.
    */
   #advance(store: MultiplexedStore): void {
     const peers = store.peers.live.map(({ id }) => ({ id, progress: this.#progressOf(store, id) }))

@@ -9,9 +9,9 @@ const BATCH_KEYS = 256
 
 /**
  * The keys that a replica has set aside because they may have been deleted. They came from a replica or a backup that
- * is older than `tombstoneMs`. Quarantined keys are neither readable from the store nor replicated, and stay here until
- * you restore or discard them. A new write to a key replaces its quarantined record. The methods select keys by a
- * prefix, or exactly with `{ keys }`.
+ * is older than `tombstoneMs`. The store neither serves nor replicates these keys. They stay here until you restore or
+ * discard them. A new write to a key replaces its quarantined record. The methods select keys by a prefix, or exactly
+ * with `{ keys }`.
  *
  * @example
  * for (const [key, entry] of store.quarantine.entries()) console.log(key, entry.text)
@@ -42,11 +42,11 @@ export class StoreQuarantine<T = Uint8Array> {
   }
 
   /**
-   * Writes the selected keys back to the store as new writes, so that all replicas get them. A key that meanwhile
-   * exists in the store is not restored, and stays in the quarantine.
+   * Writes the selected keys back to the store as new writes, so that all replicas get them. If the store already has a
+   * key, that key is skipped and stays in the quarantine.
    *
    * @returns The number of keys that were restored.
-   * @throws {HearsayError} The errors of `ReplicatedStore.batch`. The keys before the failure stay restored.
+   * @throws {HearsayError} The errors of `ReplicatedStore.batch`. Keys that were already restored stay restored.
    * @example
    * const count = await store.quarantine.restore({ keys: ['users/1'] })
    */

@@ -37,10 +37,7 @@ import {
 import { verifyStorage } from './strict-records.ts'
 import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
 
-/**
- * How long the finding about an untrusted writer stays active. As long as anti-entropy keeps fetching that writer's
- * records, the finding is renewed.
- */
+/** How long a store reports an untrusted writer after it last rejected such a writer's record. */
 const UNTRUSTED_FINDING_MS = 60_000
 
 /** Opens, tracks and closes the stores of one node. */
@@ -48,7 +45,7 @@ export class StoreRegistry {
   readonly #context: PluginContext
   readonly #services: StoreServices
   readonly #disk: DiskMonitor
-  /** The stores that are open, or are closed but still handing their records over. */
+  /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
   /** The storage verifications that are running for stores being opened, by store name. */
@@ -131,8 +128,7 @@ export class StoreRegistry {
   }
 
   /**
-   * Registers a store once its storage is open. The node may have closed or the signal may have aborted in the
-   * meantime, so both are checked again.
+   * Registers a store once its storage is open. Fails if the node has closed or the signal has aborted in the meantime.
    */
   async #register<T>(
     name: string,

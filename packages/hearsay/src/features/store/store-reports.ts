@@ -16,7 +16,7 @@ export function rejectedWarning({ membership }: Context, store: string, event: S
   return { code: 'ERR_STORE_REJECTED', message: `store "${store}"${key}, ${where}: ${event.reason}`, peer }
 }
 
-/** Builds the finding for records that peers hold, but that this node rejects because their writer is untrusted. */
+/** Builds the finding that this node rejects records from an untrusted writer. */
 export function untrustedFinding(store: string): Finding {
   return {
     code: 'ERR_STORE_UNTRUSTED',
@@ -32,7 +32,7 @@ export function unverifiedWarning(store: string, keys: readonly string[]): NodeW
   return { code: 'ERR_STORE_REJECTED', message, subject: subjectOf('store', store) }
 }
 
-/** Builds the warning for stored records that this node has signed in its own name. */
+/** Builds the warning that this node found unsigned records in its storage and signed them itself. */
 export function adoptedWarning(store: string, count: number): NodeWarning {
   const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
   return { code: 'ERR_STORE_UNSIGNED', message, subject: subjectOf('store', store) }
@@ -99,7 +99,7 @@ export function unconfirmedStore(
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
 }
 
-/** Describes a durable store that was handed over only to in-memory replicas. */
+/** Describes a closing store whose only remaining copy on disk is this node's. */
 export function unconfirmedOnDisk(name: string): UnconfirmedState {
   const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
   return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }

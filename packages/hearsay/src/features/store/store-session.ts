@@ -8,9 +8,8 @@ import type { StoredEntry, StoredWrite, StoredWriteOptions, WriteAckOptions } fr
 import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
 
 /**
- * A causally consistent view of a store for one client: it reads its own writes, its reads are monotonic, and it never
- * sees a write before the writes that it depends on. A client that moves to another node passes its {@link token}
- * along.
+ * A causally consistent view of a store for one client. The session reads its own writes, and its reads are monotonic.
+ * It sees a write only after all of that write's dependencies. Use {@link token} to resume the session on another node.
  *
  * Source: Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual" (COPS), SOSP 2011.
  *

@@ -18,8 +18,7 @@ export interface WatchHost<T> {
 export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
   readonly #host: WatchHost<T>
   /**
-   * The past changes to replay before the queue. They are read lazily, because they may cover all keys of a large
-   * store.
+   * The past changes to deliver before any queued change. They are read lazily, because there may be one for every key.
    */
   #replay: Iterator<readonly [key: string, version: number]> | undefined
   /** The version of the latest unread change, by key. */

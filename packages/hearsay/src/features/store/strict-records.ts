@@ -16,7 +16,7 @@ const HASH_BYTES = 524_288
  * Verifies the records of a storage, and signs any unsigned records with this node's identity. Signature checks are
  * skipped if the stored MAC proves that this node has already verified the records.
  * @param mac - A new MAC, to which the valid records are added.
- * @returns The keys whose records failed, which are left as they are, and the number of records that were signed.
+ * @returns The keys of the invalid records, and the number of newly signed records. Invalid records are not changed.
  */
 export function* verifyStorage(
   storage: RecordStorage,

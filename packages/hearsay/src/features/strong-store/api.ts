@@ -130,7 +130,7 @@ export interface StrongStore {
   transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
   /**
    * Creates a lease. When the lease expires or is revoked, its keys are deleted in one revision. The lease lasts at
-   * least `ttlMs`, and may last longer. That time is counted from the start of this call, or of the last renewal call.
+   * least `ttlMs` from the start of this call or of the last renewal call. It may last longer.
    *
    * @param ttlMs - From 1000 to 604,800,000 (7 days).
    */

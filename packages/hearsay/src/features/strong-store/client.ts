@@ -44,10 +44,7 @@ export interface StrongBackend {
   close?(): void
 }
 
-/**
- * The retry safety of a call. A `read` has no significant effects, an `idempotent` write can be sent twice, and any
- * other `write` must not be repeated.
- */
+/** Whether a call is safe to retry. A `read` or an `idempotent` write can be sent twice, but a plain `write` cannot. */
 type CallKind = 'read' | 'idempotent' | 'write'
 
 /** Adds validation, deadlines, safe retries and the resumption of watches to a backend. */

@@ -53,8 +53,7 @@ type Request =
   | readonly ['status']
 
 /**
- * The server's response: a result, or the error with which the server refused the request. Such a refusal is definite,
- * unlike an rpc error.
+ * The server's response: a result, or an error if the server refused the request. A refused request was not applied.
  */
 type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
 

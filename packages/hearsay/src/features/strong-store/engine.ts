@@ -34,16 +34,16 @@ const FORMAT_VERSION = 1
 interface Lease extends StrongLease {
   readonly keys: Set<string>
   /**
-   * When the lease expires, on a clock that stops while the process is paused. Clients cannot renew a lease during a
-   * pause.
+   * When the lease expires. Time does not count while this process is paused, because clients cannot renew the lease
+   * then.
    */
   expiresAt: number
   cancelTimer: () => void
 }
 
 /**
- * The server of the embedded store. It applies each request in memory at once, in the order of arrival. It answers only
- * when everything applied so far is durable, so no answer reveals a write that a crash could undo.
+ * The server of the embedded store. It applies requests in memory, in order of arrival. It answers only once all
+ * applied writes are durable, so clients never see a write that a crash could undo.
  */
 export class StrongEngine {
   readonly #host: Host
@@ -258,7 +258,7 @@ export function assertStrongFormat(storage: RecordStorage, place: string): void 
   throw new HearsayError('ERR_UNSUPPORTED', `${place} ${problem}: upgrade hearsay`)
 }
 
-/** Marks a storage with the format version, unless it holds a newer format or other data. @throws {HearsayError} */
+/** Writes the format version to a storage. @throws {HearsayError} If the storage holds a newer format or other data. */
 function claimStorage(storage: RecordStorage): void {
   assertStrongFormat(storage, 'the folder of the embedded store')
   if (storage.get(FORMAT) !== undefined) return

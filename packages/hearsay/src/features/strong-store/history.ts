@@ -4,10 +4,7 @@ import type { ChangeBatch } from './client.ts'
 import { sizeOf } from './key-space.ts'
 import { isInRange } from './validate.ts'
 
-/**
- * The size limit of the history. It is below the limit of an RPC response, so that the whole history fits in one
- * response.
- */
+/** The size limit of the history. The whole history must fit in one RPC response. */
 const MAX_BYTES = 4_194_304
 
 /** The most recent changes of the embedded store, for watches. */

@@ -60,7 +60,8 @@ export class Backpressure {
   }
 
   /**
-   * Pauses `publisher` on a topic on behalf of a slow `subscriber`. The pause lasts until that subscriber is released.
+   * Asks `publisher` to pause a topic because `subscriber` is slow. The pause ends when all slow subscribers are
+   * released.
    */
   hold(topic: string, subscriber: TopicSubscriber, publisher: string): void {
     const slow = this.#slow.get(topic) ?? new Set()

@@ -8,7 +8,7 @@ export const MAX_VALIDATION_MS = 60_000
 export interface Confirmer {
   /**
    * Records this node's verdict on a message, so that it can answer other members that ask for confirmation.
-   * @returns A function that asks other members in turn. It calls `done` once, with an error unless a quorum confirms.
+   * @returns A function that asks other members to confirm. It calls `done` once, with an error if no quorum does.
    */
   record(message: TopicMessage<unknown>, isAccepted: boolean): (done: (error?: Error) => void) => void
   close(): void

@@ -42,7 +42,7 @@ export class Dispatcher {
 
   /**
    * @param onConsumed - Called when some, or all, of a batch's messages have been delivered.
-   * @param onSlice - Called after each turn of the event loop that works off the backlog, with the time spent.
+   * @param onSlice - Called with the time that one turn of the event loop spent delivering the backlog.
    */
   constructor(
     host: Host,

@@ -101,7 +101,7 @@ export interface TopicsApi {
   sendTestMessage(): Promise<PublishResult>
 }
 
-/** The events that {@link topics} adds to a node: a broadcast from any member arrived, or some were missed. */
+/** The events that {@link topics} adds to a node. They report received and missed broadcasts. */
 export type TopicsPluginEvent =
   | { readonly type: 'broadcast'; readonly message: TopicMessage }
   | { readonly type: 'broadcast-gap'; readonly gap: TopicGap }

@@ -55,8 +55,8 @@ export interface TopicGap {
   readonly topic: string
   /**
    * - `lost`: the messages are no longer retained.
-   * - `unconfirmed`: a publisher is gone without having confirmed that this node has its last messages. Often, none is
-   *   missing.
+   * - `unconfirmed`: a publisher is gone, and did not confirm that this node has its last messages. Often, no message
+   *   is missing.
    * - `quarantined`: this node has quarantined the publisher. Without a `sequence`, any number may be missing.
    * - `slow`: an iterator's buffer overflowed.
    * - `undecodable`: the codec threw `error`.
@@ -159,8 +159,8 @@ export interface ConfirmOptions {
 }
 
 /**
- * Message counts for the topics that use `validate` or `confirm`: the accepted messages, and the skipped messages by
- * gap reason.
+ * Counts for the topics that use `validate` or `confirm`: how many messages were accepted, and how many were skipped
+ * for each gap reason.
  */
 export interface ValidationStats {
   readonly accepted: number

@@ -24,11 +24,9 @@ import { type Subscription, Topic, type TopicHost } from './topic.ts'
 import { Tracing } from './tracing.ts'
 import { type QueueOutput, ValidationQueue } from './validation-queue.ts'
 
-/**
- * The reserved topic name that `node.broadcast()` uses. Test messages are sent on this topic as best-effort messages.
- */
+/** The reserved topic name for `node.broadcast()` and for test messages. */
 export const BROADCAST_TOPIC = ''
-/** How long the first test message waits for the members' subscriptions. */
+/** How long `sendTestMessage()` waits to learn which members subscribe. */
 const DISCOVERY_MS = 1000
 
 /** The maximum number of publishes in one turn of the event loop. */
@@ -36,10 +34,7 @@ const PUBLISHES_PER_TURN = 4096
 
 /** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
 const LINGER_MS = 5000
-/**
- * If a slow subscriber blocks `publish()` calls, `leave()` waits this long for them. Calls that are still blocked after
- * this time reject.
- */
+/** How long `leave()` waits for `publish()` calls that a slow subscriber blocks. The calls then reject. */
 const BLOCKED_PUBLISH_MS = 1500
 /** The maximum number of members that are named in a report. */
 const MAX_NAMED = 10
@@ -303,10 +298,7 @@ export class TopicRegistry implements TopicHost {
     return published
   }
 
-  /**
-   * Waits until a topic's subscribers have caught up. Calls without a signal share one promise, because thousands of
-   * publishes may be waiting.
-   */
+  /** Waits until a topic's subscribers have caught up. */
   #windowOpened(topic: string, signal: AbortSignal | undefined): Promise<unknown> {
     const isOpen = (): boolean => !this.#layer.publisher.isCongested(topic)
     const { streamTimeoutMs } = this.#context.settings.swim

@@ -1,5 +1,6 @@
 /**
- * The rpc method that returns a member's {@link TopicReport}s as JSON. The request is the name of a topic, or empty for all.
+ * The RPC method that returns a member's {@link TopicReport}s as JSON. The request is a topic name, or `''` for all
+ * topics.
  */
 export const TOPICS_METHOD = 'hearsay.topics.describe'
 
@@ -15,11 +16,9 @@ export interface TopicReport {
   readonly isBlocked: boolean
   /** The number of the member's handles that subscribe to the topic. */
   readonly subscriptions: number
-  /**
-   * The number of messages received since the member subscribed. `gaps` counts the gaps caused by the network or a full
-   * buffer.
-   */
+  /** The number of messages received since the member subscribed. */
   readonly received: number
+  /** The number of gaps caused by the network or a full buffer. */
   readonly gaps: number
   /** The number of messages that wait for the member's application. */
   readonly buffered: number

@@ -30,18 +30,14 @@ export class TopicSubscriber extends BoundedStream<Message> {
   }
 }
 
-/**
- * The maximum number of buffered bytes. It allows for the messages that are still in flight when the publishers are
- * paused.
- */
+/** The maximum number of buffered bytes. It leaves room for messages that arrive after the publishers are paused. */
 const MAX_BYTES = 64 * 1024 * 1024
 /** The approximate memory used by a message in addition to its payload, in bytes. */
 const OVERHEAD = 256
 
 /**
- * A subscriber that pauses publishers when its buffer reaches the limit, and resumes them when the buffer is half
- * empty. If the application reads nothing for `blockTimeoutMs`, the subscriber stops pausing publishers, and drops
- * messages until the application has caught up.
+ * A subscriber that pauses publishers while its buffer is full, and resumes them at half full. If the application reads
+ * nothing for `blockTimeoutMs`, the subscriber drops messages instead, until the application catches up.
  */
 export class BlockingSubscriber extends TopicSubscriber {
   readonly #blockTimeoutMs: number

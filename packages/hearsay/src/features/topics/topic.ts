@@ -41,7 +41,7 @@ export interface Subscription {
   readonly queue: Pick<ValidationQueue<unknown>, 'after' | 'close'> | undefined
   /** Returns the number of messages buffered in the handle's iterators. */
   waiting(): number
-  /** Returns whether this handle should receive a batch. `at` is an upper bound on the batch's publication time. */
+  /** Returns whether this handle should receive a batch. The batch was published no later than `at`. */
   accepts(stream: object, at: number): boolean
   deliver(message: RawMessage): void
   emitGap(gap: TopicGap): void

@@ -23,8 +23,9 @@ export interface MessageArrival {
   /** The time from publication to arrival, in milliseconds. */
   readonly afterMs: number
   /**
-   * The maximum error of `afterMs` in either direction, in milliseconds. The error is half the sum of two round-trip
-   * times: to this member, and to the member from which `afterMs` is measured.
+   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of two round-trip times: to
+   * this member, and to the publisher. If the publisher did not respond, the member with the earliest arrival takes its
+   * place.
    */
   readonly errorMs: number
   /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */
@@ -39,8 +40,8 @@ export interface MessageArrival {
 export interface MessageTrace {
   readonly id: string
   /**
-   * The member that published the message. Undefined if that member did not respond to the trace, in which case times
-   * are measured from the earliest known arrival.
+   * The member that published the message. Undefined if the publisher did not respond to the trace. Times are then
+   * measured from the earliest known arrival.
    */
   readonly publisher: string | undefined
   /**

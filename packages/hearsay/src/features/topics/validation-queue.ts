@@ -18,7 +18,10 @@ export interface ValidationHost {
   readonly stats: { -readonly [K in keyof ValidationStats]: number }
   readonly confirmer: Confirmer | undefined
   readonly reputation: Reputation
-  /** Adds `ms` to the processing time charged to a publisher, for work that the dispatcher has not measured. */
+  /**
+   * Adds `ms` to the time that this node has spent on a publisher's messages. Use it only for work that the dispatcher
+   * does not measure.
+   */
   countTime(this: void, publisher: string, ms: number): void
 }
 
@@ -28,7 +31,7 @@ export interface QueueOutput<T> {
   skip(this: void, gap: TopicGap): void
 }
 
-/** One position in the delivery order. `action` is set once the message at this position has a verdict. */
+/** A message's place in the delivery order. `action` is set once the message has been accepted or refused. */
 interface Slot {
   action?: () => void
 }
@@ -50,10 +53,7 @@ class Stage {
 interface Lane {
   readonly key: string
   readonly slots: Fifo<Slot>
-  /**
-   * The validation tasks. A validation never waits for a confirmation, or two members that confirm each other's
-   * messages would deadlock.
-   */
+  /** The validation tasks. They must not wait for confirmations: two members could then wait for each other forever. */
   readonly validating: Stage
   readonly confirming: Stage
 }
@@ -65,10 +65,10 @@ export class ValidationQueue<T> {
   readonly #output: QueueOutput<T>
   readonly #turn: Turn
   readonly #lanes = new Map<string, Lane>()
-  /** The lanes that may be able to advance. They take turns. */
+  /** The lanes that may have work to do. They are processed round-robin. */
   readonly #ready = new Set<Lane>()
   #isRunning = false
-  /** Whether {@link add} is running. The caller of `add` measures the time spent in it. */
+  /** Whether {@link add} is running. */
   #isAdding = false
   #isClosed = false
 
@@ -79,7 +79,7 @@ export class ValidationQueue<T> {
     this.#turn = new Turn(host.context.host, STEPS_PER_TURN)
   }
 
-  /** Delivers or skips a message once it has a verdict and all earlier messages have been released. */
+  /** Queues a message for validation. The message is later delivered or skipped, in order. */
   add(message: TopicMessage<T>): void {
     const { deliver, skip } = this.#output
     const { topic, from, sequence } = message
@@ -136,8 +136,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Discards the messages that have no verdict. Runs the remaining queued actions, so that the publishers' flow control
-   * windows reopen.
+   * Discards the messages that are still being checked. Runs all other queued actions, because publishers may be
+   * blocked until those actions run.
    */
   close(): void {
     const lanes = [...this.#lanes.values()]
@@ -163,8 +163,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Processes a lane. During {@link add} this happens at once. Otherwise it happens in a microtask, so that the
-   * listeners' time is not charged to a member whose vote is being handled.
+   * Processes a lane: at once during {@link add}, and otherwise in a microtask. The microtask keeps listeners from
+   * running inside a vote handler, where their time would be charged to the voter.
    */
   #advance(lane: Lane): void {
     this.#ready.add(lane)
@@ -185,8 +185,7 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Releases a lane's next message, or else starts one confirmation or validation. Returns whether the lane may have
-   * more to do.
+   * Does one step of a lane's work: a release, a confirmation or a validation. Returns whether more work may remain.
    */
   #step(lane: Lane): boolean {
     const { slots, validating, confirming } = lane

@@ -22,10 +22,7 @@ export const DIMENSIONS = 8
 export const ERROR_MAX = 1.5
 /** The minimum height, in seconds. A height of zero could never grow. */
 export const HEIGHT_MIN = 1e-5
-/**
- * The largest plausible value of a coordinate's component, in seconds. Honest nodes stay well below it, because they
- * discard round trips above 10 seconds.
- */
+/** The largest plausible value of a coordinate's component, in seconds. */
 const MAX_COMPONENT_S = 1000
 
 /** Returns the initial coordinate of a node. */

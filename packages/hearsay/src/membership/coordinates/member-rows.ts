@@ -1,7 +1,4 @@
-/**
- * A table with one fixed-length row of numbers per member, stored in a single typed array. Separate objects would take
- * nearly three times the memory, and so limit the size of a virtual cluster.
- */
+/** A table with one fixed-length row of numbers per member. All rows share one typed array, to save memory. */
 export class MemberRows {
   readonly #width: number
   readonly #offsets = new Map<string, number>()

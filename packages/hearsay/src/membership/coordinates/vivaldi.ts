@@ -20,8 +20,8 @@ const WINDOW = 20
  */
 const GRAVITY_RHO = 150
 /**
- * The furthest that one peer can move this node's coordinate, in seconds. Without a limit, one false coordinate could
- * cause an error that takes hours to correct.
+ * The furthest that one measurement can pull this node toward a peer, in seconds. Without the limit, one false
+ * coordinate could cause an error that takes hours to correct.
  */
 const MAX_STEP_S = 0.25
 /** Lengths below this, in seconds, count as zero. */
@@ -69,9 +69,7 @@ export class Vivaldi {
     return this.#resets
   }
 
-  /**
-   * Updates this node's coordinate from a round-trip time, in seconds. `other` is the coordinate of the measured peer.
-   */
+  /** Updates this node's coordinate from a peer's coordinate and the round-trip time to that peer, in seconds. */
   update(other: Coordinate, rtt: number): void {
     const own: Draft = { ...this.#coordinate, vec: [...this.#coordinate.vec] }
     this.#approach(own, other, Math.max(rtt, ZERO))
@@ -109,10 +107,7 @@ export class Vivaldi {
     own.height = Math.max(((own.height + from.height) * force) / length + own.height, HEIGHT_MIN)
   }
 
-  /**
-   * Moves the coordinate in a random direction, to separate two nodes at the same position. All nodes start at the same
-   * position.
-   */
+  /** Moves the coordinate in a random direction, to separate two nodes at the same position. */
   #pushRandomly(own: Draft, force: number): void {
     const direction = own.vec.map(() => randomFloat(this.#random) - 0.5)
     const length = Math.max(euclideanDistance(direction, this.#origin.vec), ZERO)

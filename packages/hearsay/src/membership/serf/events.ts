@@ -14,7 +14,7 @@ export interface SerfMember {
   readonly versions: readonly number[]
   readonly incarnation: number
   readonly status: SerfStatus
-  /** The Lamport time of the last join or leave intent that was applied to this member. */
+  /** The Lamport time of this member's latest join or leave announcement. */
   readonly statusLtime: number
 }
 

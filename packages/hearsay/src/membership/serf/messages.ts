@@ -17,7 +17,7 @@ export const SERF_TAGS = {
  * that unknown fields survive.
  */
 
-/** Announces a join. Its Lamport time distinguishes a rejoin from an earlier leave. */
+/** Announces a join. Receivers compare Lamport times to tell whether the join or a leave is newer. */
 export interface JoinIntent extends Message {
   readonly tag: typeof SERF_TAGS.joinIntent
   readonly ltime: number
@@ -46,7 +46,7 @@ export interface UserEvent extends Message {
   readonly wire?: Uint8Array | undefined
 }
 
-/** The user events of one Lamport time, as sent in a push-pull. */
+/** The user events that share one Lamport time, as sent in a push-pull. */
 export interface EventSlot {
   readonly ltime: number
   readonly events: readonly { readonly name: string; readonly payload: Uint8Array }[]

@@ -3,19 +3,22 @@ export interface SerfOptions {
   /** How often failed and left members are checked for reaping, in milliseconds. */
   readonly reapIntervalMs: number
   /**
-   * How long a failed member stays in the member list, in milliseconds. Once the member is removed, only nodes on the
-   * minority side of a partition keep pinging it.
+   * How long a failed member stays in the member list, in milliseconds. After that, a node keeps pinging the member
+   * only if the node is on the minority side of a partition.
    */
   readonly reconnectTimeoutMs: number
   /** How long a member that left is kept, in milliseconds. */
   readonly tombstoneTimeoutMs: number
   /** The interval between attempts to reconnect to a random failed member over TCP, in milliseconds. */
   readonly reconnectIntervalMs: number
-  /** The interval between pings to suspected and failed members, in milliseconds. An answer heals a partition. */
+  /**
+   * The interval between pings to suspected and failed members, in milliseconds. These pings detect the end of a
+   * partition.
+   */
   readonly reconnectPingIntervalMs: number
   /** How long a join or leave intent for an unknown member is kept, in milliseconds. */
   readonly recentIntentMs: number
-  /** The number of slots in the buffer of recent user events. Serf peers expect 512. */
+  /** The number of Lamport times that the buffer of recent user events covers. Serf peers expect 512. */
   readonly eventBuffer: number
   /**
    * The maximum size of a user event's name and payload together, in bytes. Serf agents also count the encoding
@@ -31,14 +34,11 @@ export interface SerfOptions {
   readonly queryLimit: number
   /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
-  /**
-   * Whether this node closes when it loses a name conflict, that is, when another node still holds the name after two
-   * minutes.
-   */
+  /** Whether this node closes if another node still holds its name after two minutes of conflict. */
   readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean
-  /** How long a leave waits for its broadcast to be sent, in milliseconds. */
+  /** How long a leaving node waits for its leave broadcast to be sent, in milliseconds. */
   readonly broadcastTimeoutMs: number
   /** How long a leaving node keeps responding after its broadcast, in milliseconds. */
   readonly leavePropagateMs: number

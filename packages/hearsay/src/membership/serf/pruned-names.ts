@@ -10,8 +10,8 @@ interface PrunedMember {
 }
 
 /**
- * Tombstones for members that an operator has pruned. A peer that missed the prune, because it was partitioned or
- * paused, still lists those members. The tombstones keep that peer from reintroducing them.
+ * Tombstones for members that an operator has pruned. They keep a peer with an outdated member list from adding those
+ * members again.
  */
 export class PrunedNames {
   readonly #members = new Map<string, PrunedMember>()
@@ -29,8 +29,8 @@ export class PrunedNames {
   }
 
   /**
-   * Returns whether an alive record belongs to a pruned member and may predate the prune. If the record's incarnation
-   * has risen since the prune, the record is new, because only a running member raises its incarnation.
+   * Returns whether an alive record belongs to a pruned member and may be older than the prune. A record is newer if
+   * the member's incarnation has risen since the prune.
    */
   isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)

@@ -22,10 +22,7 @@ import { RecentRing } from './recent-ring.ts'
 const DIRECT_FANOUT = 16
 /** The first memberlist protocol version that supports relaying responses. */
 const RELAY_VERSION = 5
-/**
- * The maximum number of non-members that may respond to one query. A responder that is not a known member may be new,
- * or its name may be forged.
- */
+/** The maximum number of unknown nodes that may respond to one query. It bounds memory if names are forged. */
 const MAX_UNKNOWN_RESPONDERS = 1024
 /** The longest query timeout: one hour. */
 export const MAX_QUERY_TIMEOUT_MS = 3_600_000
@@ -65,10 +62,7 @@ export class Queries {
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
-  /**
-   * The queries that this node has missed. Once the time `overAt` is reached, all queries before `ltime` count as
-   * expired.
-   */
+  /** Deadlines for missed queries. At the time `overAt`, this node starts to ignore queries older than `ltime`. */
   #missed: { readonly ltime: number; readonly overAt: number }[] = []
   #matchesTags: TagMatcher = () => false
 
@@ -95,10 +89,7 @@ export class Queries {
     if (this.clock.witness(seen, true) === undefined) this.#recent.ignoreBefore(seen + 1)
   }
 
-  /**
-   * Records that this node has missed some queries up to the current Lamport time. If one of them arrives much later,
-   * it is not run.
-   */
+  /** Records that this node has missed some queries. Those queries are ignored if they arrive much later. */
   noteMissed(): void {
     this.#expireMissed()
     const overAt = (Math.floor(this.#env.now() / IN_FLIGHT_MS) + 2) * IN_FLIGHT_MS // rounded to bound the list

@@ -7,10 +7,7 @@ export interface Slot<T> {
 /** The result of adding an item to a {@link RecentRing}. */
 export type Admission = 'new' | 'duplicate' | 'ERR_TOO_OLD' | 'ERR_TABLE_FULL'
 
-/**
- * Deduplicates items over the last `size` Lamport times. Older items count as already seen. Memory is bounded by the
- * ring size, the number of items per time, and total bytes.
- */
+/** Detects duplicates among the items of the last `size` Lamport times. Older items always count as duplicates. */
 export class RecentRing<T> {
   readonly #slots: (Slot<T> | undefined)[]
   readonly #equals: (a: T, b: T) => boolean
@@ -63,9 +60,7 @@ export class RecentRing<T> {
     return slot
   }
 
-  /**
-   * Frees memory by evicting slots older than `ltime`, oldest first, so that a past flood cannot keep new items out.
-   */
+  /** Frees memory by evicting slots older than `ltime`, oldest first. */
   #makeRoom(ltime: number): void {
     const older = this.#slots.filter((slot): slot is Slot<T> => slot !== undefined && slot.ltime < ltime)
     for (const slot of older.sort((a, b) => a.ltime - b.ltime)) {
@@ -80,15 +75,12 @@ export class RecentRing<T> {
   }
 }
 
-/**
- * The maximum number of items per Lamport time. Normally there is only one item per concurrent sender, so reaching this
- * limit indicates a flood.
- */
+/** The maximum number of items with the same Lamport time. Only a flood reaches this limit. */
 const MAX_PER_TIME = 1024
 /**
- * The limit on the total size of a ring's items: enough for a dozen maximum-size events in each of 512 slots. Without a
- * limit, a flood of events would exhaust memory and make push-pulls too large for peers to accept.
+ * The maximum total size of a ring's items. Without a limit, a flood of events would exhaust memory and make push-pulls
+ * too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
-/** The number of bytes that are kept free for the items of each new Lamport time. */
+/** When a new Lamport time starts, old items are evicted until this many bytes are free. */
 const RESERVED_BYTES = 1 << 20

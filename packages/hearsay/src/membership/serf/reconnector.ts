@@ -5,14 +5,13 @@ import type { SerfEvent } from './events.ts'
 import type { SerfOptions } from './options.ts'
 import type { SerfMemberTable } from './serf-member-table.ts'
 
-/** Returns the id of the process that a member's metadata describes, or `undefined` if it has none. */
+/** Returns the process instance id from a member's metadata, or `undefined` if the metadata has none. */
 export type InstanceOf = (meta: Uint8Array) => number | undefined
 
 /** The average number of members that ping lost members in each interval, regardless of the cluster size. */
 const PINGERS = 3
 /**
- * When the local health score reaches this value, this node assumes that it has been cut off, and pings lost members in
- * every interval.
+ * The local health score at which this node assumes that it is cut off. It then pings lost members in every interval.
  */
 const CUT_OFF_HEALTH = 2
 /**
@@ -22,8 +21,8 @@ const QUICK_ROUNDS = 3
 /** The interval between quick ping rounds, as a fraction of `reconnectPingIntervalMs`. */
 const QUICK_FRACTION = 0.3
 /**
- * Divides the list of lost members, most recently lost first, into ranges of indexes. Each round pings one member per
- * range, so that members lost long ago do not delay the healing of a new partition.
+ * Index ranges into the list of lost members, which is sorted newest first. Each ping round picks one member from each
+ * range, so recently lost members are pinged most often.
  */
 const RECENCY_RANGES = [
   [0, 1],
@@ -33,7 +32,7 @@ const RECENCY_RANGES = [
 /** The maximum number of reaped members that this node still tries to reconnect to. */
 const MAX_REAPED = 32
 /**
- * The retry schedule for reaped members, on the majority side of a partition. A node retries one member every
+ * The retry schedule for reaped members that are no longer pinged. The cluster makes about one attempt every
  * `intervals` × `reconnectIntervalMs`, and gives up after `timeouts` × `reconnectTimeoutMs`.
  */
 const DORMANT = { intervals: 6, timeouts: 30 } as const
@@ -41,7 +40,7 @@ const DORMANT = { intervals: 6, timeouts: 30 } as const
 /** A suspected, failed or reaped member. */
 interface LostMember extends Pick<MemberView, 'node' | 'peer' | 'meta'> {
   state: 'suspect' | 'failed' | 'reaped'
-  /** The time at which this node stopped pinging the member, after reaping it. */
+  /** When this node stopped pinging the reaped member. */
   dormantAt?: number
   /** Whether a node of another cluster has answered at the member's address. */
   isAddressReused: boolean
@@ -54,8 +53,8 @@ interface Timers {
 }
 
 /**
- * Heals partitions by pinging lost members. When a lost member answers, this node fetches its member list, and merges
- * the list if it belongs to the same cluster (see docs/decisions/0014).
+ * Heals partitions by pinging lost members. When one answers, this node fetches its member list. The list is merged if
+ * it belongs to this node's cluster (see docs/decisions/0014).
  */
 export class Reconnector {
   readonly #env: Env
@@ -132,9 +131,9 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members. If this node is on the majority side, it also stops pinging all reaped members,
-   * so that the cluster becomes quiet after a permanent loss. It still retries them occasionally, because the other
-   * side of a partition can grow into a majority too.
+   * Forgets the oldest reaped members. If most members are still live, this node also stops pinging the remaining
+   * reaped members. It still retries them occasionally, because both sides of a partition may consider themselves the
+   * majority.
    */
   prune(): void {
     const now = this.#env.now()
@@ -147,8 +146,8 @@ export class Reconnector {
   }
 
   /**
-   * Retries a random failed member over TCP, as Serf does. The probability of a retry is (failed members) / (live
-   * members), so the whole cluster makes about one attempt per failed member per interval.
+   * May try to reconnect to a random failed member over TCP, as Serf does. The whole cluster makes about one attempt
+   * per failed member per interval.
    */
   onReconnectTimer(): void {
     this.#env.setTimer(this.#options.reconnectIntervalMs, this.#timers.reconnect, 0)
@@ -202,10 +201,7 @@ export class Reconnector {
     if (lost.state !== 'suspect') this.#pullIfDue(lost.peer)
   }
 
-  /**
-   * Fetches a peer's member list, unless this node has just fetched a list. A single list is enough to learn of every
-   * member on the other side of a partition.
-   */
+  /** Fetches a peer's member list, unless this node has just fetched one from any peer. */
   #pullIfDue(peer: PeerId): void {
     if (this.#env.now() < this.#nextPullAt || this.#isStopped) return
     this.#nextPullAt = this.#env.now() + this.#options.reconnectPingIntervalMs * QUICK_FRACTION
@@ -225,10 +221,10 @@ export class Reconnector {
   }
 
   /**
-   * Returns whether a peer's member list belongs to this cluster. One live process that this node knows is proof. A
-   * member that has restarted with the same name and address is weaker evidence, so two are needed. One is enough if it
-   * has not been reaped and is the only live member in the list. Restarts of dormant members are ignored, because their
-   * machines may now run another cluster.
+   * Returns whether a peer's member list belongs to this cluster. It does if it has a live process that this node
+   * knows. It also does if two known members have restarted at their old addresses. One restarted member is enough if
+   * it is not reaped and is the list's only live member. A restart does not count if this node has stopped pinging the
+   * member: its machine may now run another cluster.
    */
   #isSameCluster(theirs: readonly MemberView[]): boolean {
     let restarted = 0

@@ -73,8 +73,7 @@ export class SerfMemberTable {
   }
 
   /**
-   * Returns the entries that exceed the limit of {@link MAX_GONE}, choosing the members that have been gone longest.
-   * The limit applies separately to failed members and to members that have left.
+   * Returns the oldest entries beyond {@link MAX_GONE}. Failed members and members that left are counted separately.
    */
   excessGone(): SerfMemberEntry[] {
     if (this.#entries.size <= MAX_GONE) return []
@@ -129,7 +128,7 @@ export function snapshot(entry: SerfMemberEntry): SerfMember {
 const MAX_INTENTS = 4096
 
 /**
- * The maximum number of failed members in the table, and also of members that have left. Serf limits only their age, so
- * every push-pull would list a whole day of short-lived members.
+ * The table keeps at most this many failed members, and this many members that have left. The limit keeps push-pulls
+ * small when members are short-lived.
  */
 const MAX_GONE = 1000

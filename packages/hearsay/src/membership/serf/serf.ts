@@ -27,20 +27,16 @@ import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-
 
 const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4, reconnectPing: 5 } as const
 /**
- * How long a live member may stay `leaving` before it counts as `alive` again, in milliseconds. A real leave completes
- * within 11 seconds.
+ * If a member is still `leaving` after this many milliseconds, it counts as `alive` again. A real leave takes at most
+ * 11 seconds.
  */
 const LEAVING_TIMEOUT_MS = 60_000
 /**
- * The number of members that are sent a leave intent or user event directly, in addition to gossip. In clusters of up
- * to nine members, gossip alone misses about 1% of its recipients. A member that gossip misses would report a leave as
- * a failure, or get an event only at the next push-pull.
+ * The number of members that receive a leave intent or user event directly, in addition to gossip. Gossip alone misses
+ * about 1% of recipients in small clusters.
  */
 const DIRECT_FANOUT = 16
-/**
- * The minimum time between two user events that are sent directly, in milliseconds. More frequent events are only
- * gossiped, which batches them.
- */
+/** The minimum time between two directly sent user events, in milliseconds. Events in between are only gossiped. */
 const DIRECT_SEND_GAP_MS = 20
 /** The size of memberlist's type byte, which precedes a Serf message. */
 const USER_BYTE = 1
@@ -51,12 +47,9 @@ const MAX_HELD = 256
 interface PendingJoin {
   /** Whether to deliver the cluster's past events. */
   readonly replay: boolean
-  /** Whether this node had never known another member when it started the join. */
+  /** Whether this is a first join: the node had never known another member before. */
   readonly isFirst: boolean
-  /**
-   * Some of the members that this node knew before the join. If the joined peer lists any of them, this node is
-   * rejoining its own cluster.
-   */
+  /** A sample of the members that this node knew before the join. It is used to recognize the node's own cluster. */
   readonly known: readonly string[]
 }
 
@@ -74,9 +67,8 @@ interface SeenEvent {
 }
 
 /**
- * The Serf layer on top of SWIM. It distinguishes graceful leaves from failures with intents ordered by Lamport clocks,
- * delivers user events once to each member, and reconnects to failed members. It follows the behavior of Serf 0.9 (see
- * README.md).
+ * The Serf layer on top of SWIM. It distinguishes graceful leaves from failures, delivers user events once to each
+ * member, and reconnects to failed members. It follows the behavior of Serf 0.9 (see README.md).
  *
  * @example
  * const serf = new Serf(env, swim, SERF_DEFAULTS)
@@ -94,8 +86,8 @@ export class Serf implements Layer<SerfMessage> {
   readonly #reconnector: Reconnector
   readonly #pruned = new PrunedNames()
   /**
-   * The events and queries that arrived before this node's first join was answered. They are held until the answer
-   * arrives, because its Lamport clocks show whether they are new or replayed.
+   * The events and queries that wait for the reply to this node's first join. The reply's Lamport clocks show which of
+   * them are new.
    */
   #held: HeldMessage[] | undefined
   #hasKnownMember = false
@@ -337,15 +329,13 @@ export class Serf implements Layer<SerfMessage> {
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Handles an ack. An ack from a pruned member proves that the member is alive, unless the member is leaving. */
+  /** Handles an ack. If the sender was pruned and is not leaving, cancels the prune. */
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
   }
 
-  /**
-   * Handles a message in an unknown format. In a cluster that does not use Serf, the message belongs to another layer.
-   */
+  /** Rejects a message in an unknown format, unless Serf is disabled. */
   #onForeign(from: PeerId): void {
     if (this.#options.enabled) this.#membership.reject(from, 'ERR_UNKNOWN_MESSAGE')
   }
@@ -357,7 +347,7 @@ export class Serf implements Layer<SerfMessage> {
     if (this.#applyIntent(intent)) this.#broadcast(intent, LANES.intents)
   }
 
-  /** Advances the member clock past a received intent. Returns `false` if the intent exceeds a limit. */
+  /** Advances the member clock past an intent's Lamport time. Returns `false` if the intent exceeds a limit. */
   #witnessIntent(from: PeerId, { node, ltime }: JoinIntent | LeaveIntent): boolean {
     const code = isNameTooLong(node) ? 'ERR_TOO_LARGE' : this.#memberClock.witness(ltime)
     if (code !== undefined) this.#membership.reject(from, code)
@@ -421,10 +411,7 @@ export class Serf implements Layer<SerfMessage> {
     if (entry.status === 'left') this.#forget(entry)
   }
 
-  /**
-   * Marks a `leaving` member as alive again. This happens if its leave was aborted, or if another node sent the leave
-   * intent.
-   */
+  /** Marks a `leaving` member as alive again. */
   #cancelLeaving(entry: SerfMemberEntry): void {
     entry.status = 'alive'
     this.#pruned.clear(entry.node)
@@ -549,8 +536,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns whether a join reconnects this node to its own cluster. This can be true even if the peer lists no member
-   * that this node knows, because the two sides of a long partition may have reaped each other.
+   * Returns whether a join reconnects this node to its own cluster. Once this node has reaped a failed member, every
+   * join counts as a return, because it may have forgotten the rest of its cluster.
    */
   #isReturning({ isFirst, known }: PendingJoin, { statusLtimes }: SerfState): boolean {
     return (
@@ -558,9 +545,7 @@ export class Serf implements Layer<SerfMessage> {
     )
   }
 
-  /**
-   * Returns whether this node's first join is still pending, and will skip the cluster's past events when it completes.
-   */
+  /** Returns whether this node is waiting for its first join, and that join will skip the cluster's past events. */
   #isAboutToSkip(): boolean {
     return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
   }
@@ -571,9 +556,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * If the cluster's Lamport clocks are behind the clocks that this node has restored, sends the restored clocks to
-   * other members. This happens after a cluster restart. Without it, this node would mistake new events and queries for
-   * old ones.
+   * Sends this node's restored Lamport clocks to other members if their clocks are behind, as after a cluster restart.
+   * Otherwise their new events and queries would have old Lamport times, and this node would ignore them.
    */
   #shareResumedClocks({ eventLtime, queryLtime }: SerfState): void {
     const resumed = this.#resumed
@@ -645,10 +629,7 @@ function isLive(view: MemberView | undefined): view is MemberView {
   return view?.state === 'alive' || view?.state === 'suspect'
 }
 
-/**
- * Returns an upper estimate of an event's size in memory, counting two bytes per character of the name and the object
- * overhead.
- */
+/** Returns an upper estimate of an event's size in memory, in bytes. */
 function sizeOfEvent({ name, payload }: SeenEvent): number {
   return 2 * name.length + payload.length + 64
 }

@@ -5,32 +5,26 @@ import { suspicionTimeoutMs } from './formulas.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 
-/** The maximum number of unproven members that may be added between two successful audits. */
+/** The maximum number of members that may be added unchecked between two successful audits. */
 const MAX_NEWCOMERS = 2048
 /**
- * The settings of an audit, which checks for invented members. An audit starts once `newcomers` members have been
- * added, and pings `sample` unproven members. It cannot fail unless at least `minSilent` of the pings go unanswered.
+ * The settings of an audit, which pings `sample` unproven members to find out whether they exist. An audit starts after
+ * `newcomers` members have been added.
  */
 const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriods: 10 } as const
 /**
- * The number of dead or departed unproven members that an audit tolerates. If there are more live members than this,
- * their number is the limit instead.
+ * An audit fails if too many unproven members are dead or have left. The limit is this number or the number of live
+ * members, whichever is higher.
  */
 const MAX_GONE = 128
 /**
- * The size of each budget of challenge pings, per period. The members in the table share one budget. Each proven sender
- * has a budget for the members that it announces, and all other announced members share another.
+ * The limit on challenge pings per period. It applies separately to the members in the table, to the members that each
+ * proven sender announces, and to all other announced members.
  */
 const CHALLENGES_PER_PERIOD = 256
-/**
- * The maximum number of challenges that await an ack. The same limit applies to the number of unproven senders with a
- * challenge budget of their own.
- */
+/** The maximum number of challenges that await an ack. It also limits how many unproven senders are tracked. */
 const MAX_PENDING = 4096
-/**
- * The number of challenge pings that an unproven member gets before it is evicted. The pings are spread over the
- * maximum suspicion timeout. The second ping uses TCP.
- */
+/** The number of challenge pings that an unproven member gets before it is evicted. */
 const ATTEMPTS = 5
 /**
  * Challenge mode ends after this many periods in which there were no unproven members and no flood of alive messages.
@@ -52,10 +46,9 @@ export interface AdmissionOwner {
 }
 
 /**
- * Defends against invented members. A member is proven once it has answered a ping at its address. Each address can
- * prove only one live member. At first, unproven members are treated like any other member. If most of a random sample
- * of them fail to answer, the node enters challenge mode: it pings unproven members, and ignores them until they answer
- * (see README.md).
+ * Defends against fake members. A member is "proven" once it has answered a ping at its address. This node audits
+ * random samples of the unproven members by pinging them. If most of a sample stay silent, the node enters challenge
+ * mode: it ignores each unproven member until that member answers a ping (see README.md).
  */
 export class Admission implements AdmissionRules {
   excluded = 0
@@ -147,7 +140,7 @@ export class Admission implements AdmissionRules {
     return undefined
   }
 
-  /** Forgets all proofs, so that no member is reported to other nodes until it has answered again. */
+  /** Marks all members as unproven. A member is not reported to other nodes until it answers a ping again. */
   forgetProofs(): void {
     this.#proven.length = 0
     this.#challengeUnproven(this.#enterChallengeMode())
@@ -194,10 +187,7 @@ export class Admission implements AdmissionRules {
     return (this.#unproven = new Map())
   }
 
-  /**
-   * Pings each unproven member whose next challenge is due. Removes the unproven members that are gone or have missed
-   * all their challenges.
-   */
+  /** Pings the unproven members that are due for a ping. Removes those that are gone or have missed all their pings. */
   #challengeUnproven(before: Map<string, Attempts>): void {
     const { table, options, tolerancePeriods } = this.#context
     const rows = [...table.rows()].filter((row) => table.isLive(row) && !this.isProven(row))
@@ -223,8 +213,7 @@ export class Admission implements AdmissionRules {
   }
 
   /**
-   * Sends a challenge ping to a member. The sequence number goes only to the member's address, so no other node can
-   * forge the ack.
+   * Pings a member to check that it exists. Only that member sees the sequence number, so others cannot forge the ack.
    */
   #challenge(member: Alive | Pick<Alive, 'node' | 'peer'>, isStream: boolean): void {
     const { env, transports, node: sourceNode } = this.#context

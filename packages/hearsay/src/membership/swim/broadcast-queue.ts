@@ -2,12 +2,10 @@ import { hashText } from 'hearsay-common'
 import type { Message } from '../../core/message.ts'
 
 /**
- * The transmit-limited queue of SWIM (section 4.1), in memberlist's order: fewest transmissions first, then the longest
- * message that fits, then the newest. A message is dropped when it reaches the transmit limit.
+ * SWIM's gossip queue (section 4.1). Each message is sent a limited number of times and then dropped. As in memberlist,
+ * the least-sent messages go first, then the longest that fit, then the newest.
  *
- * Messages are stored in parallel arrays in insertion order and selected by a linear scan of their ranks. Scanning a
- * few hundred adjacent integers is faster than maintaining a sorted list, especially in large simulations, where a
- * node's queue is rarely in the CPU cache.
+ * The queue is unsorted, because scanning a few hundred integers is faster than maintaining a sorted list.
  */
 export class BroadcastQueue {
   /** The send priority of each slot, lowest first, or {@link REMOVED}. */
@@ -101,7 +99,7 @@ export class BroadcastQueue {
     for (const message of [...(this.#onSent?.keys() ?? [])]) this.#notify(message)
   }
 
-  /** Counts one transmission for the message in each of `slots`, and removes the messages whose rank reaches `end`. */
+  /** Counts one transmission for each message in `slots`, and removes the messages that reach the transmit limit. */
   #count(slots: readonly number[], end: number): void {
     let finished: number[] | undefined
     for (let i = 0; i < slots.length; i++) {
@@ -187,8 +185,8 @@ const MIN_SLOTS = 8
 /** The maximum message size, which is the size limit of a datagram. */
 const MAX_MESSAGE_BYTES = 0xffff
 /**
- * The amount that one transmission adds to a message's rank. A rank is `transmissions * TRANSMIT + (MAX_MESSAGE_BYTES -
- * size)`.
+ * The amount that one transmission adds to a message's sort key (its rank). The rank is `transmissions * TRANSMIT +
+ * (MAX_MESSAGE_BYTES - size)`.
  */
 const TRANSMIT = MAX_MESSAGE_BYTES + 1
 const REMOVED = 0x7fffffff

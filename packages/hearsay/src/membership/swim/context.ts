@@ -13,8 +13,8 @@ export interface AdmissionRules {
   /** Returns whether a member must be ignored until it has answered. */
   isExcluded(row: Row): boolean
   /**
-   * Returns whether the member in an alive message may be added now. A member that is held back is added once it
-   * answers a challenge. Do not call this method for a member that is already live.
+   * Returns whether the member in an alive message may be added now. If not, the member is added later, once it answers
+   * a ping. Do not call this method for a live member.
    */
   admits(from: PeerId, alive: Alive): boolean
   /**
@@ -23,10 +23,7 @@ export interface AdmissionRules {
    */
   prove(node: string, peer: PeerId): boolean
   onProbeEnd(row: Row): void
-  /**
-   * Returns the oldest unproven member, or `undefined` if it is not time to probe an unproven member. The oldest is the
-   * most likely to be real.
-   */
+  /** Returns the unproven member to probe next, or `undefined` if this probe should follow the normal order. */
   nextTarget(): Row | undefined
 }
 
@@ -38,8 +35,8 @@ export interface Schedule {
 }
 
 /**
- * The state shared by the components of the SWIM layer. It is a class for speed: V8 would place an object literal far
- * from the node's other objects, which causes cache misses in large simulations.
+ * The state shared by the components of the SWIM layer. It is a class because an object literal causes more cache
+ * misses in large simulations.
  */
 export class SwimContext {
   // Hot fields come first, for cache locality.
@@ -54,7 +51,7 @@ export class SwimContext {
   leaving = false
   /** The rules for unproven members. Undefined if admission control is off. */
   admission: AdmissionRules | undefined
-  /** The probe order shared with other hearsay nodes. Undefined if this node always follows memberlist's rules. */
+  /** The probe order shared with other hearsay nodes. Undefined if this node always uses memberlist's probe order. */
   schedule: Schedule | undefined
   /** Increases when a member joins, changes its metadata or is gone. */
   revision = 0
@@ -111,14 +108,13 @@ export class SwimContext {
     return Math.max(1, this.table.live - (this.admission?.excluded ?? 0))
   }
 
-  /** The pause tolerance in milliseconds, or 0 while memberlist's rules apply. */
+  /** The longest pause that a member survives, in milliseconds. 0 unless all members are hearsay nodes. */
   get toleranceMs(): number {
     return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
   }
 
   /**
-   * Whether observers vote before a suspect is declared dead. A vote needs two members besides this node and the
-   * suspect.
+   * Whether other members vote before a suspect is declared dead. A vote needs at least four members in the cluster.
    */
   get hasObservers(): boolean {
     return this.toleranceMs > 0 && this.size >= 4

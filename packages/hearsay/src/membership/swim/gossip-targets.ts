@@ -2,10 +2,7 @@ import { shuffle } from 'hearsay-common'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
-/**
- * The cluster size above which gossip targets are picked at random. In a larger cluster, random picks rarely repeat a
- * member.
- */
+/** The cluster size above which gossip targets are picked at random. */
 const SMALL_CLUSTER_SIZE = 32
 
 /**

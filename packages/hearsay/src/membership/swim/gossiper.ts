@@ -12,17 +12,11 @@ import { CHECKSUM_VERSION } from './versions.ts'
 export const PART_OVERHEAD = 2
 /** Old memberlist versions misread compound messages with 128 or more parts. */
 const MAX_PARTS = 127
-/**
- * The maximum number of queued messages in each application lane. A lane that exceeds the limit drops the messages that
- * have been sent most often. Serf does the same, but only every 30 seconds.
- */
+/** The maximum number of messages in each application queue. A full queue drops the most-sent messages. */
 const MAX_QUEUED = 4096
-/**
- * The maximum number of queued membership updates, unless the number of live members is higher. The limit keeps updates
- * from piling up when members come and go faster than gossip spreads.
- */
+/** The limit on queued membership updates is this number or the number of live members, whichever is higher. */
 const MAX_QUEUED_UPDATES = 1024
-/** An empty list of lanes that all idle nodes share, so that it stays in the CPU cache. */
+/** An empty list of queues, shared by all idle nodes. */
 const NO_LANES: readonly BroadcastQueue[] = []
 /** Application messages are added to a packet only if it has more than this many free bytes, as in memberlist. */
 const MIN_REMAINING_BYTES = 3
@@ -62,8 +56,8 @@ export class Gossiper {
   }
 
   /**
-   * Queues a message, and replaces any queued message with the same name. If the message is too large for a packet, it
-   * is dropped and counts as sent. It would otherwise stay queued and keep gossip running forever.
+   * Queues a message, and replaces any queued message with the same name. A message that cannot fit in a packet is
+   * dropped and counts as sent.
    */
   broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void {
     const { env } = this.#context
@@ -144,7 +138,7 @@ export class Gossiper {
     else for (const lane of this.#lanes) lane.releaseWaiters()
   }
 
-  /** Returns whether another member is live. After leaving, this node no longer counts among the live members. */
+  /** Returns whether any member other than this node is live. */
   #hasLivePeer(): boolean {
     const { table, leaving } = this.#context
     return table.live > (leaving ? 0 : 1)
@@ -180,10 +174,7 @@ export class Gossiper {
     env.send(peer, packet(parts, this.#supportsChecksum(row)), transports.channelTo(peer))
   }
 
-  /**
-   * Returns whether a member supports checksums. Without a checksum, a corrupted update would spread to the whole
-   * cluster.
-   */
+  /** Returns whether a member supports packet checksums. */
   #supportsChecksum(row: Row): boolean {
     return row !== NO_ROW && this.#context.table.maxVersion(row) >= CHECKSUM_VERSION
   }
@@ -199,8 +190,8 @@ export class Gossiper {
   }
 
   /**
-   * Returns how many times each broadcast is sent. In a cluster of up to nine members, the usual limit is too low to
-   * reach everyone. There the limit is raised to the number of peers, but no higher than in a cluster of ten.
+   * Returns how many times each broadcast is sent. Clusters of up to nine members may get a higher limit than
+   * memberlist's, which is too low to reach every member.
    */
   #transmitLimit(): number {
     const { options, size } = this.#context

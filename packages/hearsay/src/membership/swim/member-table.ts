@@ -66,7 +66,7 @@ export class MemberTable implements Members {
     this.#cursor = 0
   }
 
-  /** Inserts the member at a random position. It is probed in the current pass if that position is still ahead. */
+  /** Adds a member at a random position in the probe order. */
   add(node: string, peer: PeerId, random: () => number): Row {
     const row = this.#free.pop() ?? this.#newRow()
     this.#rows.set(node, row)
@@ -179,7 +179,7 @@ export class MemberTable implements Members {
     this.#settled.delete(row)
   }
 
-  /** Does nothing. Duplicates are not tracked, because the state rules reject them just as fast. */
+  /** Does nothing, because this table does not track duplicate messages. */
   markSeen(): void {}
 
   hasSeen(): boolean {
@@ -216,10 +216,7 @@ export class MemberTable implements Members {
     return rows
   }
 
-  /**
-   * Samples rows by drawing random ones and skipping unsuitable ones. Makes at most three draws per member, as
-   * memberlist does.
-   */
+  /** Returns random rows that match the predicate. Makes at most three draws per member, as memberlist does. */
   #sampleMany(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
     const rows: Row[] = []
     const n = this.#order.length

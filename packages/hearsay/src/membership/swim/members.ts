@@ -55,19 +55,13 @@ export interface Members {
   setState(row: Row, state: MemberState, now: number): void
   /** Returns whether the member is alive or suspect. */
   isLive(row: Row): boolean
-  /**
-   * Returns whether the member is live and its incarnation is at most `incarnation`. If so, a suspect or dead message
-   * with that incarnation applies.
-   */
+  /** Returns whether the member is live and its incarnation is at most `incarnation`. */
   isLiveUpTo(row: Row, incarnation: number): boolean
   isAlive(row: Row): boolean
   /** Returns the time of the last state change, in milliseconds on the node's clock. */
   changedAt(row: Row): number
   suspicion(row: Row): Suspicion | undefined
-  /**
-   * Returns whether the member's current suspicion is settled, which means that further suspect messages cannot change
-   * it. This is a hot path during mass failures.
-   */
+  /** Returns whether further suspect messages can no longer change the member's current suspicion. */
   isSettled(row: Row): boolean
   /** Records that further suspect messages cannot change the member's current suspicion. */
   settle(row: Row): void

@@ -28,8 +28,8 @@ export const SWIM_TAGS = {
 export type Versions = readonly number[]
 
 /**
- * A message that can carry the name of its sender's cluster. The name is a hearsay extension, which the node's
- * transport sets and checks.
+ * A message that can carry the name of its sender's cluster (a hearsay extension). The transport sets and checks the
+ * name.
  */
 export interface Stamped extends Message {
   readonly cluster?: string
@@ -67,10 +67,7 @@ export interface Ack extends Message {
   readonly payload: Uint8Array
 }
 
-/**
- * Reports that an indirect probe's target did not respond, which also shows that the helper is reachable (Lifeguard,
- * section IV-A).
- */
+/** A helper's report that the target of an indirect probe did not respond (Lifeguard, section IV-A). */
 export interface Nack extends Stamped {
   readonly tag: typeof SWIM_TAGS.nack
   readonly sequence: number
@@ -131,7 +128,7 @@ export interface PushPull extends StreamRequest, Stamped {
   readonly waiting?: number
 }
 
-/** The response to a {@link PushPull}. It holds the responder's member table from before the merge. */
+/** The response to a {@link PushPull}. It holds the responder's member table as it was before the request. */
 export interface PushPullReply extends Stamped {
   readonly tag: typeof SWIM_TAGS.pushPullReply
   readonly join: boolean

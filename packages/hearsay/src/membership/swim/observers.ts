@@ -4,7 +4,7 @@ import type { Row } from './members.ts'
 import { type IndirectPing, type Ping, SWIM_TAGS } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** The number of members that are asked to observe a suspect (Rapid's K). A majority of them must report silence. */
+/** The number of members that are asked to ping a suspect and vote on whether it is dead (Rapid's K). */
 const OBSERVERS = 5
 /** The minimum number of observers, because a single observer could itself be faulty. */
 const MIN_OBSERVERS = 2
@@ -14,18 +14,17 @@ interface Poll {
   readonly row: Row
   readonly suspicion: Suspicion
   readonly startedAt: number
-  /** The number of further nacks that are needed for a verdict. */
+  /** How many more nacks are needed to declare the suspect dead. */
   missing: number
 }
 
 /**
- * Decides by vote whether a suspect is dead, once it has been silent for the pause tolerance. This node and a few
- * random members (the observers) ping the suspect. A single ack clears the suspect, and nacks from a majority declare
- * it dead. The method is from Rapid (Suresh et al., "Stable and Consistent Membership at Scale with Rapid", USENIX ATC
- * 2018, section 4).
+ * Decides by vote whether a suspect is dead. This node and a few random members (the observers) ping the suspect. One
+ * ack clears the suspect, and nacks from a majority declare it dead. The method is from Rapid (Suresh et al., "Stable
+ * and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 4).
  *
- * Observers send nacks much later than acks. Even a node with a message backlog therefore reads an ack before the
- * nacks. A node that is cut off receives no nacks, and so reaches no verdict (see docs/decisions/0025).
+ * Observers must send nacks much later than acks, so that an overloaded node still reads an ack first. A node that is
+ * cut off receives no nacks, so its votes declare no member dead (see docs/decisions/0025).
  */
 export class Observers {
   readonly #context: SwimContext

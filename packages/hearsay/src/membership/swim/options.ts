@@ -21,9 +21,10 @@ import {
  */
 export interface SwimOptions {
   /**
-   * Extension: the longest pause that a member survives, in milliseconds. If a member is silent for longer, several
-   * observers declare it dead, whatever the cluster size. The option applies only if all members are hearsay nodes.
-   * With 0, only the suspicion timeouts apply, as in memberlist. Default: `suspicionMult` × `probeIntervalMs`.
+   * Extension: the longest pause that a member survives, in milliseconds. After a longer silence, a few members vote to
+   * declare the member dead. The time does not grow with the cluster size. The option applies only if all members are
+   * hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist. Default: `suspicionMult` ×
+   * `probeIntervalMs`.
    */
   readonly pauseToleranceMs: number
   /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
@@ -61,9 +62,9 @@ export interface SwimOptions {
   /** The exclusive upper bound of the local health score (Lifeguard's S + 1). */
   readonly awarenessMaxMultiplier: number
   /**
-   * How long a member must be dead before another address may take its name, in milliseconds. With 0, memberlist's
-   * default, the name is released only by a graceful leave. hearsay defaults to 1, because rescheduled containers
-   * routinely return at a new address.
+   * How long a member must be dead before another address may take its name, in milliseconds. With 0, only a graceful
+   * leave frees the name, as in memberlist by default. Default: 1, because a rescheduled container often returns at a
+   * new address.
    */
   readonly deadNodeReclaimMs: number
   /** The timeout for an exchange over a stream, in milliseconds. */
@@ -84,8 +85,8 @@ export interface SwimOptions {
   /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
   readonly eagerGossip: boolean
   /**
-   * Extension: some members probe a suspect ahead of their usual probe order. The more confirmations the suspicion
-   * still needs, the more members do so.
+   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. More members do so
+   * while many confirmations are still missing.
    */
   readonly probeSuspectsFirst: boolean
   /**
@@ -99,8 +100,8 @@ export interface SwimOptions {
    */
   readonly earlyIndirectProbes: boolean
   /**
-   * Extension: a suspect is notified directly when it is accused, and again before it is declared dead. The suspect
-   * sends its refutation directly too.
+   * Extension: a member is notified directly when it is suspected, and again before it is declared dead. The member
+   * also replies directly, instead of relying on gossip.
    */
   readonly notifySuspects: boolean
   /**

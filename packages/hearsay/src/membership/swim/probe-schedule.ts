@@ -4,17 +4,13 @@ import type { Row } from './members.ts'
 
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */
 const SPREAD = 0.1
-/**
- * The most that a period may be lengthened or shortened, as a fraction of the probe interval. This adjustment aligns
- * the periods with the wall clock.
- */
+/** The largest adjustment that aligns a probe period with the wall clock, as a fraction of the probe interval. */
 const MAX_SLEW = 0.1
 
 /**
- * The probe order of a cluster that consists only of hearsay nodes. All nodes sort the live members into the same ring.
- * In each wall-clock period, every node probes the member k positions ahead of itself, with the same k. Each member is
- * therefore probed exactly once per period. If clocks or member lists differ, the order is no worse than a random one
- * (see docs/decisions/0025).
+ * The probe order of a cluster in which all members are hearsay nodes. All nodes sort the live members into the same
+ * ring. In each period, every node probes the member k positions ahead of itself. All nodes derive the same k from the
+ * wall clock, so each member is probed exactly once per period (see docs/decisions/0025).
  */
 export class ProbeSchedule {
   readonly #context: SwimContext
@@ -24,8 +20,7 @@ export class ProbeSchedule {
   #order: readonly Row[] | undefined = []
   #revision = -1
   /**
-   * The current round, in which this node probes each member once. `distances` holds the ring offset of each period's
-   * target.
+   * The current pass over all members. `distances` says how many positions ahead each period's target is on the ring.
    */
   #round = { number: -1, distances: [] as number[] }
 
@@ -58,8 +53,8 @@ export class ProbeSchedule {
   }
 
   /**
-   * Returns the distance along the ring from this node to this period's probe target. The distances are shuffled for
-   * each round, in the same way on all nodes, because a fixed order would make network coordinates oscillate.
+   * Returns how many positions ahead on the ring this period's probe target is. All nodes shuffle the distances in the
+   * same way, because a fixed order would make network coordinates oscillate.
    */
   #distance(period: number, others: number): number {
     const number = Math.floor(period / others)
@@ -75,9 +70,7 @@ export class ProbeSchedule {
     return (this.#context.wallClock() - this.#phaseMs) / this.#context.options.probeIntervalMs
   }
 
-  /**
-   * Returns the live members sorted by hash. Hashing separates members with similar names, which tend to fail together.
-   */
+  /** Returns the live members, sorted by the hash of their names. */
   #sort(): Row[] | undefined {
     const { table, node, selfRow } = this.#context
     const rows = [...table.rows()].filter((row) => row !== selfRow && table.isLive(row))

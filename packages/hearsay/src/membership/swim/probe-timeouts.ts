@@ -5,15 +5,14 @@ const RTT_GAIN = 1 / 8
 const VARIATION_GAIN = 1 / 4
 const VARIATIONS = 4
 /**
- * The minimum margin above the smoothed round-trip time (RFC 6298's G), as a fraction of `probeTimeoutMs`. It covers
- * short pauses of either process.
+ * The least that a probe timeout exceeds the smoothed round-trip time, as a fraction of `probeTimeoutMs` (RFC 6298's
+ * G).
  */
 const MIN_MARGIN_FRACTION = 0.1
 
 /**
- * Computes a probe timeout for each member from its measured round trips, as TCP computes its retransmission timeout
- * (Jacobson and Karels, "Congestion Avoidance and Control", 1988; RFC 6298, section 2). There is no backoff, because
- * each ping has its own sequence number, so even a late ack is a valid sample.
+ * Computes a probe timeout for each member from measured round trips. The method is TCP's, without the backoff
+ * (Jacobson and Karels, "Congestion Avoidance and Control", 1988; RFC 6298, section 2).
  */
 export class ProbeTimeouts {
   readonly #options: Pick<SwimOptions, 'probeTimeoutMs' | 'probeIntervalMs'>

@@ -1,23 +1,18 @@
 import type { TimerId } from '../../core/env.ts'
 import { NO_ROW, type Row } from './members.ts'
 
-/** The target of a ping. The name is stored too, to detect whether the row has been reused for another member. */
+/** The target of a ping: its row in the member table, and its name. Rows are reused, so the name must still match. */
 export interface PingTarget {
   readonly sequence: number
   readonly row: Row
   readonly node: string
 }
 
-/**
- * The state of a node's current probe. The object is reused, because allocating one per period made garbage collection
- * cost 5% of a large simulation's time.
- */
+/** The state of a node's current probe. The object is reused, to reduce garbage collection in large simulations. */
 export class Probe implements PingTarget {
   isRunning = false
   sequence = 0
-  /**
-   * The sequence number of the extra ping that the probe sends over a connection if datagrams do not reach the peer.
-   */
+  /** The sequence number of the extra ping over a connection. That ping is sent if datagrams do not reach the peer. */
   connectionSequence: number | undefined
   row: Row = NO_ROW
   node = ''
@@ -26,7 +21,7 @@ export class Probe implements PingTarget {
   startedAt = 0
   /** How long the probe waits for an ack, in milliseconds. The wait is rounded to the nearest tick. */
   durationMs = 0
-  /** How long the probe lasts even if every helper has sent a nack, in milliseconds. */
+  /** The minimum duration of a failed probe, in milliseconds. Nacks cannot end the probe sooner. */
   minDurationMs = 0
   /** Whether the target's own ack has been used as a round-trip sample. */
   isMeasured = false

@@ -41,15 +41,13 @@ export class Prober {
   readonly #relays: IndirectProber
   /** The per-member probe timeouts. Undefined unless `adaptiveTimeouts` is set. */
   readonly #timeouts: ProbeTimeouts | undefined
-  /** Suspects to probe ahead of the round-robin order, because their suspicions need confirmations. */
+  /** Suspects to probe out of turn, so that their suspicions are confirmed sooner. */
   #preferred: Set<string> | undefined
   #sequence = 0
   /** Whether the latest probe's datagram ping still lacks a direct ack. */
   #isPingMissed = false
   readonly #latest = new Probe()
-  /**
-   * The target of the latest probe, if it has answered over a connection but has not answered the datagram ping yet.
-   */
+  /** The latest probe's target, if it has answered only over a connection and not by datagram. */
   #unanswered: PingTarget | undefined
   /** The ack callbacks of recent {@link ping} calls, by sequence number. */
   #extraPings: BoundedMap<number, () => void> | undefined
@@ -89,8 +87,7 @@ export class Prober {
   }
 
   /**
-   * Decides at random whether to probe a suspect next, when its suspicion starts or is confirmed. The more
-   * confirmations the suspicion still needs, the more likely the probe.
+   * Decides at random whether to probe a suspect next. The probability grows with the number of missing confirmations.
    */
   onSuspicion(row: Row): void {
     const { table, options, random, live } = this.#context
@@ -197,10 +194,7 @@ export class Prober {
     this.#observe(this.#targetOf(this.#probe), 'stream', true)
   }
 
-  /**
-   * Shortens the probe after "connection refused", which indicates that the process has exited. Helpers get a brief
-   * grace period to report an ack.
-   */
+  /** Shortens the current probe if its TCP ping was refused, because the target's process has probably exited. */
   onUndeliverable({ to, message, refused, connectionsUnsupported }: UndeliverableEvent): void {
     const probe = this.#probe
     const { env, options, transports } = this.#context
@@ -253,10 +247,7 @@ export class Prober {
       this.#pingOverConnection({ ...ping, sequence: probe.connectionSequence }, row)
   }
 
-  /**
-   * Sets the timer that starts the fallbacks (indirect probes and the TCP ping). With adaptive timeouts, the fallbacks
-   * get as much time as the direct ping.
-   */
+  /** Sets the timer that starts the indirect probes and the TCP ping if no direct ack arrives. */
   #setDeadlines(probe: Probe): void {
     const { env, options } = this.#context
     const timeoutMs = this.#timeouts?.of(probe.node)
@@ -286,10 +277,7 @@ export class Prober {
     )
   }
 
-  /**
-   * Handles an ack that is overdue. Depending on the options, starts the indirect probes or the TCP ping before the
-   * probe timeout.
-   */
+  /** Handles an overdue ack by starting the indirect probes or the TCP ping early, if the options allow it. */
   #onLate(sequence: number): void {
     const probe = this.#probe
     const { env, options } = this.#context
@@ -492,10 +480,7 @@ function suspectMessage(node: string, incarnation: number, from: string, refused
 
 /** An ack counts as late after this fraction of the probe timeout. */
 const LATE_ACK_FRACTION = 0.4
-/**
- * How long to wait for indirect acks after a refused connection, as a fraction of the probe timeout. This is enough for
- * several typical round trips.
- */
+/** How long to wait for indirect acks after a refused connection, as a fraction of the probe timeout. */
 const REFUSAL_GRACE = 0.2
 /** The maximum number of {@link Prober.ping} calls that can await an ack at once. */
 const MAX_EXTRA_PINGS = 32

@@ -12,14 +12,14 @@ import type { StateRules } from './rules.ts'
 import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
 
-/** The minimum time between push-pulls that are triggered by implausible input, in milliseconds. */
+/** The minimum time between two push-pulls that rejected input triggers, in milliseconds. */
 const CATCH_UP_INTERVAL_MS = 1000
 
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
 /**
- * Supplies and receives the `waiting` field of push-pulls, which shows whether the sender is still waiting for a
+ * Supplies and receives the `waiting` field of push-pulls. The field shows whether the sender has yet to reach a
  * cluster.
  */
 export interface WaitingExchange {
@@ -37,14 +37,10 @@ type MergeFilter = (members: readonly MemberRecord[]) => boolean
  */
 export class PushPullExchange {
   waiting: WaitingExchange | undefined
-  /**
-   * Returns whether a join should fetch the peer's table before sending this node's table. A memberlist peer merges any
-   * table that it receives.
-   */
+  /** Returns whether a join should fetch the peer's member table before it sends this node's table. */
   asksFirst: (() => boolean) | undefined
   /**
-   * Whether this node was missing or listed as dead in the first member table that it received from a peer. Undefined
-   * until a table arrives.
+   * Whether the first member table from a peer omitted this node or listed it as dead. Undefined until a table arrives.
    */
   wasAbsent: boolean | undefined
   readonly #context: SwimContext
@@ -97,8 +93,8 @@ export class PushPullExchange {
   }
 
   /**
-   * Fetches a peer's member table by pushing an empty table. It does not wait for a pending pull, which may still be
-   * stuck in TCP backoff after the network has healed.
+   * Fetches a peer's member table. Sends a new request even if one is pending, because the old request may be stuck in
+   * TCP backoff.
    */
   pull(peer: PeerId, shouldMerge: MergeFilter): void {
     this.#pulls ??= new Map()
@@ -145,8 +141,8 @@ export class PushPullExchange {
   }
 
   /**
-   * Reports rejected input. If the input was too far ahead, this node may have missed many updates, so it also starts a
-   * push-pull. The push-pull goes to the sender if that is a member, and otherwise to a random member.
+   * Reports rejected input. For `ERR_TOO_FAR_AHEAD`, also starts a push-pull, because this node may have missed many
+   * updates.
    */
   reject(from: PeerId, code: RejectionCode): void {
     const { env, table, selfRow, leaving } = this.#context
@@ -231,10 +227,7 @@ export class PushPullExchange {
     return undefined
   }
 
-  /**
-   * Merges a peer's member records. Skips records that are the same object as the local record, which is common in
-   * simulations.
-   */
+  /** Merges a peer's member records into this node's table. */
   #mergeMembers(
     from: PeerId,
     theirs: readonly MemberRecord[],

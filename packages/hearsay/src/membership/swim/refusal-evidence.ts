@@ -10,19 +10,18 @@ import { STREAM_PING_VERSION } from './versions.ts'
 export interface RefusalListener {
   /** Called when the suspect has refused a connection from this node. The callback must accuse the suspect. */
   accuse(suspect: Suspect): void
-  /** Called when the suspect has refused the final connection attempt, shortly before its deadline to refute. */
+  /** Called when the suspect has refused this node's final connection attempt. */
   confirmExit(row: Row): void
 }
 
-/** The average number of members that verify a reported refusal. One confirmation is enough. */
+/** The average number of members that double-check a report of a refused connection. */
 const WITNESSES = 3
 /** The limit on concurrent checks. */
 const MAX_CHECKS = 64
 
 /**
- * Uses "connection refused" as evidence that a process has exited. One member's report is not enough, so other members
- * verify the report. Each of them tries to connect once more before it declares the suspect dead (see
- * docs/decisions/0005).
+ * Treats "connection refused" as evidence that a process has exited. Several members must see the refusal before the
+ * suspect is declared dead (see docs/decisions/0005).
  */
 export class RefusalEvidence {
   readonly #context: SwimContext
@@ -38,8 +37,8 @@ export class RefusalEvidence {
   }
 
   /**
-   * Handles another member's report that a suspect refused a connection. A few random recipients of the report verify
-   * it immediately.
+   * Handles another member's report that a suspect refused a connection. Decides at random whether to verify the
+   * report.
    */
   onWitness(row: Row): void {
     const { live, random } = this.#context
@@ -71,7 +70,7 @@ export class RefusalEvidence {
     env.send(peer, ping, 'stream')
   }
 
-  /** Handles the ack of a TCP ping. The suspect is running, so the suspicion follows its normal timeout. */
+  /** Handles the ack of a TCP ping by canceling the check for a refused connection. */
   onStreamAck({ sequence }: StreamAck): void {
     this.#checks?.delete(sequence)
   }

@@ -11,8 +11,7 @@ const SAMPLE_SIZE = 16
 /** The maximum number of members in one roll call. A larger cluster needs several roll calls. */
 const MAX_ROLL = 1024
 /**
- * A roll call is abandoned once this fraction of the pinged members has answered. With so many survivors, normal probes
- * are enough to find the dead members.
+ * A roll call stops once this fraction of the pinged members has answered. Normal probes then find the dead members.
  */
 const ENOUGH_SURVIVORS = 0.4
 /** The maximum number of protocol periods that a roll call takes to ping every silent member once. */
@@ -20,8 +19,7 @@ const PASS_PERIODS = 6
 /** The minimum number of pings per member. It is enough to try a direct, an indirect and a TCP ping. */
 const MIN_CALLS = 4
 /**
- * The shorter timeout that a roll call uses once any member has answered, as a fraction of the maximum suspicion
- * timeout. An answer shows that this node can receive messages, so a long wait is unnecessary.
+ * The timeout of a roll call in which at least one member has answered, as a fraction of the maximum suspicion timeout.
  */
 const WITNESSED_TIMEOUT = 2 / 3
 
@@ -33,9 +31,8 @@ interface Absentee {
 }
 
 /**
- * Detects that most of the cluster has failed. With normal probes, the few survivors would need minutes to find all the
- * failures. A roll call pings all members repeatedly: directly, through members that have answered, and over TCP. It
- * reports the members that stay silent (see docs/decisions/0016).
+ * Quickly finds the dead members when most of the cluster has failed. A roll call pings all members repeatedly, and
+ * reports those that stay silent (see docs/decisions/0016).
  */
 export class RollCall {
   readonly #context: SwimContext
@@ -72,10 +69,7 @@ export class RollCall {
     if (row !== NO_ROW) this.#present.set(absentee.node, table.peer(row))
   }
 
-  /**
-   * Counts any message from a member as an answer to the roll call. This helps an overloaded node, which may still be
-   * reading the member's older messages when the ack is due.
-   */
+  /** Counts any message from a member as its answer, because an overloaded node may read the actual ack too late. */
   onTraffic(from: PeerId): void {
     const sequence = this.#sequences.get(from)
     if (sequence !== undefined) this.onAck(sequence)
@@ -109,8 +103,8 @@ export class RollCall {
   }
 
   /**
-   * Returns whether the roll call is over. A late answer may mean that the network has healed, so the silent members
-   * are pinged again before any verdict.
+   * Returns whether the roll call is over. Each answer extends the roll call until every silent member has been pinged
+   * again, because the network may have just healed.
    */
   #isOver(): boolean {
     if (this.#absent.size === 0) return true

@@ -19,10 +19,9 @@ export interface BroadcastSink {
 }
 
 /**
- * Applies SWIM's override rules to the member table (section 4.2, in memberlist's form). An `alive` message overrides
- * any state with a lower incarnation. A `suspect` message overrides `alive`, and a `dead` message overrides both, if
- * the message's incarnation is at least as high. A member refutes by raising its own incarnation, which no other node
- * may do.
+ * Applies SWIM's state changes to the member table (section 4.2, as in memberlist). An `alive` message needs a higher
+ * incarnation to take effect. A `suspect` or `dead` message needs at least the same incarnation. Only a member itself
+ * may raise its incarnation.
  */
 export class StateRules {
   readonly #context: SwimContext
@@ -31,7 +30,7 @@ export class StateRules {
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
   readonly #onClaim: (row: Row) => void
-  /** For each contested member name, the address that most recently tried to take the name from its holder. */
+  /** For each name that two nodes claim, the address of the latest rejected claimant. */
   #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
@@ -171,10 +170,7 @@ export class StateRules {
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /**
-   * Tells a node whose claim to a name was rejected that the name is now free. The claimant responds with a refutation,
-   * which claims the name again.
-   */
+  /** Notifies a node that was refused a member name, once that name is free. The node then claims the name again. */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
@@ -198,9 +194,9 @@ export class StateRules {
   }
 
   /**
-   * Sends the final notice to a suspect, or declares the suspect dead once its time is up. If all members are hearsay
-   * nodes, an observer must confirm any verdict before the maximum timeout, because this node may have missed the
-   * refutation.
+   * Sends a suspect its last warning, or declares the suspect dead once its time is up. In a cluster of hearsay nodes,
+   * this node first asks observers, because it may have missed the suspect's refutation. After the maximum suspicion
+   * timeout, it decides alone.
    * @param poll - Asks the observers, and returns whether there are any.
    */
   onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
@@ -246,10 +242,7 @@ export class StateRules {
     return row !== NO_ROW && !admission.isExcluded(row)
   }
 
-  /**
-   * Handles a rejected claim to a name. Remembers the claimant, and notifies the name's holder directly, because the
-   * claim is not gossiped.
-   */
+  /** Handles a rejected claim to a member name. Remembers the claimant, and notifies the name's current holder. */
   #onRejectedClaim(row: Row, claim: Alive): void {
     this.#claimants ??= new BoundedMap(MAX_CLAIMANTS)
     const { env, options, table } = this.#context
@@ -355,10 +348,7 @@ export class StateRules {
     return true
   }
 
-  /**
-   * Caps a suspicion's total duration at one probe timeout. Called once the suspect has repeatedly refused connections
-   * from several members.
-   */
+  /** Shortens a suspicion to one probe timeout in total, because the suspect's process has exited. */
   confirmExit(row: Row): void {
     const { table, options } = this.#context
     const suspicion = table.suspicion(row)
@@ -385,10 +375,7 @@ export class StateRules {
     this.#onSuspicion(row)
   }
 
-  /**
-   * Sets a suspicion's timer for its next step: the final notice or the deadline. If the suspicion is fully confirmed,
-   * also sets the timer that polls the observers.
-   */
+  /** Sets the timers for a suspicion's next steps. */
   #arm(row: Row, suspicion: Suspicion): void {
     const { env } = this.#context
     env.clearTimer(suspicion.timer)
@@ -409,26 +396,20 @@ export class StateRules {
   }
 }
 
-/**
- * The maximum number of rejected name claims that are remembered. A forgotten claimant can still get the name at its
- * next push-pull.
- */
+/** The maximum number of rejected name claims that are remembered. */
 const MAX_CLAIMANTS = 1024
 
-/**
- * The number of probe intervals to wait before polling the observers again, if a timed-out suspicion still has no
- * verdict.
- */
+/** The number of probe intervals between two polls of the observers, once a suspicion has timed out. */
 const POLL_RETRY_PERIODS = 4
 /**
- * How long a node with a message backlog waits for an observer's verdict, as a multiple of the maximum suspicion
+ * How long an overloaded node waits for the observers' vote on a suspect, as a multiple of the maximum suspicion
  * timeout.
  */
 const BACKLOG_TIMEOUTS = 3
 
 /**
- * The point at which a member makes a last attempt to connect to a suspect that has refused a connection. It is a
- * fraction of the shortened suspicion timeout.
+ * When to make the last connection attempt to a suspect that refuses connections. The time counts from the start of the
+ * suspicion, as a fraction of the probe timeout.
  */
 const FINAL_CHECK_FRACTION = 0.8
 

@@ -28,7 +28,7 @@ export function changedViews(
 }
 
 /**
- * Compares a list with its shared base list. Returns the records that differ, from both the list and the base, or
+ * Returns the records in which a list differs from its base list, as they are `now` and as they were `before`. Returns
  * `undefined` if the list has no base.
  */
 export function changedRecords(

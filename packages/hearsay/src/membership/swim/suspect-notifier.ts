@@ -10,9 +10,8 @@ import type { Suspicion } from './suspicion.ts'
 export type SendTo = (to: PeerId, message: Message) => void
 
 /**
- * Notifies suspects directly so that they can refute in time. Gossip alone may not deliver a suspicion or its
- * refutation when most members in the table are dead or forged. A node therefore notifies a member when the suspicion
- * starts, and again before declaring the member dead. The member replies directly (see docs/decisions/0008).
+ * Tells members directly that they are suspected, so that they can refute in time. Gossip alone may not reach them when
+ * most members are dead or fake (see docs/decisions/0008).
  */
 export class SuspectNotifier {
   readonly #context: SwimContext
@@ -32,8 +31,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Returns the milliseconds until a suspicion's next step: the final notice, or else the deadline. The final notice is
-   * due one probe timeout before the deadline.
+   * Returns the milliseconds until a suspect gets its last warning or, after that, until its deadline. The warning is
+   * sent one probe timeout before the deadline.
    */
   nextStepMs(suspicion: Suspicion): number {
     const { env, options } = this.#context
@@ -42,7 +41,7 @@ export class SuspectNotifier {
     return isNotified ? remainingMs : remainingMs - options.probeTimeoutMs
   }
 
-  /** Sends the final notice if there is still time for a reply. Returns whether it was sent. */
+  /** Warns a suspect one last time, if it still has time to reply. Returns whether the warning was sent. */
   sendFinalNotice(row: Row, suspicion: Suspicion): boolean {
     const { env, options } = this.#context
     const hasTime = suspicion.remainingMs(env.now()) > options.probeTimeoutMs / 2
@@ -53,10 +52,7 @@ export class SuspectNotifier {
     return true
   }
 
-  /**
-   * Notifies a suspect again over a connection before the verdict, in case datagrams to the suspect have just become
-   * blocked.
-   */
+  /** Notifies a suspect again over a connection, in case datagrams no longer reach it. */
   sendOnConnection(row: Row): void {
     const { env, table, options, toleranceMs, transports, node: from } = this.#context
     const peer = table.peer(row)
@@ -81,10 +77,7 @@ export class SuspectNotifier {
     this.#sendTo(to, aliveSelf(this.#context))
   }
 
-  /**
-   * Counts a ping as a sign that its sender is alive, if the ping comes from the address of the member that it names as
-   * its source.
-   */
+  /** Treats a ping as a sign that its sender is alive. The sender's name and address must match a known member. */
   onPing(from: PeerId, { sourceNode, source }: Ping): void {
     const { table } = this.#context
     if (table.alive === table.size) return // fast path: no member is suspect or dead
@@ -98,8 +91,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells `claimant` that the previous holder of the name it wants is dead. The claimant refutes that dead message with
-   * a higher incarnation, and so takes over the name.
+   * Tells `claimant` that the member name it wants is free, by sending it a dead message for that name. The claimant
+   * takes over the name by refuting the message.
    */
   notifyClaimant(row: Row, claimant: PeerId): void {
     const { table, node: from, options } = this.#context
@@ -107,18 +100,15 @@ export class SuspectNotifier {
     if (options.notifySuspects) this.#sendTo(claimant, dead)
   }
 
-  /**
-   * Sends a dead message to a member that was removed from the table, in response to an outdated alive message. If the
-   * member is running, it refutes the dead message.
-   */
+  /** Sends a removed member a dead message about itself, so that it can refute if it is still running. */
   notifyRemoved({ node, peer }: Alive, incarnation: number): void {
     const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node, from: this.#context.node }
     this.#sendTo(peer, dead)
   }
 
   /**
-   * Corrects a peer that still gossips a departed member as alive, by sending it the member's leave. A peer that joined
-   * during the leave may have missed it, and would reject a new node with the same name.
+   * Tells a peer that a member has left, if the peer still gossips that member as alive. Otherwise the peer would
+   * reject a new node with the same name.
    */
   reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
     const { table, options } = this.#context
@@ -132,8 +122,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * If a member is not listed as alive, sends it the suspect or dead message about itself. This includes a member
-   * listed as left, because the leave may have come from its previous instance.
+   * Tells a member that this node lists it as suspect, dead or left, so that it can refute. Does nothing for a member
+   * listed as alive.
    */
   #sendState(row: Row): void {
     const { table, node: from } = this.#context

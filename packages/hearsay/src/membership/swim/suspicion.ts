@@ -11,10 +11,7 @@ export class Suspicion {
   checkTimer: TimerId = 0
   /** The timer for the poll of observers, or 0. */
   pollTimer: TimerId = 0
-  /**
-   * The time at which this node polls the observers, provided the suspicion has been confirmed. Infinite if no poll is
-   * planned, or the poll has already started.
-   */
+  /** When this node will ask the observers to vote on the suspect. Infinite if no vote is planned or it has started. */
   pollAt: number = Number.POSITIVE_INFINITY
   readonly #k: number
   readonly #minMs: number
@@ -26,7 +23,7 @@ export class Suspicion {
   #confirmations = 0
   #firstConfirmer: string | undefined
   #laterConfirmers: string[] | undefined
-  /** The first member that reported a refused connection. Only two reports are needed, so only two are stored. */
+  /** The first member that reported a refused connection. */
   #firstWitness: string | undefined
   #secondWitness: string | undefined
   #timeoutCapMs: number | undefined
@@ -70,8 +67,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns whether the suspect has refused connections from both `self` and a second member. If `others` is 0, `self`
-   * alone is enough.
+   * Returns whether the suspect has refused connections from `self` and from one more member. If `others` is 0, a
+   * refusal to `self` is enough.
    */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true

@@ -45,8 +45,8 @@ const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 /**
- * A roll call starts after `failures` failed probes in a row. Clusters of fewer than `minMembers` members have no roll
- * calls, because normal probes are just as fast there.
+ * When a roll call (a ping to all members) starts: after `failures` failed probes in a row, in a cluster of at least
+ * `minMembers` members.
  */
 const ROLL_CALL = { failures: 2, minMembers: 5 } as const
 /**
@@ -65,8 +65,8 @@ export interface SwimIdentity {
   /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
   /**
-   * Returns the milliseconds since the Unix epoch. The limits on counters such as incarnations rise with this time.
-   * Default: always 0.
+   * Returns the milliseconds since the Unix epoch. The highest valid incarnation, like other counter limits, rises with
+   * this time. Default: always 0.
    */
   readonly wallClock?: () => number
   /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
@@ -82,8 +82,8 @@ export interface SwimIdentity {
    */
   readonly areRecordsSigned?: boolean
   /**
-   * Returns whether a member is a hearsay node. While all members are hearsay nodes, the pause tolerance applies, and
-   * probes follow `wallClock`. Default: memberlist's rules always apply.
+   * Returns whether a member is a hearsay node. `pauseToleranceMs` and the shared probe order apply only while all
+   * members are hearsay nodes. Default: memberlist's rules always apply.
    */
   readonly isHearsay?: ((meta: Uint8Array) => boolean) | undefined
   /** Enables admission control. `secureRandom` returns a uint32 that other members cannot predict. Default: off. */
@@ -174,8 +174,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Whether this node was unknown to, or listed as dead by, the first peer that it contacted. Undefined before the
-   * first contact.
+   * Whether the first peer that this node contacted did not list it, or listed it as dead. Undefined before that
+   * contact.
    */
   get wasAbsent(): boolean | undefined {
     return this.#exchange.wasAbsent
@@ -237,8 +237,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Sets a listener for probes that arrive while this node knows no other member. The sender of such a probe still
-   * lists a previous instance of this node.
+   * Sets a listener for probes that arrive while this node knows no other member. This can happen after a restart, when
+   * other members still remember this node.
    */
   onProbedAlone(listener: (prober: PeerId) => void): void {
     this.#onProbedAlone = listener
@@ -268,7 +268,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.join(peer)
   }
 
-  /** Exchanges state with a member now, because gossip to it has been lost. */
+  /** Starts a full state exchange (a push-pull) with a member now. */
   syncWith(peer: PeerId): void {
     this.#exchange.syncWith(peer)
   }
@@ -338,8 +338,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Treats all members as unproven until they answer again. Call it after a very long pause, because this node may
-   * still list members that other nodes have long forgotten.
+   * Treats all members as unproven until they answer a ping again. Call it after a very long pause, when this node's
+   * member list may be outdated.
    */
   doubtMembers(): void {
     this.#admission?.forgetProofs()
@@ -368,8 +368,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Reverses the order of a join whenever `isNeeded` returns true: this node fetches the peer's member table before it
-   * sends its own. If the join is refused, the peer's table stays unchanged.
+   * Makes a join fetch the peer's member table first, whenever `isNeeded` returns true. This node sends its own table
+   * only afterwards, so a refused join leaves the peer's table unchanged.
    */
   askBeforeJoining(isNeeded: () => boolean): void {
     this.#exchange.asksFirst = isNeeded
@@ -508,8 +508,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Handles a pause of this node. Raises the health score, because any missed acks were this node's fault. After a long
-   * pause, also pings a few members to learn whether they have declared this node dead.
+   * Handles a pause of this node by worsening its health score. After a long pause, also pings a few members to learn
+   * whether they have declared this node dead.
    */
   #onLag(ms: number): void {
     const { options, table } = this.#context
@@ -552,8 +552,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Handles an observer's nack. If the suspect is now declared dead, tells the members directly, because gossip takes
-   * up to half a second to reach 1,000 members.
+   * Handles an observer's nack. If the nack completes a vote, tells the members directly that the suspect is dead,
+   * which is faster than gossip.
    */
   #onObserverNack(sequence: number): void {
     const row = this.#observers?.onNack(sequence)

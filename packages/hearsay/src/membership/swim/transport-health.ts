@@ -1,10 +1,7 @@
 import type { Channel, PeerId } from '../../core/env.ts'
 import type { TransportKind, TransportState, TransportStates } from '../../core/ports.ts'
 
-/**
- * After this many missed datagrams in a row, datagrams to a peer count as blocked. Even 10% packet loss rarely causes
- * so many misses.
- */
+/** Datagrams to a peer count as blocked after this many misses in a row. */
 const MAX_CONSECUTIVE_MISSES = 3
 /**
  * Once this many peers are unreachable by datagram, this node assumes that all peers are. Any successful datagram
@@ -13,21 +10,17 @@ const MAX_CONSECUTIVE_MISSES = 3
 const MAX_BLOCKED_PEERS = 2
 
 /**
- * Tracks whether datagrams and streams reach each peer, because firewalls often block only one of the two. Blocked
- * datagrams make a member look dead to part of the cluster. Blocked streams break joins and repairs, although probes
- * succeed. If only datagrams are blocked, packets are sent over a TCP connection.
+ * Tracks whether datagrams and streams reach each peer. A firewall often blocks only one of the two. If only datagrams
+ * are blocked, packets go over a TCP connection instead.
  */
 export class TransportHealth {
   /** One bit field per peer (see the constants below), to stay compact in large clusters. */
   readonly #flags = new Map<PeerId, number>()
-  /**
-   * Whether any transport has failed or any peer has opened a connection. Until then, packets go out as datagrams
-   * without a lookup of the peer's flags.
-   */
+  /** False until a transport fails or a peer opens a connection. While it is false, all packets go out as datagrams. */
   #mayNeedConnections = false
   /**
-   * The number of peers found unreachable by datagram since the last successful datagram. It starts one below the
-   * limit, so that at startup one blocked peer is enough.
+   * The number of peers that datagrams have failed to reach since a datagram last succeeded. It starts just below the
+   * limit, so at startup one blocked peer reaches the limit.
    */
   #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
@@ -72,7 +65,7 @@ export class TransportHealth {
     if (missed === MAX_CONSECUTIVE_MISSES && stateOf(flags, 'stream') !== 'down') this.observe(peer, 'datagram', false)
   }
 
-  /** Records a failed stream. The transport counts as down only if the peer then answers a datagram. */
+  /** Records a failed stream. Streams are marked as down only if the peer later answers a datagram. */
   onStreamFailure(peer: PeerId): void {
     this.#flags.set(peer, this.#flagsOf(peer) | STREAM_FAILED)
   }
@@ -120,7 +113,7 @@ const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
 const CONNECTION_UNSUPPORTED = 1 << 4
 /** A stream has failed since the last successful one. */
 const STREAM_FAILED = 1 << 5
-/** The peer has opened a connection to this node in place of datagrams, and no datagram probe has succeeded since. */
+/** The peer sends its packets over a connection that it opened. A successful datagram probe clears this flag. */
 const INBOUND_CONNECTION = 1 << 6
 /** The highest bits count consecutive missed datagrams. */
 const MISSED_SHIFT = 7

@@ -51,10 +51,7 @@ interface Range {
   max: number
 }
 
-/**
- * Returns the version range that all alive members support. It uses plain loops because it runs twice per push-pull,
- * over the whole table.
- */
+/** Returns the version range that all alive members support. Uses plain loops for speed. */
 function rangeOf(kind: string, first: number, local: readonly Versioned[], remote: readonly Versioned[]): Range {
   const range = { kind, currentIndex: first + 2, min: 0, max: 255 }
   for (const members of [local, remote]) {

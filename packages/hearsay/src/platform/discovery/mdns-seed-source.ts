@@ -13,12 +13,12 @@ import { discoveryError } from './discovery-error.ts'
 const RESPONSE_WINDOW_MS = 700
 /** The record TTL in seconds, as RFC 6762 recommends for host records. */
 const TTL_S = 120
-/** The maximum number of hosts whose responses to one query are accepted. Any host on the network can respond. */
+/** The maximum number of hosts that may respond to one query. Responses from further hosts are ignored. */
 const MAX_SENDERS = 256
 const MAX_SEEDS_PER_SENDER = 32
 /**
- * How long a node delays its response to a query. One response answers all queries that arrive during the delay, so
- * that nodes do not amplify a flood of queries.
+ * How long a node delays its response to a query. All queries in that time share one response, so a flood of queries is
+ * not amplified.
  */
 const RESPONSE_DELAY_MS = 100
 const WILDCARD_HOSTS = ['0.0.0.0', '::']
@@ -129,10 +129,7 @@ export class MdnsSeedSource implements SeedSource {
     socket.respond({ answers: [...answers], additionals: [address] })
   }
 
-  /**
-   * Returns the address that a response advertises, unless it is this node's own address. Each node advertises only one
-   * address.
-   */
+  /** Returns the address that a response advertises, unless it is this node's own address. */
   #seedIn({ answers = [], additionals = [] }: ResponsePacket): HostPort | undefined {
     const records: readonly Answer[] = [...answers, ...additionals]
     const service = records.find((record): record is SrvAnswer => record.type === 'SRV' && record.name === this.#name)

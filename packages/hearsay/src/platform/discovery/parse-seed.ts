@@ -65,10 +65,7 @@ export class SrvRecords implements SeedSource {
   }
 }
 
-/**
- * The size limit of a seed list. It is enough for a few thousand addresses, and protects memory if the path names a
- * huge file by mistake.
- */
+/** The size limit of a seed list. It is enough for a few thousand addresses. */
 const MAX_BYTES = 1 << 16
 
 /** Reads seeds from a file, one per line. */
@@ -104,8 +101,8 @@ const SOURCES: Readonly<Record<string, (rest: string, defaultPort: number) => Se
 }
 
 /**
- * Parses `srv:NAME`, `mdns:NAME`, `file:PATH` or `exec:COMMAND`, and returns `undefined` for any other seed. If only a
- * port follows the prefix, as in `file:7946`, the prefix is read as a host name.
+ * Parses `srv:NAME`, `mdns:NAME`, `file:PATH` or `exec:COMMAND`. Returns `undefined` for any other seed. A seed such as
+ * `file:7946` counts as a host name and a port.
  * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid command.
  */
 export function parseSeedSource(text: string, defaultPort: number): SeedSource | undefined {

@@ -16,8 +16,7 @@ import {
 import type { Gateway } from './gateway.ts'
 
 /**
- * The interval at which a watch checks that its etcd member still answers. Without the check, a frozen member would
- * look like one with no changes to report.
+ * How often a watch checks that its etcd member still answers. Silence alone could just mean that no key has changed.
  */
 const PROBE_INTERVAL_MS = 3000
 

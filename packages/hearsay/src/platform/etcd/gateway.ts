@@ -5,7 +5,7 @@ import { errorMessage, HearsayError } from 'hearsay-common'
 const CONNECT_TIMEOUT_MS = 1500
 const MAX_MESSAGE_BYTES = 134_217_728
 /**
- * The gRPC status codes with which etcd rejects a request without applying it: invalid argument, permission denied and
+ * The gRPC status codes that mean etcd did not apply a request: invalid argument, permission denied and
  * unauthenticated.
  */
 const REFUSALS: readonly unknown[] = [3, 7, 16]
@@ -86,10 +86,7 @@ export class Gateway {
     void this.#transport?.then(({ agent }) => agent.destroy())
   }
 
-  /**
-   * Sends a request once its connection is established. Any error before that point means that etcd has not applied the
-   * request.
-   */
+  /** Connects, and then sends a request. If connecting fails, etcd has certainly not applied the request. */
   async #send(path: string, body: string, signal: AbortSignal): Promise<IncomingMessage> {
     const isSecure = this.#url.protocol === 'https:'
     this.#transport ??= (isSecure ? import('node:https') : import('node:http')).then(({ Agent, request }) => ({

@@ -21,7 +21,7 @@ export interface ForwardOptions<Request = IncomingMessage> {
   readonly port?: number | string | undefined
   /**
    * How long to wait for a response to start after forwarding a request, in milliseconds. This includes the upload and
-   * all retries. The same limit applies to the wait for a key's handoff, and to each pause in the response. Default:
+   * all retries. It also limits each pause in the response, and the wait for a key to move to its new owner. Default:
    * 30000.
    */
   readonly timeoutMs?: number | undefined
@@ -50,18 +50,18 @@ interface Exchange {
 }
 
 /**
- * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. It is less than 5 s, because a
- * Node.js server closes idle connections after that time.
+ * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep it below 5 s, the idle
+ * timeout of a Node.js server.
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long a request keeps holding its key after the client has disconnected. It is less than 5 s, because the ring
- * evicts a key after that time.
+ * How long a request still holds its ring key after the client has disconnected. Keep it below 5 s, the ring's timeout
+ * for evicting a held key.
  */
 const ABORT_GRACE_MS = 4000
 /**
- * The number of attempts to find a member's port tag, about 2 s in total. A member can appear in the ring before its
- * tags arrive.
+ * How many times to look for a member's port tag (about 2 s in total). A member can appear in the ring before its tags
+ * arrive.
  */
 const MISSING_TAG_ATTEMPTS = 12
 
@@ -186,8 +186,8 @@ function forward({ ring, request }: Exchange, { name: member }: Member, hop: Hop
 }
 
 /**
- * Waits until the handler calls `response.end()`, for which there is no event. The handler may still change the key's
- * state after its client has disconnected.
+ * Polls until the handler has called `response.end()`, for at most `ABORT_GRACE_MS`. A handler can keep running after
+ * its client has disconnected.
  */
 async function handlerFinished(response: ServerResponse): Promise<void> {
   for (let waitedMs = 0; !response.writableEnded && waitedMs < ABORT_GRACE_MS; waitedMs += 50)

@@ -27,8 +27,8 @@ export interface Budget {
 }
 
 /**
- * Reads the hop count and the remaining time from a request's headers. The headers can only tighten the configured
- * limits, because a client can forge them.
+ * Reads the hop count and the remaining time from a request's headers. A client can forge these headers, so they never
+ * raise the configured limits.
  */
 export function readBudget({ headers }: IncomingMessage, maxTimeoutMs: number): Budget {
   const read = (name: string): number | undefined =>

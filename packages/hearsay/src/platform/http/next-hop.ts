@@ -4,8 +4,8 @@ import type { Member } from '../../node/api.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
 /**
- * How long a request waits for a key to move to its new owner. After this time, the request borrows the key from the
- * old owner. The request cannot just keep waiting, because the handler that delays the move may have sent it.
+ * How long a request waits for a key to move to its new owner. The request then borrows the key from the old owner. An
+ * unlimited wait could deadlock: a handler that holds the key may itself be waiting for this request.
  */
 const BORROW_AFTER_MS = 500
 
@@ -14,12 +14,12 @@ export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
   on(event: 'change', listener: (change: RingChange) => void): unknown
 }
 
-/** The last known members of each ring. All routes that use a ring share one entry and one listener. */
+/** The last known members of each ring. */
 const lastMembers = new WeakMap<Owners, readonly RingMember[]>()
 
 /**
- * Remembers a ring's members, so that requests can still be forwarded after the ring has closed. It also makes a
- * shutdown hand over the ring's keys before the HTTP server closes.
+ * Remembers a ring's members, so that requests can still be forwarded after the ring has closed. Also registers a
+ * shutdown step that hands the ring's keys to other members.
  * @throws {HearsayError} `ERR_CLOSED`
  */
 export function trackMembers(ring: Owners): void {
@@ -34,8 +34,8 @@ export function trackMembers(ring: Owners): void {
 }
 
 /**
- * If this node owns `key`, resolves with a hold on the key. Otherwise resolves with the member to forward to. Once the
- * ring has closed, that member is picked at random from the last known member list.
+ * Resolves with a hold on `key` if this node owns the key, or else with the member to forward to. If the ring has
+ * closed, it picks a random member.
  */
 export async function holdOrLocate(
   ring: Owners,

@@ -5,10 +5,7 @@ import { HearsayError } from 'hearsay-common'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
 
-/**
- * The connect timeout. It is long enough to survive one lost SYN. It is kept short because the key's owner may change
- * during the wait.
- */
+/** The connect timeout. It allows for one lost SYN. */
 const CONNECT_TIMEOUT_MS = 2000
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 
@@ -103,8 +100,8 @@ function lost(cause: unknown): HearsayError {
 }
 
 /**
- * An HTTP agent whose sockets can still read a response after a write has failed. This is needed when the owner rejects
- * an upload and closes the connection while the body is still being sent.
+ * An HTTP agent whose sockets can still read a response after a write has failed. A server may reject an upload and
+ * close the connection before the whole body is sent.
  */
 export class ProxyAgent extends Agent {
   override createConnection(options: TcpNetConnectOpts): Socket {

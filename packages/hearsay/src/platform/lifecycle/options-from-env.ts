@@ -20,11 +20,11 @@ import { STORM_DEFAULTS } from '../../transport/storm-api.ts'
 import { checkNodeOptions, type NodeOptions, TRANSPORTS } from '../options.ts'
 
 /**
- * Reads options for `createNode()` from the `HEARSAY_*` variables that also configure `hearsay agent`, such as
- * `HEARSAY_BIND`, `HEARSAY_JOIN` and `HEARSAY_KEY`. Any other `HEARSAY_*` variable causes a process warning.
+ * Reads options for `createNode()` from environment variables such as `HEARSAY_BIND`, `HEARSAY_JOIN` and `HEARSAY_KEY`.
+ * These are the variables that `hearsay agent` uses. An unknown `HEARSAY_*` variable causes a process warning.
  *
  * @param environment - Default: `process.env`. An empty variable counts as unset.
- * @returns Only the options that are set, so that your own defaults can precede them in an object literal.
+ * @returns Only the options that are set, so you can spread the result over your own defaults.
  * @throws {HearsayError} `ERR_BAD_OPTION`, with the name of the variable and the expected form.
  * @example
  * const node = await createNode({ bind: '127.0.0.1:0', ...optionsFromEnv() })

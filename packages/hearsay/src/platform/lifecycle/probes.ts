@@ -25,7 +25,7 @@ export interface Probes {
   readonly ready: () => Response
 }
 
-/** The part of a node that probes and a shutdown use. Every node has it. */
+/** The methods and properties of a node that health probes and the shutdown handler use. */
 export type ManagedNode = Pick<BaseNode, 'isClosed' | 'ready' | 'seedsTried' | 'members' | 'leave' | 'close'> & {
   once(event: 'close', listener: () => void): unknown
 }
@@ -36,8 +36,8 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 }
 
 /**
- * Creates the handlers for liveness and readiness probes. Both probes still pass during a partition or after a member
- * fails, because failing them would take all replicas out of service at once.
+ * Creates the handlers for liveness and readiness probes. A partition or another member's failure does not fail either
+ * probe. Otherwise, all replicas would go out of service at once.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

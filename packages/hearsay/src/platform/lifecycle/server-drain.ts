@@ -6,7 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 /** How long to wait for a busy client to send its next request, or to answer a WebSocket's closing handshake. */
 const CLIENT_GRACE_MS = 250
 const POLL_MS = 10
-/** The maximum number of event loop turns spent on emptying the accept queues. It is twice a queue's default length. */
+/** The maximum number of event loop turns spent on accepting queued connections. It is twice the default backlog. */
 const MAX_QUEUED = 1024
 const REQUEST_CHANNEL = 'http.server.request.start'
 
@@ -33,7 +33,7 @@ export class ServerDrain {
     for (const server of this.#servers) this.#watch(server)
   }
 
-  /** Adds the server of a running request, unless that server is already tracked. */
+  /** Starts tracking the server that received a request, unless it is already tracked. */
   adopt(request: IncomingMessage, response: ServerResponse): void {
     const server = Reflect.get(request.socket, 'server') as Server | undefined
     if (server === undefined || this.#servers.has(server)) return
@@ -85,8 +85,8 @@ export class ServerDrain {
   }
 
   /**
-   * Keeps `server.close()` from cutting off downloads. That method destroys idle connections, and Node.js considers a
-   * connection idle once `response.end()` is called, even if data is still being sent.
+   * Keeps `server.close()` from cutting off downloads. Node.js counts a connection as idle after `response.end()`, even
+   * if data is still being sent, and `close()` destroys idle connections.
    */
   #protectDownloads(server: Server & { closeIdleConnections?: () => void }): void {
     const closeIdle = server.closeIdleConnections?.bind(server)
@@ -99,10 +99,7 @@ export class ServerDrain {
       await sleep(POLL_MS)
   }
 
-  /**
-   * Waits until the servers have accepted all queued connections, because closing a server resets those that are still
-   * queued. Node.js accepts only one connection per event loop turn.
-   */
+  /** Waits until the servers have accepted all queued connections. Closing a server would reset them. */
   async #emptyAcceptQueues(signal: AbortSignal): Promise<void> {
     let accepted = 0
     const count = (): void => void accepted++
@@ -137,8 +134,8 @@ export class ServerDrain {
 }
 
 /**
- * Returns whether a response is a server-sent event stream. Such a response never ends, and its client reconnects. This
- * function also searches the serialized headers, because `getHeader()` misses headers set by `writeHead()`.
+ * Returns whether a response is a server-sent event stream. It also searches the serialized headers, because
+ * `getHeader()` misses headers set by `writeHead()`.
  */
 function isEventStream(response: ServerResponse): boolean {
   const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(response.getHeader('content-type'))}`

@@ -10,25 +10,16 @@ import type { NodeOptions } from '../options.ts'
 interface Slot {
   create: () => Promise<BaseNode>
   setup: (node: never) => unknown
-  /**
-   * The newest node. A new node is created as soon as the previous one has left, even if the previous `setup` is still
-   * running.
-   */
+  /** The newest node. */
   node?: Promise<BaseNode>
   /** The result of the newest setup. */
   current?: Promise<unknown>
-  /**
-   * Resolves `current` with the result of a newer `setup`, so that callers still awaiting `current` get the newer
-   * result.
-   */
+  /** Resolves the pending `current` promise with the result of a newer `setup`. */
   supersede?: (result: Promise<unknown>) => void
   hasFailed?: boolean
 }
 
-/**
- * The leave timeout during a hot reload. It is short, so that a peer that is also reloading does not delay this node's
- * restart.
- */
+/** The leave timeout during a hot reload. It is short, because peers may be reloading too and fail to answer. */
 const RELOAD_LEAVE_MS = 2000
 
 /**
@@ -39,8 +30,9 @@ const RELOAD_LEAVE_MS = 2000
  * and `setup`. Stop your own timers on the node's `close` event.
  *
  * @param setup - Opens the handles and registers the listeners of a new node. If it throws, that node leaves.
- * @returns A function that starts the node if necessary, and resolves with the result of the newest `setup`. Call it for
- *   each use, instead of keeping the result. It rejects as `createNode()` or `setup` does, and the next call tries again.
+ * @returns A function that starts the node if necessary, and resolves with the result of the newest `setup`. Call it
+ *   for each use, instead of keeping the result. It rejects if `createNode()` or `setup` fails, and the next call tries
+ *   again.
  * @example
  * const cluster = sharedNode({ bind: '127.0.0.1:0' }, (node) => ({ orders: node.topic('orders') }))
  * const { orders } = await cluster()

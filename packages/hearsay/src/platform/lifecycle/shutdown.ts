@@ -47,8 +47,8 @@ const PM2_KILL_TIMEOUT_MS = 1600
 const DUPLICATE_SIGNAL_MS = 1000
 const JOIN_WAIT_MS = 2000
 /**
- * The maximum number of errors reported during a shutdown. The limit prevents an endless loop if reporting itself
- * fails, as with a broken logger or standard error.
+ * The maximum number of errors reported during a shutdown. It prevents an endless loop if reporting an error causes
+ * another error.
  */
 const MAX_REPORTS = 100
 

@@ -75,10 +75,7 @@ let last: { readonly source?: Uint8Array; readonly buffer: ArrayBufferLike; read
   offset: 0,
 }
 
-/**
- * Stores records unchanged. When reading, it copies small records into a shared buffer, because an allocation costs
- * more than a read.
- */
+/** Stores records unchanged. Small records are read into a shared buffer, to save allocations. */
 export const recordEncoder = {
   encode: (record: Uint8Array): Uint8Array => record,
 

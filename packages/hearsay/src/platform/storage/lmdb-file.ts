@@ -9,7 +9,7 @@ import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
 import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 
-/** An open LMDB database. Records have string keys, and the entry for the layout version has a binary key. */
+/** An open LMDB database. All keys are strings, except for the binary key of the layout version. */
 export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 
 const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
@@ -18,7 +18,9 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   noSubdir: true,
   encoder: recordEncoder,
   keyEncoder,
-  /** Commits only after the flush, so that recovery does not depend on LMDB detecting a reboot. */
+  /**
+   * Finishes a commit only once it is flushed to disk. Otherwise, crash recovery would rely on LMDB detecting a reboot.
+   */
   overlappingSync: false,
   /** Each `batch` call is exactly one transaction. */
   eventTurnBatching: false,
@@ -28,8 +30,8 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
    */
   maxReaders: 1,
   /**
-   * Sets a large map size on 64-bit Linux, where it only reserves address space. This avoids remapping, because LMDB
-   * keeps each old map in resident memory. Other systems may lack the address space or extend the file.
+   * Starts with a large memory map, because LMDB keeps each outgrown map in memory. Only 64-bit Linux is safe: other
+   * systems may run out of address space or enlarge the file.
    */
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
@@ -37,10 +39,7 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
 /** The error code `MDB_READERS_FULL`. */
 const READERS_FULL = -30_790
 
-/**
- * Minimum free disk space. LMDB maps its file into memory, and touching a page that the disk cannot hold kills the
- * process.
- */
+/** The minimum free disk space. On a full disk, a write to LMDB's memory-mapped file can kill the process. */
 const MIN_FREE_BYTES = 1 << 16
 
 /**
@@ -103,8 +102,8 @@ function exists(path: string): Promise<boolean> {
 }
 
 /**
- * Creates the database under a temporary name, and then links it to `path`. This is needed because LMDB cannot open a
- * partly written file.
+ * Creates the database under a temporary name, and then links it to `path`. A crash therefore never leaves a partly
+ * written file at `path`.
  */
 async function create(lmdb: Lmdb, path: string): Promise<void> {
   const tempPath = `${path}-${randomUUID()}`
@@ -130,9 +129,9 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
 }
 
 /**
- * Reads the layout version, and throws `ERR_BUSY` if the database has another reader. It looks for readers both before
- * and after the read. The first check avoids a ten-second block in LMDB when a reader in another container has the same
- * pid. The second is needed because a lock file created by another program may allow several readers.
+ * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Keep both checks for readers. Without
+ * the first, LMDB blocks for ten seconds if a reader in another container has the same pid. Without the second, two
+ * processes could both succeed if the lock file allows several readers.
  */
 function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {

@@ -14,9 +14,9 @@ const OVERFLOW_REFERENCE = { page: 0, transaction: 8, pages: 16, bytes: 24 } as 
 const ID_BYTES = 8
 
 /**
- * Checks the layout version and the structure of an LMDB file with ordinary reads, and changes nothing. LMDB maps the
- * file into memory and trusts it, so a truncated file or a damaged page would kill the process with SIGBUS or SIGSEGV.
- * The contents of records are not checked here: each has its own checksum.
+ * Checks the layout version and the structure of an LMDB file, without mapping or changing the file. LMDB trusts the
+ * file, so a truncated file or a damaged page would crash the process. Records have their own checksums, and are not
+ * checked here.
  *
  * @throws {HearsayError} `ERR_CORRUPT` if the file is damaged; `ERR_BUSY` if another process is writing to it; the
  *   errors of {@link assertLayout}.
@@ -43,8 +43,8 @@ export function inUseError(path: string): HearsayError {
 }
 
 /**
- * Checks a file's layout version, and then its structure. The version comes first, because a valid file with another
- * layout could look damaged.
+ * Checks a file's layout version, and then its structure. In the opposite order, a file with another layout could be
+ * reported as damaged.
  */
 async function checkFile(pages: LmdbPages, path: string): Promise<void> {
   const layout = readLayout(pages)
@@ -72,7 +72,9 @@ function readLayout(pages: LmdbPages): number | undefined {
   return undefined
 }
 
-/** The pages at one height of a tree, in key order. The keys of page `i` lie between bounds `i` and `i + 1`. */
+/**
+ * The pages on one level of a B+tree, in key order. The keys of `pages[i]` lie between `bounds[i]` and `bounds[i + 1]`.
+ */
 interface Level {
   readonly pages: readonly number[]
   readonly bounds: readonly string[]
@@ -82,11 +84,9 @@ interface Level {
 class TreeCheck {
   readonly #file: LmdbPages
   readonly #tree: Tree
-  /**
-   * Indexed by page number. Holds 0 for an unused page, and otherwise the page's 1-based position in its tree level.
-   */
+  /** Maps each page number to the page's 1-based position in its tree level, or to 0 if the page is unused. */
   readonly #uses: Uint32Array
-  /** Indexed by offset in the current page: where the node at that offset ends, or 0 if no node starts there. */
+  /** Maps each B+tree node's start offset in the current page to its end offset. All other entries are 0. */
   readonly #nodeEnds: Uint32Array
   /** The first page of each large value, and its number of pages. */
   readonly #overflow = { pages: [] as number[], lengths: [] as number[] }
@@ -195,7 +195,7 @@ class TreeCheck {
     return count
   }
 
-  /** Checks that the keys from slot `first` on are in order, and within the page's bounds. */
+  /** Checks that a page's keys are sorted and within the page's bounds. Skips the keys before index `first`. */
   #checkKeys(number: number, page: DataView, first: number, { bounds }: Level, index: number): void {
     const count = page.getUint16(PAGE.lower, true) >> 1
     if (first === count) return
@@ -216,10 +216,7 @@ class TreeCheck {
     )
   }
 
-  /**
-   * Returns a node's key as a string. These strings sort in the same order as LMDB's keys, including the free list's
-   * keys, which are little-endian integers.
-   */
+  /** Returns a B+tree node's key as a string that sorts in LMDB's key order. */
   #keyOf(page: DataView, node: number): string {
     const key = Buffer.from(page.buffer, page.byteOffset + node + NODE.key, keyBytes(page, node))
     return (this.#tree.isFreeList ? Buffer.from(key).reverse() : key).toString('latin1')

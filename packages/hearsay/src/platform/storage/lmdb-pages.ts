@@ -22,17 +22,11 @@ const META = {
 } as const
 const META_BYTES = 160
 const TREE = { pageBytes: 0, flags: 4, depth: 6, entries: 32, root: 40 } as const
-/**
- * The tree flags that are validated. The mask covers the flags that affect how a tree is read or mapped, plus the
- * integer key flag that the free list uses.
- */
+/** The mask of the tree flags that are validated. */
 const TREE_FLAGS = 0x207f
 const INTEGER_KEYS = 0x08
 const MAX_DEPTH = 32
-/**
- * The largest map size that is accepted. It is far below a process's address space, so mapping the file cannot exhaust
- * that space.
- */
+/** The largest accepted size of the memory map. A much larger map could exhaust the process's address space. */
 const MAX_MAP_BYTES = 2 ** 44
 
 /** The maximum size of one read. */
@@ -136,8 +130,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads the first page in the sorted list `pages`. The same read also covers the following pages in the list, as long
-   * as they lie close together. Returns the numbers of the pages read.
+   * Reads the leading pages of the sorted list `pages` in a single read, stopping at a large gap or when `buffer` is
+   * full. Returns the numbers of the pages read.
    */
   async #readRun(pages: Float64Array, buffer: Uint8Array): Promise<Float64Array> {
     const start = (pages[0] ?? 0) * this.pageBytes
@@ -176,7 +170,7 @@ export class LmdbPages {
   }
 }
 
-/** Reads a uint64. Values from 2^53 are rounded, which is harmless because they are invalid everywhere. */
+/** Reads a uint64. Values above 2^53 are rounded, but no valid field is that large. */
 export function uint64(bytes: DataView, offset: number): number {
   return bytes.getUint32(offset, true) + 2 ** 32 * bytes.getUint32(offset + 4, true)
 }

@@ -16,8 +16,7 @@ export interface LmdbStorageOptions {
 }
 
 /**
- * The number of entries that an iteration reads ahead at first. Each further chunk is twice as long, up to the limits
- * below.
+ * The number of entries in the first chunk that an iteration reads. Each later chunk doubles in size, up to a limit.
  */
 const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
@@ -115,8 +114,8 @@ export class LmdbStorage implements RecordStorage {
   }
 
   /**
-   * Yields the committed entries. No cursor stays open across a `yield`, because an abandoned iterator would then hold
-   * the only reader slot forever.
+   * Yields the committed entries. It closes its cursor before each `yield`, so that an abandoned iterator cannot block
+   * other reads.
    */
   *#storedEntries(from: string, to: string | undefined): Generator<StorageEntry> {
     let start = from.slice(0, MAX_KEY_LENGTH + 1) // no key is long enough for the rest to matter

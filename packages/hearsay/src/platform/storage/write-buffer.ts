@@ -34,8 +34,8 @@ export class WriteBuffer {
   }
 
   /**
-   * Returns the entries of `older` with the buffered writes applied. `older` must be sorted, and cover the keys from
-   * `from` up to but excluding `to`.
+   * Returns the entries of `older` with the buffered writes applied. `older` must hold the sorted entries of the key
+   * range `[from, to)`.
    */
   overlay(older: Iterable<StorageEntry>, from: string, to: string | undefined): Iterable<StorageEntry> {
     return this.hasChanges ? this.#merge(older, from, to) : older

@@ -22,7 +22,7 @@ export interface AlertmanagerTransportOptions {
   /** Opens a TLS connection. The caller must destroy the connection if it fails, or when the node closes. */
   dial(to: PeerId, onReady: () => void): Socket
   onPacket(bytes: Uint8Array, from: PeerId): void
-  /** Called with an inbound connection whose remaining bytes are a memberlist stream. */
+  /** Called when an inbound connection switches from frames to a memberlist stream. */
   onStream(socket: Socket): void
   /** Called when a connection is closed because it carried an invalid frame. */
   onBadFrame(error: WireError, host: string): void

@@ -7,9 +7,9 @@ export interface Dot {
 }
 
 /**
- * A set of observed events: a version vector that allows any number of gaps (Almeida, Shoker, Baquero, "Delta state
- * replicated data types", JPDC 2018, section 7.2). Consecutive events are stored as one interval, so a replica without
- * gaps takes two numbers.
+ * A set of observed events. It is like a version vector, but a replica's sequence numbers may have gaps. Consecutive
+ * events are stored as one interval. See Almeida, Shoker, Baquero, "Delta state replicated data types", JPDC 2018,
+ * section 7.2.
  */
 export class CausalContext {
   readonly #runs = new Map<string, IntervalSet>()
@@ -81,10 +81,7 @@ export class CausalContext {
     }
   }
 
-  /**
-   * Writes one replica's intervals of events. It writes the number of intervals, and then two numbers per interval: the
-   * gap since the previous interval, and the interval's length.
-   */
+  /** Serializes one replica's events as a list of intervals. */
   writeRuns(replica: string, into: ByteWriter): void {
     const runs = this.#runs.get(replica) ?? new IntervalSet()
     into.integer(runs.count)

@@ -6,8 +6,8 @@ export interface HybridClockOptions {
   /** A uint32 that is unique to this clock, either assigned or random. */
   readonly node: number
   /**
-   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000. The default is
-   * not from the paper: synchronized clocks agree within a second, so a skew of over a minute should be reported.
+   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000, which is far
+   * more than synchronized clocks differ.
    */
   readonly maxAheadMs: number
 }
@@ -47,8 +47,8 @@ export class HybridClock {
 
   /**
    * Returns a timestamp that is later than both `seen` and this clock's previous timestamp. The previous timestamp is
-   * ignored if it is more than `maxAheadMs` ahead of the wall clock. A wall clock that was once wrong therefore affects
-   * only the keys written at that time.
+   * ignored if it is more than `maxAheadMs` in the future. This lets the clock recover after a wrong wall clock is
+   * corrected.
    */
   next(seen?: HybridTimestamp): HybridTimestamp {
     const wallMs = Math.min(this.#now(), MAX_CLOCK_MS)

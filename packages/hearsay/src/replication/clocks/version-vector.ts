@@ -4,9 +4,9 @@ import type { ByteReader, ByteWriter } from 'hearsay-common'
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 
 /**
- * Counts, for each replica, how many of its updates a piece of data includes. Comparing two vectors shows, without
- * clocks, whether two versions of the data conflict or one supersedes the other (Parker et al., "Detection of mutual
- * inconsistency in distributed systems", IEEE TSE 1983).
+ * Counts how many updates from each replica a piece of data includes. Comparing two vectors shows whether one version
+ * of the data is newer, or whether the versions conflict. See Parker et al., "Detection of mutual inconsistency in
+ * distributed systems", IEEE TSE 1983.
  *
  * @example
  * const ours = new VersionVector()

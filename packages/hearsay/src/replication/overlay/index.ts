@@ -7,10 +7,7 @@ import type { HyParViewMessage } from './protocol/hyparview/messages.ts'
 import type { HyParViewOptions } from './protocol/hyparview/options.ts'
 import { HYPARVIEW_PROTOCOL } from './protocol/hyparview/protocol.ts'
 
-/**
- * The overlay's HyParView options. The active view is large to keep broadcast trees shallow. With so many neighbors, a
- * random walk of three hops can reach any of 10,000 nodes.
- */
+/** The overlay's HyParView options. Each node has many neighbors, so that a broadcast needs few hops. */
 const OPTIONS: Partial<HyParViewOptions> = {
   activeSize: 24,
   passiveSize: 48,
@@ -23,8 +20,8 @@ const OPTIONS: Partial<HyParViewOptions> = {
 export type Overlay = MountedProtocol<OnDemandOverlay, NeighborEvent>
 
 /**
- * Maintains the HyParView overlay (Leitão, Pereira, Rodrigues, DSN 2007) that carries CRDT updates: a connected graph
- * in which each node has at most 24 neighbors.
+ * Maintains the overlay network that carries CRDT updates. Each node has at most 24 neighbors. The protocol is
+ * HyParView (Leitão, Pereira, Rodrigues, DSN 2007).
  */
 export function overlay(): Plugin<Overlay> {
   return {
@@ -39,10 +36,7 @@ export function overlay(): Plugin<Overlay> {
   }
 }
 
-/**
- * An overlay that stays silent until it is needed. It starts when this node needs it, or when another member of the
- * overlay contacts this node.
- */
+/** An overlay that sends nothing until this node activates it, or until another member of the overlay makes contact. */
 export class OnDemandOverlay extends HyParView {
   readonly #peers: ProtocolPeers
   #isActive = false

@@ -11,8 +11,8 @@ import { overlay } from './index.ts'
 export type TreeEvent = DeliveredEvent | NeighborEvent
 
 /**
- * The tree's Plumtree options. The tree retains few messages, and sends only the announcements that it needs to heal
- * itself. Missed messages are recovered by anti-entropy instead.
+ * The Plumtree options of the broadcast tree. Retention and announcements are minimal, because anti-entropy recovers
+ * missed messages.
  */
 const OPTIONS: Partial<PlumtreeOptions> = {
   channel: 'connection',
@@ -39,8 +39,8 @@ export function mountTree(
 }
 
 /**
- * A Plumtree that uses only the overlay neighbors that speak its protocol. It re-emits the `neighbor` events for those
- * neighbors.
+ * A Plumtree over the overlay's neighbors. It ignores neighbors that do not speak its protocol, and emits `neighbor`
+ * events for the rest.
  */
 export class OverlayTree extends Plumtree {
   readonly #env: Env<PlumtreeMessage, TreeEvent>

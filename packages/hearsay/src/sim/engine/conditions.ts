@@ -1,8 +1,8 @@
 import type { Undo } from '../network/network.ts'
 
 /**
- * The conditions of one kind that are active on a simulated machine, such as clock skews or CPU limits. Each has a
- * value, and can be undone separately.
+ * The active faults of one kind on a simulated machine, such as its CPU limits. Each fault has a numeric value, and can
+ * be undone separately.
  */
 export class Conditions {
   readonly #values = new Map<number, number>()

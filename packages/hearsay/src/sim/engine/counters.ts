@@ -26,8 +26,8 @@ export class Counters {
   streamsFailed = 0
   streamBytes = 0
   /**
-   * The number of messages sent, indexed by tag. A packet is counted, and so is each message in it. For the messages of
-   * a mounted protocol, use {@link sent}.
+   * The number of messages sent, indexed by tag. A packet of several messages counts under its own tag and under each
+   * message's tag. For a mounted protocol, use {@link sent}.
    */
   readonly byTag: number[] = new Array<number>(256).fill(0)
 
@@ -36,7 +36,7 @@ export class Counters {
     return this.datagramBytes + this.streamBytes
   }
 
-  /** Returns the number of sent messages of a mounted protocol that have any of the given tags. */
+  /** Returns how many messages a mounted protocol has sent with any of the given tags. */
   sent(protocol: Pick<Protocol, 'id'>, ...tags: readonly number[]): number {
     return tags.reduce((sum, tag) => sum + (this.byTag[envelopeTag(protocol, tag)] ?? 0), 0)
   }

@@ -87,7 +87,7 @@ export class Datagrams {
     return corrupting === undefined ? wire.decode(bytes) : wire.decodeCorrupted(bytes, corrupting)
   }
 
-  /** @param arriving - The decoded form of `sent`, or undefined if it cannot be decoded. */
+  /** @param arriving - The message as the receiver decodes it, or undefined if decoding fails. */
   #dispatch(
     from: number,
     to: PeerId,

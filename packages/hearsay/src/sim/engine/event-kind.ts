@@ -1,6 +1,6 @@
 /**
- * The kinds of event in the timing wheel. An entry's `kind` field holds one of these values in its low bits, and the
- * layer's timer kind in its high bits.
+ * The kinds of simulation event. They are stored in the low bits of a timing wheel entry's `kind`. For a timer, the
+ * high bits hold the timer's own kind.
  */
 export const EVENT = {
   /** A layer's timer fires. Owner: the node. Key: the layer's key. */
@@ -31,8 +31,8 @@ export const EVENT_MASK = 7
 /** Virtual ticks are microseconds. */
 export const TICKS_PER_MS = 1000
 /**
- * The offset (about 36 years) that is added to a paused node's timers so that they do not fire. Adding and subtracting
- * it causes no rounding error.
+ * A paused node's timers are postponed by this offset (about 36 years), so that they do not fire. Adding and
+ * subtracting the offset causes no rounding error.
  */
 export const PARKED = 0x4000000000000
 

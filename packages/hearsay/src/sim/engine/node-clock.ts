@@ -26,8 +26,8 @@ export class NodeClock {
   }
 
   /**
-   * Returns the virtual tick from which a new timer's delay is counted. This is `tick`, or the start of the pause if
-   * the node is paused.
+   * Returns the virtual tick at which a new timer starts counting. If the node is paused, this is the start of the
+   * pause.
    */
   base(tick: number): number {
     return this.#pausedAt ?? tick

@@ -1,4 +1,6 @@
-/** Numbers each sender's messages within a tick, so that every message gets its own random numbers. */
+/**
+ * Numbers each sender's messages within a tick. The number is part of the seed for the message's random delay and loss.
+ */
 export class SendOrdinals {
   /** Two numbers per sender: the tick of its last send, and how many messages it has sent in that tick. */
   #cells: Float64Array = new Float64Array(64)

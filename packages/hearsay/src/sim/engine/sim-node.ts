@@ -27,10 +27,7 @@ export interface NodeHost {
   read(node: SimNode, input: QueuedInput): void
 }
 
-/**
- * Input that waits in a node's queue. Input waits while the node is paused or busy, or while a fault holds back its
- * messages.
- */
+/** An input that is queued because its node is paused, busy or blocked by a fault. */
 export interface QueuedInput {
   readonly event: number
   readonly key: number
@@ -347,10 +344,7 @@ export class SimNode {
     this.#isReady = this.#state === 'up' && !this.#isWaking && !this.isBusy
   }
 
-  /**
-   * The node's active faults. They are allocated on first use, because most nodes in a large cluster never have a
-   * fault.
-   */
+  /** The node's active faults. The object is allocated on first use to save memory. */
   get #ownConditions(): NodeConditions {
     this.#conditions ??= {
       holds: new Conditions(() => this.#onHold()),

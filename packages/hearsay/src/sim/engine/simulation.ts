@@ -37,9 +37,7 @@ export class Simulation {
   readonly #streams: Streams
   readonly #nodes: SimNode[] = []
   readonly #host: NodeHost
-  /**
-   * The scheduled actions, indexed by id. An array with reused ids is faster than a Map, which would rehash constantly.
-   */
+  /** The scheduled actions, indexed by id. Ids are reused. */
   readonly #actions: ((() => void) | undefined)[] = []
   readonly #freeActionIds: number[] = []
   readonly #listeners: EventListener[] = []

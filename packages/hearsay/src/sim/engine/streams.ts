@@ -9,9 +9,8 @@ import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
 
 /**
- * Simulates TCP connections that each carry one request and an optional reply. Such an exchange has up to three phases
- * (legs): connect, request and reply. If a partition blocks a phase, its data is retransmitted until the dialer times
- * out.
+ * Simulates TCP exchanges. An exchange is one connection with one request and an optional reply. During a partition,
+ * data is retransmitted until the dialer times out.
  */
 export class Streams {
   readonly #world: World
@@ -45,7 +44,7 @@ export class Streams {
     else this.#reply(waiting, message)
   }
 
-  /** Handles the arrival of an exchange's current phase (leg), such as its request or reply. */
+  /** Handles the arrival of an exchange's connection attempt, request or reply. */
   arrive(id: number): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined) return
@@ -54,7 +53,7 @@ export class Streams {
     else this.#onReturn(exchange)
   }
 
-  /** Delivers the request or result of an exchange, which was queued because `node` was not ready to read. */
+  /** Delivers an exchange's queued request or result to `node`. */
   read(id: number, node: SimNode): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined || this.#discardIfAbandoned(exchange)) return
@@ -200,8 +199,8 @@ export class Streams {
   }
 
   /**
-   * Returns the exchange in which `to` is waiting for a reply from `node`. If there are several, returns the exchange
-   * that is being handled, or else the oldest.
+   * Returns the exchange in which `to` waits for a reply from `node`. Prefers the exchange that is being handled, and
+   * then the oldest.
    */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
     const pending = this.#pendingRequests.get(node.index)
@@ -287,10 +286,7 @@ export class Streams {
     return msToTicks(this.#world.network.streamDelay(from as PeerId, to as PeerId, this.#world.tick, ordinal))
   }
 
-  /**
-   * Returns how many ticks the sender's interface needs to transmit the exchange's current phase. A phase without a
-   * message has only a header.
-   */
+  /** Returns how many ticks the sender's network interface needs to transmit the exchange's current data. */
   #sendingTicks(exchange: Exchange, from: number): number {
     const size = exchange.leg === 'request' ? exchange.requestSize : exchange.leg === 'reply' ? exchange.replySize : 0
     return msToTicks(this.#world.network.sendingDelay(from as PeerId, this.#world.tick, size, 'stream'))
@@ -315,7 +311,7 @@ function expectsReply(message: StreamRequest): boolean {
   return message.expectsReply === true
 }
 
-/** When a node has this many unanswered requests, the node discards those that their dialers have abandoned. */
+/** When a node has this many unanswered requests, it discards the requests that the senders have abandoned. */
 const MAX_PENDING_REQUESTS = 32
 
 /** A phase of a stream exchange. Each leg is one simulation event. */
@@ -326,10 +322,7 @@ export interface Exchange {
   readonly id: number
   readonly from: number
   readonly to: number
-  /**
-   * The accepting node's process count when the connection was established. If the count has changed since, the node
-   * has restarted.
-   */
+  /** How many processes the accepting node had started at connection time. Used to detect a restart. */
   toProcess: number
   readonly request: Message
   readonly requestSize: number
@@ -339,7 +332,7 @@ export interface Exchange {
   sentTick: number
   /** Whether the dialer is still waiting for the outcome. */
   isOpen: boolean
-  /** Whether the current phase's data has reached the remote machine. The remote process may not have read it yet. */
+  /** Whether the data in flight has reached the remote machine. The remote process may not have read it yet. */
   isReceived: boolean
   /** The handle of the timeout event. */
   timeout: number

@@ -107,8 +107,7 @@ export class World {
   }
 
   /**
-   * Moves each of a node's timers and timeouts to the tick that `to` returns. Events for CPU work are not moved,
-   * because they do not depend on the node's clock.
+   * Reschedules each of a node's timers and timeouts at the tick that `to` returns. Events for CPU work are not moved.
    */
   moveAllOwned(node: number, to: (at: number) => number): void {
     for (const entry of this.timers.entriesOf(node)) {

@@ -3,10 +3,7 @@ import { msToTicks } from '../engine/event-kind.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Fault } from './fault.ts'
 
-/**
- * Returns a source of random uint32 values for one fault. The seed is derived from the fault itself and from `keys`, so
- * removing other faults from the schedule does not change the values.
- */
+/** Returns a source of random uint32 values for one fault. Other faults in the schedule do not affect the values. */
 export function faultRandom(sim: Simulation, fault: Fault, ...keys: readonly number[]): () => number {
   const seed = namedSeed(sim.seed, `${fault.kind} of ${firstNode(fault)}`)
   const rng = new Rng(deriveSeed(seed, msToTicks(fault.at), ...keys))

@@ -15,8 +15,8 @@ export interface Repetition {
 }
 
 /**
- * Delays a fault until the nodes have emitted the given numbers of events. Counting starts at the fault's `at` time and
- * covers all nodes, so a failure that ten nodes report counts ten times.
+ * Delays a fault until the nodes have emitted the given numbers of events. Counting starts at the fault's `at` time.
+ * Events from all nodes add up: if ten nodes report one failure, it counts ten times.
  */
 export interface Trigger {
   readonly joins?: number
@@ -87,8 +87,8 @@ export interface LatencyFault extends TimedFault {
 }
 
 /**
- * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. Nodes accept corrupt data
- * if no checksum detects it. A test can therefore expect the nodes to keep running, but not to converge.
+ * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. A node accepts corrupt
+ * data if no checksum detects it, so the cluster may never converge.
  */
 export interface CorruptionFault extends TimedFault {
   readonly kind: 'corruption'
@@ -129,8 +129,8 @@ export interface HoldFault extends TimedFault {
 }
 
 /**
- * Holds back each node's messages for a random period, like FoundationDB's swizzled clogging. Each hold starts in the
- * first half of the fault and ends in the second half.
+ * Holds back each node's messages for a random period. Each hold starts in the first half of the fault and ends in the
+ * second half. FoundationDB calls this swizzled clogging.
  */
 export interface SwizzleFault extends TimedFault {
   readonly kind: 'swizzle'

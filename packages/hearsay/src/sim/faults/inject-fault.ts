@@ -104,8 +104,8 @@ function nodesOf(sim: Simulation, indexes: readonly number[]): SimNode[] {
 function noop(): void {}
 
 /**
- * Holds and releases the messages of each node at independent random times, like FoundationDB's RandomClogging workload
- * with `swizzle`. Holds start uniformly in the first half of the duration and end uniformly in the second half.
+ * Holds each node's messages from a random time in the first half of the fault until a random time in the second half.
+ * Based on FoundationDB's RandomClogging workload with `swizzle`.
  *
  * @returns A function that releases all remaining holds.
  */

@@ -39,13 +39,13 @@ export interface RandomScheduleOptions {
   /** The fraction of faults that wait for suspicions, refutations or failures before they start. Default: 0. */
   readonly triggered?: number
   /**
-   * The fraction of untriggered faults that repeat. A fault repeats only if the schedule has enough time left. Default:
-   * 0.
+   * The fraction of faults that repeat, among those without a trigger. A fault repeats only if the schedule has enough
+   * time left. Default: 0.
    */
   readonly repeated?: number
 }
 
-/** The events that a random trigger can wait for. Each indicates that the cluster is handling a failure. */
+/** The kinds of event that a randomly generated fault can wait for. */
 const TRIGGER_COUNTERS = ['suspicions', 'refutations', 'deaths'] as const
 /** The maximum number of events that a random trigger waits for. */
 const MAX_TRIGGER_COUNT = 5

@@ -1,7 +1,6 @@
 /**
- * Generates the random numbers for one message by hashing the seed, the sender, the receiver, the tick and the
- * message's position within the tick. The numbers do not depend on other messages, nodes or faults. A failing run can
- * therefore be shrunk without changing the remaining messages.
+ * Generates the random numbers for one message from a hash of the seed, sender, receiver, tick and position within the
+ * tick. Removing a node or a fault from a run therefore does not change the numbers of other messages.
  */
 export class KeyedRandom {
   readonly #seedLow: number
@@ -24,7 +23,10 @@ export class KeyedRandom {
     this.#check = ends + time
   }
 
-  /** Returns a source of random uint32 values for the selected message. Each `number` gives an independent sequence. */
+  /**
+   * Returns a source of random uint32 values for the message last passed to `select()`. Each `number` gives an
+   * independent sequence.
+   */
   purpose(number: number): () => number {
     this.#state = mix(this.#message + Math.imul(number + 1, 0xc2b2ae3d)) ^ this.#check
     return this.#next

@@ -31,8 +31,8 @@ export function lossSampler(loss: Loss, seed: number, field = 'loss'): LossSampl
 }
 
 /**
- * The length of a time window, as a multiple of the mean cycle (one good period plus one bad period). Each window
- * starts in its own random state, so traffic and other faults cannot change when a loss burst happens.
+ * Loss bursts are generated separately for each window of time. A window lasts this many average cycles of one good and
+ * one bad period.
  */
 const CYCLES_PER_WINDOW = 32
 const TICKS_PER_MS = 1000

@@ -191,8 +191,8 @@ export class Network {
   }
 
   /**
-   * Returns the milliseconds until the data of one stream phase, such as the request, arrives. Each lost packet adds a
-   * retransmission timeout, and each timeout is twice as long as the previous one.
+   * Returns the delay of one transfer over a stream, in milliseconds. Each lost packet adds a retransmission timeout,
+   * which doubles each time.
    */
   streamDelay(from: PeerId, to: PeerId, tick: number, ordinal: number): number {
     this.#applyRules(from, to, 'stream', tick)
@@ -266,7 +266,10 @@ const REORDERING = 6
 const REORDERING_DELAY = 7
 /** The key from which the seed for burst loss is derived. */
 const BURSTS = 8
-/** Two ids for `KeyedRandom.purpose()`: one decides whether a datagram is corrupted, and one selects the bit. */
+/**
+ * The ids of two random sequences. The first decides whether a datagram is corrupted, and the second selects the bit to
+ * flip.
+ */
 const FIRST_CORRUPTION = [9, 10] as const
 const SECOND_CORRUPTION = [11, 12] as const
 

@@ -60,10 +60,7 @@ function entryOf(tick: number, kind: number, node: number, peer: number, tag: nu
   return { at: tick / 1000, kind: TRACE_KINDS[kind] as TraceKind, node, peer, tag, size }
 }
 
-/**
- * A rolling, non-cryptographic 64-bit hash of a run, held in two 32-bit words and mixed with rounds based on
- * MurmurHash3 and xxHash32.
- */
+/** A rolling, non-cryptographic 64-bit hash of a run. It is based on MurmurHash3 and xxHash32. */
 export class TraceHash {
   #high = 0x811c9dc5 | 0
   #low = 0x2545f491

@@ -104,8 +104,7 @@ async function measureAll(
 }
 
 /**
- * Returns the arguments for {@link ProgressBar.update}. Sweep points that an earlier run completed do not count toward
- * the rate.
+ * Returns the arguments for {@link ProgressBar.update}. The rate excludes sweep points that an earlier run completed.
  */
 export function describeProgress(
   { done, points, resumed }: SweepProgress,

@@ -50,7 +50,7 @@ function printHuman(output: Output, { experiment, claims, seconds }: FinishedExp
   output.line('')
 }
 
-/** Prints one table of claims per provenance, followed by the full text of each failed or missed claim. */
+/** Prints the claims in tables, grouped by provenance. Then prints the full text of each failed or missed claim. */
 export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim[]): void {
   for (const group of groupClaims(claims)) {
     output.line(`\n${pc.bold(group.title)}`)

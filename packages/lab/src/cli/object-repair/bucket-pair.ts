@@ -11,7 +11,7 @@ import { createKeyCheck, followUpOf, type Step, shortHash, stepOf } from './step
 export interface Side {
   readonly url: string
   readonly bucket: Bucket & {
-    /** The keys of the empty objects that only mark folders. The most recent listing skipped these objects. */
+    /** The keys of the folder markers (empty objects) that the last listing skipped. */
     readonly folderMarkers?: ReadonlySet<string>
     assertConditionalWrites?(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void>
   }
@@ -43,8 +43,8 @@ export interface PairOptions {
 type Member = Side & { readonly region: Region; readonly peer: string; readonly peerUrl: string }
 
 /**
- * Two buckets to repair. Each bucket acts as one region of the object-repair case study. Both regions run in this
- * process, and communicate over encrypted loopback sockets.
+ * Two buckets to repair. Each bucket is managed by a `Region` from the object-repair case study. Both run in this
+ * process and communicate over encrypted loopback sockets.
  */
 export class BucketPair implements AsyncDisposable {
   readonly #nodes: readonly HearsayNode[]
@@ -93,7 +93,7 @@ export class BucketPair implements AsyncDisposable {
   /**
    * Scans both buckets, and updates their indexes in memory only. Returns warnings, and the URLs of the buckets that
    * look wiped, restored or replaced.
-   * @param isAllowed - Returns true if the change with this id should not count toward a mass change.
+   * @param isAllowed - Returns true to exempt a change from the check for wiped, restored or replaced buckets.
    */
   async scan(
     isAllowed: (id: string) => boolean,

@@ -5,7 +5,7 @@ import { BucketPair, type PairOptions, type Problem, type Side, type Task } from
 import type { SavedPlan } from './state-folder.ts'
 import { type Step, shortHash } from './steps.ts'
 
-/** The fixed cost of one object in the progress bar, in bytes. It accounts for the time that the requests take. */
+/** Each object counts as this many extra bytes in the progress bar, to account for request latency. */
 const STEP_COST_BYTES = 100_000
 
 /** The steps that are shown for approval. */

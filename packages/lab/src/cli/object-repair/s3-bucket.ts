@@ -61,7 +61,7 @@ type Sdk = Pick<typeof import('@aws-sdk/client-s3'), 'S3'>
 
 /** A bucket on an S3-compatible server. */
 export class S3Bucket implements Bucket, Disposable {
-  /** The keys of the empty objects that only mark folders. The most recent listing skipped these objects. */
+  /** The keys of the folder markers (empty objects) that the last listing skipped. */
   readonly folderMarkers: Set<string> = new Set()
   readonly #client: S3
   readonly #location: Location
@@ -182,8 +182,7 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Checks that the server honors the conditional requests that a plan needs, because some servers ignore the
-   * conditions. The test uses a temporary object.
+   * Checks with a temporary object that the server honors conditional requests. Some servers ignore the conditions.
    * @throws CliError if the server carries out a request whose condition is false, or a write could hide an object
    */
   async assertConditionalWrites(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void> {
@@ -251,8 +250,8 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Throws if the object has changed, and otherwise returns an If-Match condition. The explicit check is needed because
-   * If-Match does not detect a change to the metadata alone.
+   * Returns an If-Match condition for the object. Throws if the object has changed, because If-Match misses changes to
+   * metadata.
    */
   async #ifUnchanged(object: ObjectInfo): Promise<{ readonly IfMatch: string }> {
     if (!isUnchanged(object, await this.stat(object.key))) throw new Error(CHANGED)

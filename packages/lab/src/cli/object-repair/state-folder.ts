@@ -48,10 +48,7 @@ const PLAN = v.object({
   doubtful: v.array(v.string()),
 })
 
-/**
- * The last plan that was shown. It holds the ids of its steps, and the scan options that are needed to compute those
- * steps again.
- */
+/** The last plan that was shown: its step ids, and the scan options needed to recompute the steps. */
 export interface SavedPlan {
   readonly id: string
   readonly steps: readonly string[]
@@ -65,8 +62,8 @@ export interface SavedPlan {
 /**
  * The files of `object-repair` for one pair of buckets.
  *
- * - `index.jsonl`: a snapshot of both indexes, followed by a line before and after each step. Both are in one file, so that
- *   neither can be older than the other.
+ * - `index.jsonl`: a snapshot of both indexes, followed by a line before and after each step. One file holds
+ *   everything, so that the parts cannot get out of sync.
  * - `checksums.jsonl`: a cache of the objects that were read since the snapshot.
  * - `plan.json`: the last plan that was shown.
  */

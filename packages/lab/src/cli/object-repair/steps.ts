@@ -4,10 +4,7 @@ import { type Action, conflictKeyOf, tagOf } from '../../studies/object-repair/v
 
 /** A change to one bucket, as the plan shows it. */
 export interface Step {
-  /**
-   * A hash of the change and of the object that the change displaces. If either differs later, the id differs too, so
-   * an earlier approval no longer applies.
-   */
+  /** A hash of the change and of the object that it replaces. If either changes, the step needs a new approval. */
   readonly id: string
   readonly kind: Action['kind']
   /** The URL of the bucket that changes. */
@@ -15,7 +12,7 @@ export interface Step {
   readonly key: string
   /** The size of the object that is written or deleted. */
   readonly bytes: number
-  /** For a conflict, the key under which the displaced object is kept. */
+  /** For a conflict, the key under which the losing object is kept. */
   readonly keptAs: string | undefined
 }
 
@@ -43,9 +40,8 @@ export function followUpOf(otherBucket: string, { kind, local }: Action): Step[]
 }
 
 /**
- * Returns a function that checks a step. The function returns the reason why the step is unsafe, or undefined if it is
- * safe. A step can be unsafe because some servers treat keys as file paths. For example, writing `a/b` to SeaweedFS
- * hides the object `a`, which then looks deleted.
+ * Returns a function that tells why a step is unsafe, or returns undefined for a safe step. Some servers treat keys as
+ * file paths. On SeaweedFS, for example, writing `a/b` hides the object `a`.
  *
  * @param keys - The keys in both buckets, including folder markers.
  */

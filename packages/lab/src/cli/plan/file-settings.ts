@@ -51,10 +51,7 @@ function simulated({
   }
 }
 
-/**
- * Rejects settings that the simulation would ignore, because the results would be misleading for a node with those
- * settings.
- */
+/** Rejects settings that the simulation does not model, because its results would be misleading. */
 function rejectUnsupported(file: string, options: AgentSettings): void {
   const keys = (Object.keys(FIXED) as (keyof typeof FIXED)[]).filter(
     (key) => options[key] !== undefined && options[key] !== FIXED[key],

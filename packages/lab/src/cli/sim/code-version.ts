@@ -23,10 +23,7 @@ export function codeVersion(): string {
   }
 }
 
-/**
- * Returns the root of the hearsay checkout that contains this module. Returns `undefined` for an installed package,
- * because any git repository around an installed package belongs to the user.
- */
+/** Returns the root of the hearsay git checkout that contains this module, or `undefined` for an installed package. */
 export function checkoutRoot(moduleUrl: string): string | undefined {
   return PATH_IN_CHECKOUT.test(moduleUrl) ? fileURLToPath(moduleUrl.replace(PATH_IN_CHECKOUT, '')) : undefined
 }

@@ -28,7 +28,7 @@ export interface SimReplayOptions {
   readonly json?: boolean
 }
 
-/** The run to replay. If the user gave only a seed, there is no recording to compare the replay with. */
+/** The run to replay. It has no recording if the user gave only a seed. */
 interface Source {
   readonly scenario: Scenario
   readonly replayFile?: ReplayFile

@@ -18,10 +18,7 @@ import { withProgress } from './with-progress.ts'
 
 const SUPPORTED = ['seed', 'json']
 
-/**
- * Runs a file that was exported from the playground, and prints the results that the playground shows when the run
- * ends. @throws CliError
- */
+/** Runs a file exported from the playground, and prints the playground's final results. @throws CliError */
 async function runPlaygroundFile(output: Output, run: Run, options: { readonly seed?: number }): Promise<void> {
   const flag = Object.keys(options).find((key) => !SUPPORTED.includes(key))
   if (flag !== undefined) {
@@ -83,8 +80,7 @@ function hasProtocol(value: unknown): boolean {
 }
 
 /**
- * Throws if a topic or store rejected all of its actions, because the run then tested nothing about that topic or
- * store.
+ * Throws if a topic or store rejected every action, which would leave it untested.
  * @throws CliError
  */
 function assertActionsAccepted({ deliveries }: ScenarioOutcome): void {

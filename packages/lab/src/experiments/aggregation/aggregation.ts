@@ -57,8 +57,8 @@ async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
 }
 
 /**
- * Runs push-sum, and returns the rounds needed to reach each error bound. Also returns `change`, the relative drift of
- * the total sum and weight, which should both stay constant.
+ * Runs push-sum, and returns the rounds needed to reach each error bound. `change` is the relative drift of the total
+ * sum and weight, ideally 0.
  */
 function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
   const random = createRandom(seed)
@@ -116,7 +116,7 @@ async function measureLayer(runner: SeriesRunner, method: AggregationOptions['me
   return { [`layer, ${method}, maximum error`]: error }
 }
 
-/** Returns the largest relative error of any node's count after the second epoch. */
+/** Returns the largest relative error in any node's estimate of the cluster size, after two epochs. */
 function layerError(seed: number, method: AggregationOptions['method']): number {
   const cluster = new AggregatingCluster({
     seed,

@@ -40,7 +40,7 @@ export class PushSumRounds {
     return worst
   }
 
-  /** The total of all nodes' sums and the total of all nodes' weights. Each total is divided by its initial value. */
+  /** The total of all nodes' sums and of all nodes' weights, each relative to its initial value. */
   get conserved(): readonly [sums: number, weights: number] {
     const n = this.#sums.length
     return [total(this.#sums) / n / this.#mean, total(this.#weights) / n]

@@ -3,7 +3,7 @@ import type { Claim, Experiment, Measurement, Measurements, RunContext } from '.
 import { yieldToEventLoop, minOf, meanOf } from '../measure.ts'
 import { StemNetwork } from './stem-network.ts'
 
-/** The network size for measuring stem lengths. It is large enough that few stems run into a loop. */
+/** The network size for measuring stem lengths. In a network this large, few stems form a loop. */
 const STEM_NODES = 2000
 const NODES = 300
 const OUTBOUND = 8
@@ -136,8 +136,8 @@ async function measureSpies(seed: number, context: RunContext): Promise<Record<s
 }
 
 /**
- * Sends one message from every node that is not in `excluded`, and returns the origin of each message. All messages are
- * sent within one minute, so almost no node changes its epoch meanwhile.
+ * Sends one message from every node that is not in `excluded`, and returns each message's origin. Sending takes under a
+ * minute, so almost all nodes stay in the same epoch.
  */
 async function sendOneEach(
   network: StemNetwork,
@@ -163,8 +163,8 @@ function scaledSize(nodes: number, { scale }: RunContext): number {
 /** How well an adversary identifies the senders of messages. */
 export interface Precision {
   /**
-   * The adversary's mean score over all senders. A sender scores 1/k if its message is among the k messages attributed
-   * to it, and 0 otherwise (Dandelion, SIGMETRICS 2017, section 2).
+   * How precisely the adversary identifies senders, averaged over all senders. If the adversary attributes k messages
+   * to a sender, the score is 1/k if one is correct, and otherwise 0 (Dandelion, SIGMETRICS 2017, section 2).
    */
   readonly precision: number
   /** The fraction of messages that are attributed to the correct sender. */

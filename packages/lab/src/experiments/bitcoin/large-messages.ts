@@ -37,10 +37,7 @@ export const largeMessages: Experiment = {
   run,
 }
 
-/**
- * Creates a claim that propagation slows down by the factor `published`. The claim allows ±10%, because propagation
- * never depends on latency alone or bandwidth alone.
- */
+/** Creates a claim that propagation slows down by the factor `published`, within ±10%. */
 function slowdownClaim(id: string, text: string, published: number): Claim {
   const band = { min: 0.9 * published, max: 1.1 * published }
   return { id, text, measure: id, published, provenance: 'formula', band, unit: 'times' }

@@ -53,7 +53,7 @@ export class StemNetwork {
   readonly stemHops: number[] = []
   /** The number of nodes that each message has reached. */
   readonly reached: number[] = []
-  /** For each message, the first honest node from which a spy received the message or its announcement. */
+  /** For each message, the first honest node that sent or announced the message to a spy. */
   readonly firstSeenFrom: (PeerId | undefined)[] = []
   readonly #options: StemNetworkOptions
   readonly #hash = memoizedSha256()
@@ -139,10 +139,7 @@ export class StemNetwork {
   }
 }
 
-/**
- * Makes the catch-up interval so long that no catch-up happens. This network loses no messages, so it needs no
- * catch-up.
- */
+/** Settings that effectively disable catch-up. This network loses no messages. */
 const NO_CATCH_UP = { catchUpMs: LONG_TIMEOUT_MS }
 
 /** A layer that discards every broadcast. */

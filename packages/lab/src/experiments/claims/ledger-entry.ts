@@ -9,7 +9,7 @@ export type CheckMethod = 'simulation' | 'loopback' | 'formula' | 'public record
 
 /** The result of a check, and the verdict that it implies. */
 export interface CheckResult {
-  /** The computed values, and the values that the statement requires. Each key is a name with a unit. */
+  /** The computed values, and the values needed for the statement to be true. Each key includes the unit. */
   readonly figures: Measurements
   /** The verdict that follows from the figures alone. It must match the verdict of the ledger entry. */
   readonly verdict: LedgerVerdict
@@ -33,8 +33,8 @@ export interface LedgerEntry {
   /** The line number in the notes. */
   readonly line: number
   /**
-   * The statement, paraphrased from the research notes. This project does not necessarily endorse it. Unverifiable
-   * figures are left out, so that nobody can cite the ledger as their source.
+   * The statement, paraphrased from the research notes. It may be wrong. Unverifiable figures are omitted, so that
+   * nobody cites them from here.
    */
   readonly statement: string
   readonly method: CheckMethod
@@ -50,9 +50,8 @@ export interface LedgerEntry {
   /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
   /**
-   * The case-study claim that tests this statement. If the verdict is `right` or `plausible`, the `studies` check
-   * requires the claim's measurement to be in its accepted range. If the verdict is `dubious` or `wrong`, the
-   * measurement must be outside that range. If the verdict is `unverifiable`, the claim is only informative.
+   * The case-study claim that tests this statement. The `studies` check requires the claim to hold for a `right` or
+   * `plausible` verdict, and to fail for `dubious` or `wrong`. It requires nothing for `unverifiable`.
    */
   readonly study?: { readonly name: string; readonly claim: string }
   readonly run?: LedgerCheck

@@ -15,8 +15,8 @@ import { theoryClaims } from './theory-claims.ts'
 import type { LedgerEntry } from './ledger-entry.ts'
 
 /**
- * An assessment of each statement in the research notes. This project started from those notes on gossip protocols,
- * which cite no sources.
+ * An assessment of each statement in the research notes, the unsourced text on gossip protocols that this project
+ * started from.
  */
 export const ledger: readonly LedgerEntry[] = [
   ...theoryClaims,

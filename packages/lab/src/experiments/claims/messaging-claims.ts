@@ -5,8 +5,7 @@ const DAILY_BILLIONS = 60
 const FESTIVAL_BILLIONS = 10
 
 /**
- * Checks whether the message volume on a festival day is at least `factor` times the ordinary volume, using the figures
- * in the research notes.
+ * Checks whether the research notes' figures show at least `factor` times the usual message volume on a festival day.
  */
 function festivalRun(factor: number): LedgerCheck {
   return {

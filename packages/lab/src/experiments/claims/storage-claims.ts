@@ -2,8 +2,8 @@ import { at, type LedgerCheck, type LedgerEntry } from './ledger-entry.ts'
 import { exactly } from './runs/figures.ts'
 
 /**
- * Computes the share of inconsistencies that a weekly repair reaches within a day. Each token range is repaired once
- * per cycle, so the wait is uniformly distributed.
+ * Computes the share of inconsistencies that a weekly repair fixes within a day. Assumes that the wait for repair is
+ * uniform over the week.
  */
 const repairCycleRun: LedgerCheck = {
   description: 'the share of inconsistencies that a weekly repair cycle reaches within a day',

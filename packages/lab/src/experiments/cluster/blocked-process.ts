@@ -7,31 +7,25 @@ import { type Gate, GatedEnv } from './gated-env.ts'
 export interface ThreadModel {
   /** Returns the thread that a timer wakes, or `undefined` if the timer has a dedicated thread. */
   readonly threadOf: (timerKind: number) => number | undefined
-  /**
-   * Returns whether a timer is a periodic tick. A thread handles its next tick only after finishing its current work.
-   */
+  /** Returns whether a timer is periodic. A blocked thread handles periodic timers after its other work. */
   readonly isTick: (timerKind: number) => boolean
   /**
-   * Returns the period in milliseconds of the ticker that drives a timer, or 0 if no ticker drives it. Each process's
-   * tickers start at a random phase.
+   * Returns the period of a timer's ticker in milliseconds, or 0 if it has no ticker. A ticker is a periodic clock with
+   * a random phase per process.
    */
   readonly tickerMs: (timerKind: number) => number
   /** The time that the reader thread needs per datagram, in milliseconds. */
   readonly readMs: number
-  /**
-   * The timeout of a stream, in milliseconds. The stream fails if its first bytes do not follow within this time after
-   * it is opened.
-   */
+  /** A stream fails if its first bytes are held back for longer than this many milliseconds. */
   readonly streamTimeoutMs: number
 }
 
 /**
- * A simulated multithreaded process that can be blocked. While its gate is closed, a thread blocks when it sends or
- * receives.
+ * A simulated multithreaded process that can be blocked. Between `close()` and `open()`, any thread that sends or
+ * receives blocks.
  *
- * A thread that sends blocks until the gate opens, which also delays the rest of its work. Timers of other threads keep
- * firing. A single reader thread handles datagrams sequentially, so a backlog takes time to drain, and closing the gate
- * again suspends the draining. Each stream has its own thread.
+ * Timers of unblocked threads keep firing. One thread reads all datagrams, so a backlog takes time to drain. Each
+ * stream has its own thread.
  */
 export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly inner: L
@@ -155,8 +149,5 @@ const STREAMED: ReadonlySet<number> = new Set([
   SWIM_TAGS.refusal,
 ])
 
-/**
- * The timer kind for the reader thread. It is too high to collide with a layer's timers, and differs from
- * `BusyProcess`'s kind.
- */
+/** The timer kind for the reader thread. It must differ from the timer kinds of layers and of `BusyProcess`. */
 const READ = 0xfffe

@@ -2,7 +2,7 @@ import type { MembershipEvent } from 'hearsay/core'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**
- * Records when each member is first reported, by any node, in an event of the given type. Call this before running the
+ * Records the first time that any node emits an event of the given type about each member. Call this before running the
  * cluster.
  *
  * @returns Virtual time in milliseconds by member index. The map fills as the cluster runs.

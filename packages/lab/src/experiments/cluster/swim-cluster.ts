@@ -19,10 +19,7 @@ import { GatedProcess } from './gated-process.ts'
 export interface SwimClusterOptions {
   readonly seed: number
   readonly size: number
-  /**
-   * Overrides of memberlist's LAN profile. Members follow memberlist's rules, unless the overrides set
-   * `pauseToleranceMs`.
-   */
+  /** Overrides of memberlist's LAN profile. Members behave like memberlist unless `pauseToleranceMs` is set. */
   readonly swim?: Partial<SwimOptions>
   /** Enables heartbeats in addition to probes. Disabled by default. */
   readonly accrual?: Partial<AccrualOptions>

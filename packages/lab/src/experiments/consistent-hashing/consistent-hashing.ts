@@ -4,7 +4,7 @@ import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { KargerRing } from './karger-ring.ts'
 
-/** The hash function, with the same key as go-maglev, so that go-maglev's tables can serve as test vectors. */
+/** The hash function. It uses go-maglev's key, so that results can be compared with go-maglev's tables. */
 const HASH = new SipHash(Uint8Array.of(0xbe, 0xba, 0xfe, 0xca, 0xef, 0xbe, 0xad, 0xde, 0, 0, 0, 0, 0, 0, 0, 0))
 
 /** The order in which a backend prefers the slots: `offset`, `offset + skip`, and so on. */
@@ -60,7 +60,7 @@ export function jumpHash(keyHigh: number, keyLow: number, buckets: number): numb
  * The standard deviation of a node's load on a hash ring, keyed by the number of points per node (Lamping and Veach).
  */
 const DEVIATIONS = { 1: 0.9979, 10: 0.3152, 100: 0.0997, 1000: 0.0316 }
-/** The overprovisioning in percent for 1,000 backends, by table size, from the Maglev paper. */
+/** The Maglev paper's results by table size: the extra capacity in percent that 1,000 backends need. */
 const TABLES = [
   { size: 65_537, karger: 29.7, rendezvous: 49.5, runs: 20 },
   { size: 655_373, karger: 10.3, rendezvous: 12.3, runs: 4 },

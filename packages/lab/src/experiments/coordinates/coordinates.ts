@@ -39,14 +39,11 @@ function errorsOf(
 
 const SEEDS = 100
 const RADIUS = 0.1
-/** The factor by which the median result of all seeds may exceed the reference value. It allows for sampling error. */
+/** The allowance for sampling error: a median result may be up to this many times its reference value. */
 const ALLOWANCE = 1.15
-/** The tolerance for the share of seeds that pass Serf's test. It is about three standard deviations. */
+/** How far hearsay's pass rate may fall below Serf's. This margin is about three standard deviations. */
 const SHARE_TOLERANCE = 0.15
-/**
- * The height bounds in Serf's circle test, as fractions of the radius: a minimum for the center node, and a maximum for
- * all other nodes.
- */
+/** Serf's circle test bounds each node's height. The bounds are fractions of the radius. */
 const [MIN_CENTER_HEIGHT, MAX_OTHER_HEIGHT] = [0.97, 0.03]
 
 /** The relative error of RTT estimates: the mean over all pairs, and the maximum. */
@@ -63,8 +60,8 @@ interface Trial {
   readonly truth: (random: () => number) => RttMatrix
   readonly bounds: Errors
   /**
-   * The results of Serf's own code over 2,000 seeds: the median errors, and the share of seeds that meet all bounds.
-   * See the README.
+   * The results of Serf's own code over 2,000 seeds (see the README). `passing` is the share of seeds that pass Serf's
+   * test.
    */
   readonly serf: Errors & { readonly passing: number }
 }

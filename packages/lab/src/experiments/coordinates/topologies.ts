@@ -23,9 +23,7 @@ export function split(nodes: number, near: number, far: number): RttMatrix {
   return rttMatrix(nodes, (i, j) => near + (isFirst(i) === isFirst(j) ? 0 : far))
 }
 
-/**
- * Returns the RTTs of nodes on a circle. Node 0 has a slow access link, so its coordinate must lie above the center.
- */
+/** Returns the RTTs of nodes on a circle. Node 0 is at the center, and has a slow access link. */
 export function circle(nodes: number, radius: number): RttMatrix {
   const angle = (node: number): number => (2 * Math.PI * node) / nodes
   return rttMatrix(nodes, (i, j) => radius * (i === 0 ? 2 : 2 * Math.sin((angle(j) - angle(i)) / 2)))

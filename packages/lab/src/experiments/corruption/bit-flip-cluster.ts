@@ -69,7 +69,9 @@ export class BitFlipCluster {
     return this.#corrupted.size
   }
 
-  /** Returns whether a node lists a nonexistent member, or holds state that the publishing member never announced. */
+  /**
+   * Returns whether a node lists a nonexistent member, or has incorrect state for the member that published the update.
+   */
   #isCorrupted(swim: Swim): boolean {
     const record = swim.find(nodeName(PUBLISHER))
     if (swim.memberCount !== this.#swims.length || record?.peer !== PUBLISHER || record.state !== 'alive') return true

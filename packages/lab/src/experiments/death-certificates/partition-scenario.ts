@@ -19,8 +19,8 @@ export interface PartitionScenario {
   readonly partitioned: number
   readonly partitionMs: number
   /**
-   * How many nodes outside the partitioned group keep their storage. The other outside nodes restart with empty storage
-   * before the partition heals. Default: all keep it.
+   * How many nodes on the deleting side keep their storage. The rest of that side restarts empty before the partition
+   * heals. Default: all keep their storage.
    */
   readonly retaining?: number
 }

@@ -11,8 +11,8 @@ const NODES = 100
 const SEEDS = 3
 const VALUES = 20
 /**
- * A network with constant latency. With jitter, heartbeats that are two rounds apart could arrive more than two seconds
- * apart, and the failure detector ignores such long intervals.
+ * A network without jitter. Jitter could stretch some heartbeat intervals past two seconds, and the failure detector
+ * would ignore those intervals.
  */
 const NETWORK: NetworkOptions = { latency: 1 }
 /** Time for the cluster to form and for the detectors to learn the heartbeat interval. */

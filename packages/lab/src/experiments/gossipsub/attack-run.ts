@@ -56,10 +56,7 @@ export const ATTACK_SETUP = {
 /** The mesh degrees used in the GossipSub v1.1 evaluation report. */
 const DEGREES = { d: 8, dLow: 6, dHigh: 12, dScore: 6, dOut: 2, dLazy: 12 }
 
-/**
- * The settings that make a Sybil graft every peer. Sybils still respect backoffs, because v1.1 penalizes violations.
- * v1.0 has no backoffs.
- */
+/** GossipSub settings that make a Sybil add every peer to its mesh. */
 const GREEDY = { d: 1000, dLow: 1000, dHigh: 1000, dScore: 0, dOut: 0, dontWantBytes: 0x40000000 }
 
 /** The score parameters used in the GossipSub v1.1 evaluation report. */

@@ -114,10 +114,7 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
 /** A run length that is enough for GossipSub v1.0 to fail. */
 const ONE_MINUTE = 60_000
 
-/**
- * Returns how close a run is to failing, where 1 or more is a failure. A run fails at 5% loss or a maximum delay of 6
- * s, and the result is the larger of the two ratios.
- */
+/** Returns how close a run is to failing; 1 or more is a failure. A run fails at 5% loss or a delay of 6 s. */
 function failureRatio({ deliveredShare, maxMs }: AttackRun): number {
   return Math.max((1 - deliveredShare) / 0.05, maxMs / 6000)
 }

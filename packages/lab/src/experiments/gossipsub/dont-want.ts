@@ -11,7 +11,7 @@ const SETUP = {
   everyMs: 4000,
   minLatencyMs: 45,
   maxLatencyMs: 130,
-  /** The speed of a home uplink, 25 Mbit/s. Sending 128 KiB takes 42 ms, which is less than the latency of any link. */
+  /** The speed of a home uplink: 25 Mbit/s. At this speed, sending 128 KiB takes less time than any link's latency. */
   bytesPerSecond: 3_125_000,
   largeBytes: 128 * 1024,
   smallBytes: 1000,

@@ -44,8 +44,8 @@ function around(value: number, tolerance: number): Band {
 }
 
 /**
- * Returns the accepted range of HyParView's reliability after `failed` percent of the nodes fail. The paper shows no
- * loss, but the range allows some, because a survivor is unreachable if no other survivor knows it.
+ * Returns the accepted range of HyParView's reliability after `failed` percent of the nodes fail. The range allows some
+ * loss, because a mass failure can leave a few survivors isolated.
  */
 function hyParViewBand(failed: number): Band {
   if (failed <= 80) return { min: 99.5, max: 100 }

@@ -11,26 +11,17 @@ import type { SettledOverlays } from './setup.ts'
 /** The number of messages that are averaged for each estimate of reliability. */
 const MESSAGES = 10
 const MESSAGES_BEFORE = 40
-/**
- * No test messages are sent while more than this share of links is dead, because reliability cannot have recovered yet.
- */
+/** While more than this share of links is dead, the overlay counts as unhealed and is not tested. */
 const MAX_DEAD_LINKS = 0.005
-/**
- * How far a cycle's first message may fall short of the target reliability, in percentage points. With a larger
- * shortfall, the mean of ten messages cannot reach the target.
- */
+/** A cycle counts as unhealed if its first message falls this many percentage points below the original reliability. */
 const MAX_SHORTFALL = 0.5
 /**
- * In a random graph of n nodes with a fan-out of 4, reliability has a standard deviation of this value divided by √n,
- * in percent.
+ * Divide this value by √n to get the standard deviation of reliability, in percent, for n nodes with a fan-out of 4.
  */
 const RELIABILITY_DEVIATION = 15
 /** The number of cycles after which the measurement gives up. */
 const MAX_CYCLES = 250
-/**
- * The maximum number of attempts at a run. Retries are needed because, when 90% of the nodes fail, one run in five
- * leaves a disconnected overlay that never heals.
- */
+/** How many times to try a run. A run is retried if its overlay never heals. */
 const MAX_ATTEMPTS = 4
 
 /** Returns Cyclon's reliability before any failure, in percent. */
@@ -42,9 +33,8 @@ export function cyclonBaseline(settled: SettledOverlays, { seed }: RunContext): 
 }
 
 /**
- * Returns how many cycles Cyclon needs to regain its reliability after a mass failure. A reliability within one
- * standard error of `before` counts as regained, because the result would otherwise be mostly noise when few nodes
- * survive.
+ * Returns how many cycles Cyclon needs to regain its reliability after a mass failure. To allow for noise, the
+ * reliability only has to come within one standard error of `before`.
  *
  * @param before - The reliability before the failure, in percent.
  * @throws The signal's reason if it is aborted.

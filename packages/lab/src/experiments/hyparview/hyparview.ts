@@ -8,20 +8,13 @@ import { type SettledOverlays, settle } from './setup.ts'
 const NODES = 10_000
 const MIN_NODES = 300
 /**
- * The base number of messages to send after a failure. The actual number is this value divided by the share of live
- * nodes. With fewer survivors, messages are cheaper to simulate and their results vary more.
+ * The base number of messages to send after a failure. It is scaled up as more nodes fail, because results vary more.
  */
 const FLOODS = 5
-/**
- * The base number of messages to send when at least `SCATTERED_FROM` percent of the nodes fail. After such a large
- * failure, some nodes have no live peers.
- */
+/** Replaces `FLOODS` when at least `SCATTERED_FROM` percent of the nodes fail. */
 const SCATTERED_FLOODS = 15
 const SCATTERED_FROM = 80
-/**
- * The number of messages to send with CyclonAcked. After half of the messages, every dead link has been tried and the
- * views stop changing.
- */
+/** The number of messages to send with CyclonAcked. It is twice as many as the views need to stop changing. */
 const ACKED_MESSAGES = 60
 const PAPER_MESSAGES = 1000
 
@@ -110,10 +103,7 @@ function plannedFailures(scale: number): FailureRun[] {
   ]
 }
 
-/**
- * The number of messages to send with Cyclon, keyed by the percentage of failed nodes. Higher percentages need more
- * samples, because some messages die out immediately.
- */
+/** The number of messages to send with Cyclon, keyed by the percentage of failed nodes. */
 const CYCLON_MESSAGES: Readonly<Record<number, number>> = {
   10: 30,
   20: 30,

@@ -11,10 +11,7 @@ export interface FailureRun {
   readonly messages: number
   /** Whether nodes are notified of broken connections to their neighbors. Default: true for HyParView. */
   readonly keepsConnections?: boolean
-  /**
-   * The number of messages to which the result is extrapolated. The unsent messages are assumed to perform like the
-   * last third of the sent messages.
-   */
+  /** If set, the result is an estimate for this many messages. See `extrapolatedMean`. */
   readonly extrapolateTo?: number
 }
 
@@ -45,8 +42,8 @@ export async function reliabilityAfter(
 }
 
 /**
- * Estimates the mean over `messages` messages. Messages that were not sent are assumed to perform like the last third
- * of `shares`.
+ * Estimates the mean of `messages` results from the shorter list `shares`. Each missing result is assumed to equal the
+ * mean of the last third of `shares`.
  */
 export function extrapolatedMean(shares: readonly number[], messages: number): Measurement {
   const last = meanOf(shares.slice(-Math.ceil(shares.length / 3)))

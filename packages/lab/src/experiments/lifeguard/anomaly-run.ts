@@ -32,8 +32,8 @@ const THREADS: Omit<ThreadModel, 'tickerMs'> = {
 }
 
 /**
- * How a member is blocked. `threads`: its threads stall when they send or receive, as memberlist's did in the paper.
- * `messages`: only its messages are held back, and its timeouts keep firing.
+ * How a member is blocked. With `threads`, the member's threads stall when they send or receive, as in the Lifeguard
+ * paper. With `messages`, the member's messages are held back, but its timers keep firing.
  */
 export type Blocking = 'threads' | 'messages'
 

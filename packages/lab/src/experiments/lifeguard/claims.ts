@@ -1,8 +1,6 @@
 import type { Claim } from '../experiment.ts'
 
-/**
- * Explains why most claims neither pass nor fail if they count only the false positives that healthy members report.
- */
+/** The note for claims that have too few samples to pass or fail. */
 const TOO_FEW =
   'in the paper only one false positive in 250 is reported by a healthy member; the reduced grid yields a handful, or one burst of a hundred, so their ratios are noise'
 

@@ -13,10 +13,7 @@ export interface CpuRun {
   readonly swim: Partial<SwimOptions>
 }
 
-/**
- * How often healthy members were declared dead. One count includes all reports, and the other only reports by healthy
- * members.
- */
+/** How often healthy members were declared dead. `atHealthy` counts only the declarations made by healthy members. */
 export interface CpuOutcome {
   readonly falsePositives: number
   readonly atHealthy: number

@@ -11,9 +11,8 @@ const MANY = 32
 const RUNS = 6
 const RUN_MS = 300_000
 /**
- * The time that a CPU-starved member needs per message. At 8.5 messages per second, the member keeps up with an idle
- * cluster, but not with a burst of gossip. The paper gives no rate, so the value was tuned: 110 ms causes no false
- * positives, and at 125 ms or more, 8 starved members sometimes overwhelm even Lifeguard.
+ * The time that a CPU-starved member needs per message. The paper gives no value, so this one was tuned. At 110 ms
+ * there are no false positives, and from 125 ms even Lifeguard is sometimes overwhelmed.
  */
 export const SERVICE_MS = 118
 

@@ -108,10 +108,7 @@ function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: nu
   }
 }
 
-/**
- * Checks the paper's ranking of the variants. Counts how many variants have fewer false positives than the next worse
- * variant in that ranking.
- */
+/** Counts the adjacent pairs of variants whose false positives rank in the same order as in the paper. */
 function order(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const inOrder = (names: readonly (typeof MAIN)[number][]): number => {
     const counts = names.map((name) => totals[name].falsePositives)
@@ -132,10 +129,7 @@ function sweepOf(totals: Readonly<Record<(typeof SWEEP)[number], Totals>>): Reco
   }
 }
 
-/**
- * Returns the median full detection latency for three values of alpha, each relative to plain SWIM, as in the paper's
- * figure.
- */
+/** Returns Lifeguard's median full detection latency at three values of alpha, as percentages of plain SWIM's. */
 async function fullLatencies(grid: GridRun, repeats: number): Promise<Record<string, Measurement>> {
   const swim = await medianFullLatency('swim', grid, repeats)
   return {

@@ -27,8 +27,8 @@ const ALPHA: Partial<SwimOptions> = { suspicionMult: 5, suspicionMaxTimeoutMult:
 
 const LIFEGUARD: Partial<SwimOptions> = { ...MEMBERLIST, ...ALPHA, ...PROBE, ...SUSPICION, ...BUDDY }
 /**
- * hearsay's variant: the paper's Lifeguard settings, but with hearsay's default pause tolerance. The tolerance is set
- * explicitly, because alpha 5 would imply a longer one.
+ * hearsay's variant: the paper's Lifeguard settings with hearsay's default pause tolerance. Without this override, the
+ * paper's suspicion multiplier would lengthen the tolerance.
  */
 const HEARSAY: Partial<SwimOptions> = { ...ALPHA, pauseToleranceMs: PROFILES.lan.pauseToleranceMs }
 

@@ -1,8 +1,8 @@
 import type { Band, Claim } from '../experiment.ts'
 
 /**
- * The messages per operation that flooding needs in theory, by topology: (2E − (n − 1)) / 2 for n nodes and E links.
- * Half of the operations are broadcasts.
+ * The theoretical messages per operation for flooding, by topology. A broadcast over n nodes and E links takes 2E − (n
+ * − 1) messages, and half of the operations are broadcasts.
  */
 const ORACLE = { grid: 28, line: 12, tree4: 12, total: 288 } as const
 /** Messages per operation, as measured in Maelstrom's guide. */
@@ -17,9 +17,8 @@ const EXPONENTIAL = { median: 229, '95 %': 431, '99 %': 520 } as const
 /** The relative tolerance for comparing message counts with `ORACLE`. */
 const ORACLE_SLACK = 0.03
 /**
- * The relative tolerance for comparing message counts with Maelstrom's guide. The share of broadcasts is random, with a
- * relative standard deviation of 1.3% over three runs. The tolerance is four standard deviations, plus 1.2% for the
- * final reads.
+ * How far message counts may differ from Maelstrom's guide, as a fraction. It allows 5.2% (four standard deviations)
+ * for the random number of broadcasts, and 1.2% for the final reads.
  */
 const PUBLISHED_SLACK = 0.065
 /** The tolerance for latency quantiles, which depend on the random timing of reads. */
@@ -111,9 +110,7 @@ function claim(id: string, text: string, subject: string, metric: string, band: 
   return { id, text, measure: measureName(subject, metric), published, unit, provenance: 'source', band }
 }
 
-/**
- * Creates a claim for one of hearsay's own goals. These goals follow from its two-hop design, not from a publication.
- */
+/** Creates a claim for one of hearsay's own design goals. */
 function ownClaim(id: string, text: string, subject: string, metric: string, band: Band): Claim {
   const unit = metric.startsWith('messages') ? 'messages' : 'ms'
   return { id, text, measure: measureName(subject, metric), unit, provenance: 'formula', band }

@@ -7,9 +7,8 @@ interface ValueHistory {
 }
 
 /**
- * Computes stable latencies as Maelstrom does with Jepsen's `set-full` checker. A value becomes known when its
- * broadcast is acknowledged or a read contains it. The stable latency is the time from that moment to the last read
- * that lacks the value. It is 0 if all later reads contain the value.
+ * Computes stable latencies as Maelstrom does with Jepsen's `set-full` checker. A value's stable latency is how long
+ * reads still miss the value after it is first acknowledged or read.
  */
 export class StableLatency {
   readonly #seen = new Map<number, ValueHistory>()
@@ -26,10 +25,7 @@ export class StableLatency {
     if (seen !== undefined) seen.knownAt ??= at
   }
 
-  /**
-   * Records a read that started at `began` and finished at `ended`, in milliseconds. A value in `values` counts as
-   * present at `ended`. Any other value counts as missing at `began`.
-   */
+  /** Records a read that returned `values`. `began` and `ended` are its start and end times, in milliseconds. */
   read(values: ReadonlySet<number>, began: number, ended: number): void {
     for (const [value, seen] of this.#seen) {
       if (values.has(value)) {

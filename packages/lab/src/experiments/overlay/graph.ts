@@ -28,10 +28,7 @@ export function distancesFrom(links: Links, start: number): ReadonlyMap<number, 
   return distances
 }
 
-/**
- * Returns the mean length of the shortest paths from a random sample of nodes to all reachable nodes. `sources` is the
- * sample size.
- */
+/** Returns the mean length of the shortest paths from `sources` random nodes to all reachable nodes. */
 export function meanPath(links: Links, sources: number, random: () => number): number {
   const nodes = [...links.keys()]
   let [sum, paths] = [0, 0]
@@ -53,8 +50,8 @@ export function toUndirected(links: Links): Links {
 }
 
 /**
- * Returns the mean clustering coefficient of an undirected graph. A node's coefficient is the share of pairs of its
- * neighbors that are linked to each other (Watts and Strogatz, Nature 393, 1998).
+ * Returns the mean clustering coefficient of an undirected graph (Watts and Strogatz, Nature 393, 1998). The
+ * coefficient is the probability that two neighbors of a node are linked to each other.
  */
 export function clustering(links: Links): number {
   let sum = 0

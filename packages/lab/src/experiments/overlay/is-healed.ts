@@ -1,8 +1,8 @@
 import type { OverlayNode, OverlayRun } from './overlay-run.ts'
 
 /**
- * A message counts as reaching everyone if it reaches this percentage of the live nodes. It is below 100 because a mass
- * failure leaves a few nodes without live peers, and the papers' figures cannot show so small a difference.
+ * A message counts as reaching everyone if it reaches this percentage of the live nodes. The margin allows for a few
+ * nodes that a mass failure has isolated.
  */
 const ALL_PERCENT = 99.5
 const MESSAGES = 3

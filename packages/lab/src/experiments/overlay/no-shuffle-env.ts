@@ -1,8 +1,6 @@
 import { type Env, type TimerId, WrappedEnv } from 'hearsay/core'
 
-/**
- * An `Env` that suppresses shuffles by ignoring timers of kind 0. HyParView and Cyclon both use that kind for shuffles.
- */
+/** An `Env` that suppresses the shuffles of HyParView and Cyclon by ignoring their shuffle timer (kind 0). */
 class NoShuffleEnv extends WrappedEnv {
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
     return kind === 0 ? NO_TIMER : super.setTimer(delayMs, kind, key)

@@ -30,7 +30,7 @@ export interface CyclonNode {
 /** Options for creating the nodes of an overlay. `views` holds the initial view of each node, by index. */
 interface NodePlan<O, V> {
   readonly overlay?: Partial<O>
-  /** Whether the nodes shuffle their views periodically. If false, the whole run counts as a single cycle. */
+  /** Whether the nodes shuffle their views periodically. */
   readonly hasCycles: boolean
   readonly gossip?: Partial<EagerPushOptions>
   readonly views?: readonly V[]

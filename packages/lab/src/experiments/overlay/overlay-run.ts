@@ -118,7 +118,7 @@ export class OverlayRun<N extends OverlayNode> {
     return (100 * reached) / this.#live.length
   }
 
-  /** The record of the message that is being broadcast right now. It is kept here until the message's id is known. */
+  /** The record of the current broadcast, until the gossip layer returns the message's id. */
   #starting: Delivery | undefined
 
   #onEvent(event: LayerEvent): void {

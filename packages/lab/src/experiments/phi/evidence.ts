@@ -14,8 +14,8 @@ const QUIET_MS = 300_000
 const MIN_QUIET_MS = 5000
 
 /**
- * The heartbeat settings to compare: no heartbeats, the defaults, and 2.5 times the default rate. A fourth variant uses
- * the default rate with the shortest pause that tolerates one lost heartbeat.
+ * The heartbeat settings to compare. `probes` has no heartbeats. `aggressive` has the shortest pause that tolerates one
+ * lost heartbeat.
  */
 const VARIANTS = {
   probes: undefined,
@@ -123,8 +123,8 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<M
 }
 
 /**
- * Averages the results within each cluster, and returns the mean of those averages. Crashes in the same cluster are not
- * independent samples, because the members' timers keep the same phases throughout.
+ * Returns the mean of the per-cluster means. Clusters serve as the samples, because crashes within one cluster are not
+ * independent.
  */
 function meanOfClusters(
   clusters: readonly (readonly DetectionTimes[])[],

@@ -16,8 +16,7 @@ export interface WanMoments {
 
 /**
  * Simulates heartbeats over a link with jittered send times, normally distributed delays and bursty loss (Gilbert's
- * model). There are both short and long loss bursts, because a single kind cannot reproduce both the measured mean and
- * the measured variance.
+ * model).
  */
 export class WanLink {
   sent = 0

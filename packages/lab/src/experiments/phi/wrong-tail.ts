@@ -92,10 +92,7 @@ function lowerTailPhi({ mean, deviation }: Pick<Stream, 'mean' | 'deviation'>, s
   return -log10UpperTail((mean - silence) / deviation)
 }
 
-/**
- * Returns whether `phi` reaches the threshold before the timeout. Polling starts when the next heartbeat is due,
- * because an earlier suspicion could not be caused by the crash.
- */
+/** Returns whether `phi` reaches the threshold between the time of the next expected heartbeat and the timeout. */
 function convicts(phi: (silence: number) => number, start: number): boolean {
   for (let silence = start; silence <= TIMEOUT_MS; silence += POLL_MS) if (phi(silence) >= THRESHOLD) return true
   return false

@@ -81,7 +81,7 @@ function bytesPerSecond(options: SwimOptions, { nodes, churnPerHour }: Condition
   )
 }
 
-/** A simulated result is assumed to be better than its estimate by at most this factor. */
+/** Settings are worth simulating if their estimate misses the targets by at most this factor. */
 const ESTIMATE_MARGIN = 1.5
 
 /** Returns whether the estimate is close enough to the targets to be worth simulating. */

@@ -1,28 +1,21 @@
 import { ln, randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { DynamicCluster } from './dynamic-cluster.ts'
 
-/**
- * How long a departed member's slot stays unused, so that traffic for the member dies down. memberlist gossips to dead
- * members for 30 s.
- */
+/** How long to wait before reusing a departed member's node index. memberlist gossips to dead members for 30 s. */
 const VACANT_MS = 60_000
 const MS_PER_HOUR = 3_600_000
 /** The delay before retrying a postponed join or departure. */
 const WAIT_MS = 1000
-/**
- * Churn always leaves at least this many settled members: one for a trial to crash, and one through which new members
- * can join.
- */
+/** Churn leaves at least this many established members. A trial needs one to crash, and one to accept joins. */
 const MIN_SETTLED = 2
 
-/** Returns how many spare slots to reserve for new members: twice the mean number of vacant slots, plus a margin. */
+/** Returns how many extra simulator nodes to reserve for members that join during churn. */
 export function spareSlots(perHour: number): number {
   return perHour === 0 ? 0 : Math.ceil((2 * perHour * VACANT_MS) / MS_PER_HOUR) + 8
 }
 
 /**
- * Replaces members as a Poisson process. Departures alternate between a graceful leave and a host failure, and are
- * postponed while too few members would remain.
+ * Replaces members at random times (a Poisson process). Departures alternate between graceful leaves and host failures.
  */
 export class Churn {
   readonly #cluster: DynamicCluster

@@ -7,8 +7,8 @@ import { ExperimentOptionError } from '../option-error.ts'
 export const MAX_PROBE_INTERVAL_MS = 5000
 
 /**
- * The minimum probe timeout, as a multiple of the mean latency. It covers two one-way trips at 1.5 times the mean, plus
- * a margin.
+ * The minimum probe timeout, as a multiple of the mean one-way latency. The slowest round trip takes three times the
+ * mean.
  */
 export const LATENCIES_PER_PROBE = 4
 
@@ -43,8 +43,8 @@ export interface Conditions {
   /** The mean one-way latency in milliseconds. Latencies are uniform between 0.5 and 1.5 times this value. */
   readonly latencyMs: number
   /**
-   * How many members depart and are replaced per hour, at random times. Departures alternate between graceful leaves
-   * and host failures. Churn requires at least three nodes, so that a member remains to detect the failure.
+   * How many members are replaced per hour, at random times. Departures alternate between graceful leaves and host
+   * failures. Churn requires at least three nodes.
    */
   readonly churnPerHour: number
 }

@@ -16,10 +16,7 @@ export interface DynamicClusterOptions extends ProcessOptions {
 export type DeathKind = 'process' | 'host'
 
 const JOIN_RETRY_MS = 2000
-/**
- * A new member is expected to receive events only after this time, because its peers must first learn that it has
- * joined.
- */
+/** How long a new member's peers need to learn that it has joined. */
 const SETTLED_MS = 1000
 
 /**
@@ -41,7 +38,7 @@ export class DynamicCluster {
   /** Reusable slots, oldest first. */
   readonly #free: number[] = []
   readonly #pendingEvents = new Set<PendingEvent>()
-  /** One key per false death of a live member. A key combines the member's slot, start time and incarnation. */
+  /** The false deaths so far. Each is identified by the member's node index, start time and incarnation. */
   readonly #falseDeaths = new Set<string>()
 
   /** Creates a cluster whose initial members all know each other. */
@@ -75,15 +72,12 @@ export class DynamicCluster {
     return this.#live
   }
 
-  /** The slots of the members that have been live for at least a second, so that their peers know them. */
+  /** The node indexes of the members that have been live for at least a second. Their peers already know them. */
   get settled(): readonly number[] {
     return this.#live.filter((slot) => this.#isSettled(slot))
   }
 
-  /**
-   * Starts waiting for every settled member other than `except` to emit a matching event. Members that depart are no
-   * longer waited for.
-   */
+  /** Starts waiting for each member in `settled`, other than `except`, to emit a matching event or depart. */
   expectEvent(matches: (event: SerfEvent) => boolean, except: number): PendingEvent {
     const pending = new PendingEvent(
       this.settled.filter((slot) => slot !== except),
@@ -106,7 +100,7 @@ export class DynamicCluster {
     this.processes.leave(slot)
   }
 
-  /** Joins a new member through `contact`. Returns `false` if no slot is free. */
+  /** Joins a new member through `contact`. Returns `false` if the simulator has no free node for it. */
   join(contact: number): boolean {
     const { nodes } = this.sim
     const slot = nodes.length < this.#slots ? nodes.length : this.#free.shift()
@@ -129,8 +123,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Returns whether a member has been live for at least a second. A death that is reported within the first second
-   * refers to the previous member with the same name.
+   * Returns whether a member has been live for at least a second. Until then, other members may still report the death
+   * of its previous process.
    */
   #isLiveAndSettled(slot: number): boolean {
     return this.#live.includes(slot) && this.#isSettled(slot)

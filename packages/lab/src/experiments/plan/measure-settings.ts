@@ -87,9 +87,8 @@ function performanceOf(trials: readonly TrialResult[]): Performance {
 }
 
 /**
- * Returns a quantile with a distribution-free 95 % confidence interval, from order statistics in the normal
- * approximation (David and Nagaraja, Order Statistics, 2003, 7.1). An end of the interval is infinite if there are too
- * few samples to bound it. For example, a dozen samples give no upper bound on the 99th percentile.
+ * Returns a quantile with a distribution-free 95 % confidence interval (David and Nagaraja, Order Statistics, 2003,
+ * 7.1). An end of the interval is infinite if there are too few samples.
  */
 export function quantileOf(values: readonly number[], fraction: number): Measurement {
   const n = values.length

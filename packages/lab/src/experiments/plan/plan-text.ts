@@ -70,7 +70,7 @@ export function performanceRows(performance: Performance, evaluated: readonly Ev
   })
 }
 
-/** Returns the legend for a report: one line for each kind of verdict or unknown bound that appears in it. */
+/** Returns a report's legend, which explains the verdicts and unknown bounds in that report. */
 export function legend(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[] {
   const verdicts = Object.entries(VERDICTS).filter(([name]) => evaluated.some(({ verdict }) => verdict === name))
   const hasUnknown = METRICS.some(([key]) => describe(performance[key]).includes('unknown'))

@@ -42,7 +42,7 @@ export interface Processes {
   readonly layers: readonly MembershipLayers[]
   /** Starts the initial members, and resolves once they know each other and have no updates to gossip. */
   form(): Promise<void>
-  /** Starts a member that knows no other members. `slot` must be a previously used slot or the next new one. */
+  /** Starts a member that knows no other members. `slot` is an existing node index, or the next unused index. */
   start(slot: number): void
   /** Makes one attempt to join through `contact`. */
   join(slot: number, contact: number): void
@@ -121,7 +121,7 @@ export function membershipLayers(
   }
 }
 
-/** The size of a default node's metadata. Only its instance id differs between nodes, so it compresses well. */
+/** The size of a default node's metadata. The metadata compresses well, because it is almost identical on all nodes. */
 const METADATA_BYTES = 35
 const INSTANCE_BYTES = 6
 

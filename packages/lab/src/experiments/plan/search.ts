@@ -203,7 +203,7 @@ function latest(tried: readonly Evaluation[]): Evaluation[] {
   return [...new Map(tried.map((item) => [item.settings, item])).values()]
 }
 
-/** Returns a function that scales an estimate by the mean ratio of simulated to estimated values. */
+/** Returns a function that corrects an estimate by the average error of the estimates that were already simulated. */
 function calibration(considered: readonly Candidate[], tried: readonly Evaluation[]): (expected: Estimate) => Estimate {
   const ratio = (select: (item: Estimate) => number, measured: (item: Performance) => number): number => {
     const ratios = latest(tried).map(({ settings, performance }) => {

@@ -69,8 +69,8 @@ const IDLE_CHURN_CHANGES = 4
 const MAX_IDLE_MS = 180_000
 
 /**
- * Returns the length of the idle phase in milliseconds. It is a whole number of push/pull periods, because push/pull
- * dominates the traffic and a partial period would skew the result.
+ * Returns how long a trial measures idle traffic, in milliseconds. The result is a whole number of push/pull periods,
+ * because a partial period would skew the measurement.
  */
 export function idlePhaseMs(options: SwimOptions, { nodes, churnPerHour }: Conditions): number {
   const { pushPullIntervalMs: interval } = options

@@ -11,10 +11,7 @@ const WARM_UP_MESSAGES = 5
  * A message that reaches less than this percentage of the live nodes is considered to have died out near its sender.
  */
 const SPREAD_PERCENT = 10
-/**
- * Short graft timeouts. They must be short because grafts repair a path one hop at a time, and each hop waits for a
- * timeout.
- */
+/** Short graft timeouts. They speed up tree repair, which waits for one timeout per hop. */
 const FAST_GRAFT = { graftTimeoutMs: 40, graftRetryMs: 20 }
 const FAST_REPAIR_MS = 1500
 /** The number of cycles after which the measurement gives up. */

@@ -96,8 +96,8 @@ async function measureFailures(
 }
 
 /**
- * Returns the expected message counts per broadcast, if every node sends on all links except the one on which the
- * message arrived.
+ * Returns the expected message counts per broadcast. Assumes that each node forwards to all neighbors except the
+ * sender.
  */
 function expected(views: SettledViews): { readonly eager: number; readonly control: number } {
   const ends = views.reduce((sum, { neighbors }) => sum + neighbors.length, 0)

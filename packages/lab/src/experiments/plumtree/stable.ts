@@ -16,8 +16,8 @@ export interface StableRun {
   readonly warmUp: number
   readonly counted: number
   /**
-   * If set, the tree is built before the measurement by broadcasting `messages` messages from random nodes. The
-   * broadcasts overlap: each starts when the previous one has traveled `hopsApart` hops.
+   * If set, overlapping broadcasts from random nodes build the tree before the measurement. Each broadcast starts when
+   * the previous one has traveled `hopsApart` hops.
    */
   readonly overlapping?: { readonly messages: number; readonly hopsApart: number }
 }

@@ -1,8 +1,8 @@
 import { randomInt } from 'hearsay-common'
 
 /**
- * Rapid's two thresholds on the number of failure reports about a process. The process is unstable once it has `low`
- * reports, and stable once it has `high`.
+ * Rapid's two thresholds for failure reports. Rapid calls a process unstable from `low` reports, and stable from
+ * `high`.
  */
 export interface Watermarks {
   readonly high: number
@@ -21,9 +21,8 @@ export interface ConflictSetup {
 }
 
 /**
- * Delivers all failure alerts to one process, and repeats this in many uniformly random orders. For each pair of
- * watermarks, returns the number of orders in which the process's first proposal omitted a failure. Section 8.2 of the
- * Rapid paper calls this a conflict.
+ * Delivers failure alerts in `orders` random orders, and counts the conflicts for each pair of watermarks. In a
+ * conflict, the receiver's first proposal omits a failed process (Rapid paper, section 8.2).
  *
  * A process proposes as soon as at least one failed process has `high` reports, and no failed process has between `low`
  * and `high` − 1 reports.
@@ -40,7 +39,7 @@ export function countConflicts(setup: ConflictSetup, orders: number, random: () 
   return detectors.map((detector) => detector.conflicts)
 }
 
-/** Delivers the alerts in one random order. It shuffles while delivering, which avoids a second pass. */
+/** Delivers the alerts in one random order. */
 function deliverAll(
   alerts: Uint8Array,
   reports: Uint8Array,

@@ -1,9 +1,6 @@
 import type { Watermarks } from './conflicts.ts'
 
-/**
- * Returns the exact probability that a process's first proposal omits a failure. It uses a memoized recursion over how
- * many processes have 0 reports, 1 report, and so on.
- */
+/** Returns the exact probability that Rapid's first proposal omits a failed process. */
 export function exactConflicts(failures: number, observers: number, { high, low }: Watermarks): number {
   const cache = new Map<string, number>()
 

@@ -4,8 +4,7 @@ import { CodedSymbols, DifferenceDecoder } from 'hearsay-extras/unstable'
 import { RandomItems } from './random-items.ts'
 
 /**
- * For a large set difference, the number of coded symbols is measured in steps. Each step is the size of the difference
- * divided by this value.
+ * To save time, coded symbols are added in batches. The batch size is the number of differing items divided by this.
  */
 const STEPS = 2000
 

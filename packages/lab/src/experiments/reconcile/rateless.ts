@@ -11,7 +11,7 @@ interface Overhead {
   readonly difference: number
   readonly runs: number
   readonly published: number
-  /** The tolerance for sampling error. It covers both this run and the pilot's 500 runs. */
+  /** The tolerance for sampling error in both the measured value and the reference value. */
   readonly tolerance: number
 }
 

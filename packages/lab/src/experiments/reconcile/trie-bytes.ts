@@ -20,8 +20,7 @@ export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
 interface Sides {
   readonly ours: ItemSet
   /**
-   * The index ranges of the tree node's children in the local set. The array holds each child's start index, followed
-   * by the last child's end index.
+   * Where the tree node's children lie in the local set. Child i spans from `ourBounds[i]` up to `ourBounds[i + 1]`.
    */
   readonly ourBounds: readonly number[]
   readonly theirs: ItemSet

@@ -9,7 +9,7 @@ import { formatNumber } from '../format-number.ts'
 
 use([BarChart, LineChart, ScatterChart, GridComponent, LegendComponent, MarkLineComponent, TitleComponent, SVGRenderer])
 
-/** The text color: a variable of the report's style sheet, with the light scheme's value as the fallback. */
+/** The text color: a CSS variable that falls back to the light theme's color. */
 const TEXT = 'var(--text, #1a2230)'
 const QUIET = 'var(--quiet, #566072)'
 const LINE = 'var(--line, #d5dae2)'

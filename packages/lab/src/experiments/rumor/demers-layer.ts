@@ -12,8 +12,7 @@ import {
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
 /**
- * The standard deviations of one run's results, estimated from 1,500 runs of the `population` model. The `runs` field
- * is not a deviation: it is the number of runs that this experiment makes.
+ * The standard deviations of a run's results, estimated with the `population` model. `runs` is how many runs to make.
  */
 interface Deviations {
   readonly residue: number
@@ -85,10 +84,7 @@ function errorsOf(id: string, residue: string): DemersErrors {
   }
 }
 
-/**
- * Creates the claim that each site receives the payload only once. This improves on the paper, which sends the payload
- * with every transmission.
- */
+/** Creates the claim that each site receives the payload only once. */
 function payloadsClaim(id: string): Claim {
   return {
     id: `${id}-payloads`,

@@ -26,9 +26,9 @@ const LOSS = 0.2
 const LOSSY_COUNTER = 3
 const LIMITED_NODES = 10_000
 const LIMITED_RUNS = 4
-/** The age limit for rumors. It is so high that it only stops nodes that would otherwise spread a rumor forever. */
+/** The maximum age of a rumor. It is only a safeguard against nodes that never stop spreading. */
 const NO_CUT_OFF = 150 // in cycles
-/** The number of runs that look for a node that never stops spreading. About one run in twelve has such a node. */
+/** How many runs to make in search of a node that never stops spreading. About one run in twelve has such a node. */
 const ENDLESS_RUNS = 60
 
 /** Measures the median-counter rule of Karp et al. with the production rumor layer. */

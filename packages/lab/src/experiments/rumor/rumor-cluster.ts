@@ -25,10 +25,7 @@ export interface RumorPlan {
   readonly lostCalls?: number
   /** Default: a uniform choice among all other nodes. */
   readonly sampler?: SamplerFactory
-  /**
-   * Called for every received message. An argument says whether the node accepted the message, or rejected it for
-   * exceeding the node's call limit.
-   */
+  /** Called for every received message. */
   readonly watch?: ReceiveListener
   /** The latency of each message, at most 20 ms. Default: uniform from 5 to 20 ms, so that arrival order is random. */
   readonly latency?: Latency
@@ -62,10 +59,7 @@ const MAX_LATENCY_MS = 20
  * cycle.
  */
 const LATENCY = { kind: 'uniform', minMs: 5, maxMs: MAX_LATENCY_MS } as const
-/**
- * The point within a cycle at which a rumor starts, as a fraction of the cycle. All of the cycle's messages have
- * arrived by that point.
- */
+/** When a rumor starts, as a fraction of a cycle. By then, all messages sent in that cycle have arrived. */
 const START_PHASE = 0.9
 const MAX_CYCLES = 5000
 /** A placeholder for the id of the rumor that is being created. */

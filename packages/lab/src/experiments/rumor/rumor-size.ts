@@ -1,9 +1,6 @@
 import { RUMOR_TAGS, type RumorMessage } from 'hearsay-extras/unstable'
 
-/**
- * Returns the nominal size of a rumor message in bytes. The header counts as 8 bytes and each id as 9. Each rumor adds
- * its payload, and 5 bytes for its hops, age and counter.
- */
+/** Returns the approximate size of a rumor message in bytes. */
 export function rumorSize(message: RumorMessage): number {
   if (message.tag === RUMOR_TAGS.feedback) {
     return HEADER_BYTES + ID_BYTES * (message.needed.length + message.redundant.length + message.requested.length)

@@ -5,9 +5,8 @@ import type { SamplerFactory } from './rumor-cluster.ts'
 import type { SiteMap } from './two-continents.ts'
 
 /**
- * Returns the weight of each site as seen from `self`, using the sorted-list distribution of Demers et al. (section
- * 3.1). A site at distance d has the weight [Q(d−1)^(1−a) − Q(d)^(1−a)] / [Q(d) − Q(d−1)], where Q(d) is the number of
- * sites within distance d, plus one to avoid the singularity at 0. The weight of `self` is 0.
+ * Returns the weight of each site when `self` selects a peer. Uses the sorted-list distribution of Demers et al.
+ * (section 3.1), in which nearer sites weigh more. The weight of `self` is 0.
  */
 export function sortedListWeights(map: SiteMap, self: number, a: number): number[] {
   const distances = Array.from({ length: map.sites }, (_, other) => map.distance(self, other))

@@ -1,7 +1,9 @@
 import type { Rumor, RumorMessage } from 'hearsay-extras/unstable'
 import type { Layer, LayerEvent, PeerId } from 'hearsay/core'
 
-/** Called for every received message. `isAccepted` is false for a call that exceeded the node's limit for the cycle. */
+/**
+ * Called for every received message. `isAccepted` is false if the receiver had reached its limit of calls per cycle.
+ */
 export type ReceiveListener = (from: PeerId, to: PeerId, message: RumorMessage, isAccepted: boolean) => void
 
 /** Wraps a rumor layer and reports every message that it receives. */

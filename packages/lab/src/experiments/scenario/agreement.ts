@@ -9,10 +9,7 @@ export interface ObservedCluster {
 
 /** Options for {@link AgreementChecker}. */
 export interface AgreementOptions {
-  /**
-   * Returns true if the node is already known to have the correct status for every member. The check then skips the
-   * node, which saves time in large clusters.
-   */
+  /** Returns true if the node's membership view is known to be correct and need not be checked. */
   readonly canSkip?: (node: SimNode) => boolean
   /** The names of the members that were replaced, and therefore no longer run on any machine. */
   readonly replaced?: readonly string[]
@@ -28,8 +25,8 @@ export class AgreementChecker {
   readonly #cluster: ObservedCluster
   readonly #options: AgreementOptions
   /**
-   * The most recent mistake: a node, and the member whose status the node had wrong. This pair is checked first,
-   * because the mistake has usually not been corrected yet.
+   * The node and member of the last incorrect status. The next check starts with this pair, which is probably still
+   * wrong.
    */
   #last: readonly [SimNode, Subject] | undefined
 

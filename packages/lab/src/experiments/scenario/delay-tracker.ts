@@ -29,8 +29,8 @@ export class DelayTracker<K> {
   #count = 0
 
   /**
-   * Starts waiting for nodes to learn of the item `key`. `isWaiting` has a 1 for each of those nodes; the tracker keeps
-   * and modifies the array.
+   * Starts waiting for nodes to learn of the item `key`. `isWaiting` has a 1 for each of those nodes. The tracker
+   * modifies that array.
    */
   expect(key: K, at: number, isWaiting: Uint8Array): void {
     const waiting = isWaiting.reduce((sum, flag) => sum + flag, 0)

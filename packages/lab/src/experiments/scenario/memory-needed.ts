@@ -4,14 +4,14 @@ import type { Scenario } from './scenario.ts'
 /** The memory needed regardless of cluster size: the program, the recorded member events and V8's young generation. */
 const BASE_BYTES = 100 * 2 ** 20
 /**
- * The peak memory per default node. The peak occurs while all members are joining. Runs with 100 and 200 nodes used 350
- * kB per node and 1,470 bytes per pair of nodes. The constants add headroom for the garbage collector.
+ * The peak memory per default node, including headroom for the garbage collector. Runs with 100 and 200 nodes used 350
+ * kB per node, plus 1,470 bytes per pair of nodes.
  */
 const NODE_BYTES = 400_000
 const PAIR_BYTES = 1600
 /**
- * The memory costs when nodes share their member tables: per node, per member that a node has probed, and per member
- * that a fault affects. Runs with 500 to 3,000 nodes, with and without faults, used at most 70 % of this estimate.
+ * The memory costs of a SWIM-only node: a base cost, plus costs per probed member and per faulty member. Runs with 500
+ * to 3,000 nodes used at most 70 % of this estimate.
  */
 const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 700 }
 

@@ -23,7 +23,7 @@ export interface LoadedOptions {
 export interface Staleness {
   /** The age of the oldest update that some node is missing, in milliseconds. */
   readonly maxMs: number
-  /** The average number of participants from which a node is still missing updates. */
+  /** How many participants' updates a node has not fully received, on average. */
   readonly participants: number
   /** The mean number of outdated mappings per node. */
   readonly mappings: number

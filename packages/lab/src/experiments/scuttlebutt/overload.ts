@@ -15,14 +15,11 @@ export const MTU_BYTES = 1398
 /** The number of updates that fit into MTU_BYTES without any overhead. */
 export const MTU_UPDATES: number = Math.floor(MTU_BYTES / 22)
 /**
- * The timeline in virtual seconds. The cluster first settles for `settle` seconds, and the other times count from the
- * end of settling. The overload lasts from `begin` to `end`, and the run stops at `over`.
+ * The timeline in virtual seconds, counted from the end of a `settle`-second warm-up. The overload lasts from `begin`
+ * to `end`, and the run stops at `over`.
  */
 export const TIMES = { settle: 15, begin: 15, end: 75, over: 120 } as const
-/**
- * The offered load before and during the overload, as a multiple of the load that the MTU allows. Each node sends and
- * receives about two messages per second.
- */
+/** The update rate before and during the overload, as a multiple of the highest rate that the MTU allows. */
 export const OFFERED = { before: 0.25, during: 2 } as const
 /**
  * The range of initial update rates, per second. Rates start out different so that flow control has to equalize them.

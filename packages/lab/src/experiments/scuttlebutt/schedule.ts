@@ -175,7 +175,7 @@ const ROUNDS = 8
 /** The maximum number of messages in flight. Beyond that, the oldest are dropped. */
 const MAX_IN_FLIGHT = 60
 
-/** Describes a difference between nodes that should have identical maps, or returns undefined if they agree. */
+/** Describes a difference between the nodes' maps, or returns undefined if the maps are identical. */
 export function findDisagreement(layers: readonly Scuttlebutt[]): string | undefined {
   // Digests are cheaper to compare, and they reveal almost every difference.
   return findDifference(layers.map(digestOf)) ?? findDifference(layers.map(mapsOf))

@@ -35,10 +35,7 @@ function row(figures: string, runs = 2000): DemersRow {
   return { k: Number(k), residue, traffic, tAve, tLast, runs }
 }
 
-/**
- * Tables 1 to 3 of Demers et al. Some rows get more runs, because a small residue or a variable run length is harder to
- * measure precisely.
- */
+/** Tables 1 to 3 of Demers et al. Rows that are harder to measure precisely get more runs. */
 export const DEMERS_TABLES: readonly DemersTable[] = [
   {
     ...{ id: 't1', name: 'push, feedback, counter', mode: 'push', kind: 'feedback-counter', tLastBand: 0.3 },
@@ -75,8 +72,8 @@ export const DEMERS_MIXED = [
 export const DEMERS_MIXED_K = 2
 
 /**
- * Tolerances for an experiment with few runs. Each is four standard errors of its figure, and applies only if it is
- * wider than the default tolerance.
+ * Tolerances for an experiment with few runs, each equal to four standard errors. They can only widen the default
+ * tolerances.
  */
 export interface DemersErrors {
   readonly residue: number

@@ -15,8 +15,8 @@ export const LOSSY_INFECT = { fanout: 5, loss: 0.2 }
 export const INFECT_FANOUTS: readonly number[] = [...new Set([...COVERAGE_FANOUTS, ...REACH_FANOUTS])]
 
 /**
- * Tolerances for an experiment with few runs. Each is four standard errors of its figure, and applies only if it is
- * wider than the default tolerance.
+ * Tolerances for an experiment with few runs, each equal to four standard errors. They can only widen the default
+ * tolerances.
  */
 export interface InfectErrors {
   coverage(fanout: number): number

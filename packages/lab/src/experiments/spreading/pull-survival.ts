@@ -89,7 +89,7 @@ function curve(): Figure {
   }
 }
 
-/** Returns the theoretical curve, down to the smallest share that the runs can resolve. */
+/** Returns the theoretical uninformed share after each cycle. Omits shares that are too small to measure. */
 function squares(cycles: readonly number[]): { x: number; value: number }[] {
   let share = 1 - HALF / N
   const points = cycles.map((x) => {

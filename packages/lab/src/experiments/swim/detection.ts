@@ -7,13 +7,12 @@ import { meanOfRandom, meanOfRoundRobin, randomFirstDetection, randomWait } from
 /** The group sizes for which detection is timed. */
 export const GROUPS = [8, 16, 32, 56, 128, 1000] as const
 /**
- * The number of crashes that are timed for each group size. This sample size makes a tolerance of 0.03 equal to three
- * standard errors.
+ * The number of simulated crashes per group size. With this many, three standard errors equal the tolerance of 0.03.
  */
 export const CRASHES = 8000
 /**
- * Virtual milliseconds between hypothetical crashes. It is about three probe periods but not an exact multiple, so
- * crashes fall at every point of a period.
+ * Virtual milliseconds between hypothetical crashes. Avoid multiples of the probe period, or every crash falls at the
+ * same point of a period.
  */
 const EVERY_MS = 3137
 
@@ -46,8 +45,8 @@ export async function measureDetection(
 }
 
 /**
- * Measures the longest wait until a member probes a given peer in a group of 8. Covers both round-robin and random
- * probing (SWIM paper, section 4.3).
+ * Measures the longest time that a member takes to probe a given peer, with round-robin and with random probing. The
+ * group has 8 members (SWIM paper, section 4.3).
  */
 export function measureWorstWaits(seed: number, scale: number): Record<string, Measurement> {
   const rng = new Rng(deriveSeed(seed, 2))

@@ -41,9 +41,8 @@ export function shareBelowFive(seed: number, members: number, periods: number): 
 }
 
 /**
- * Returns the expected number of messages per member and period, if each datagram is lost with probability `loss`. A
- * probe takes a ping and an ack. If either is lost, each helper relays an indirect probe, which takes four more
- * messages and ends early if one of them is lost.
+ * Returns the expected number of messages that a member sends per period, including indirect probes. Each datagram is
+ * lost with probability `loss`.
  */
 export function expectedLoad(helpers: number, loss: number): number {
   const passed = 1 - loss

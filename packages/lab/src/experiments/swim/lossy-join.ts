@@ -7,7 +7,10 @@ import { type ProtocolVariant, SelfTerminatingProcess } from './self-terminating
 export interface LossyJoin {
   readonly seed: number
   readonly swim: Partial<SwimOptions>
-  /** The paper's protocol variant. If omitted, hearsay's behavior applies and falsely accused members can rejoin. */
+  /**
+   * Which of the SWIM paper's protocols to run. By default, members behave as in hearsay: they can rejoin after being
+   * falsely declared dead.
+   */
   readonly variant?: ProtocolVariant
 }
 

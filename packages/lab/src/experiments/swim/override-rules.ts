@@ -16,7 +16,7 @@ export interface MemberAssertion {
   readonly incarnation: number
 }
 
-/** The incarnations to test. They correspond to the paper's incarnations 0 to 3, because hearsay counts from 1. */
+/** The incarnation numbers to test. hearsay counts from 1, whereas the paper counts from 0. */
 const INCARNATIONS = [1, 2, 3, 4] as const
 
 /** Every possible state of a live member. */
@@ -25,7 +25,7 @@ const LIVE_STATES: readonly MemberAssertion[] = INCARNATIONS.flatMap((incarnatio
   { kind: 'suspect', incarnation },
 ])
 
-/** Every state of a live member, plus the dead state at the highest incarnation. */
+/** The member states to test: all of `LIVE_STATES`, and one dead state. */
 const ALL_STATES: readonly MemberAssertion[] = [...LIVE_STATES, { kind: 'dead', incarnation: 4 }]
 
 /** Returns whether `a` overrides `b` according to SWIM's rules (section 4.2). */

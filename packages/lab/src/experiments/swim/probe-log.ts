@@ -1,15 +1,15 @@
 import { PLAIN_SWIM } from 'hearsay'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 
-/** A moment at which a member could crash, with the number of probes that each member had started by then. */
+/** The time of a hypothetical crash, and how many probes each member had started by then. */
 interface Snapshot {
   readonly at: number
   readonly started: Int32Array
 }
 
 /**
- * Records every probe in a healthy cluster that runs the production SWIM layer. An undetected crash does not affect
- * probing, so the log shows how long a crash of any member would have taken to detect.
+ * Records every probe in a healthy SWIM cluster. The log shows how soon a crash would have been detected, because
+ * members probe in the same way until they detect it.
  */
 export class ProbeLog {
   readonly members: number
@@ -44,8 +44,8 @@ export class ProbeLog {
   }
 
   /**
-   * Returns how many probes `member` starts after the snapshot until it has probed `victim`. Returns undefined if
-   * `member` never probes `victim`.
+   * Counts the probes that `member` starts after the snapshot, up to its first probe of `victim`. Returns undefined if
+   * it never probes `victim`.
    */
   periodsUntil(snapshot: number, member: number, victim: number): number | undefined {
     const started = this.#snapshots[snapshot]?.started[member] ?? 0
@@ -54,8 +54,7 @@ export class ProbeLog {
   }
 
   /**
-   * Returns the number of periods until some member probes the victim, counting the period of that probe. This is the
-   * SWIM paper's definition of detection time.
+   * Returns the SWIM paper's detection time: the number of periods up to and including the first probe of the victim.
    */
   firstDetection(snapshot: number, victim: number): number {
     return this.#minOverPeers(victim, (member) => this.periodsUntil(snapshot, member, victim))
@@ -85,6 +84,6 @@ const PERIOD_MS = 1000
  * The number of periods to wait for a first probe. A longer wait has a probability of about e^-15, or 3 in ten million.
  */
 const TAIL_PERIODS = 16
-/** In groups larger than this, the warm-up covers only part of a round-robin cycle. */
+/** Larger groups get a shorter warm-up before the first snapshot. */
 const LARGE_GROUP = 100
 const SHARE_OF_CYCLE = 0.02

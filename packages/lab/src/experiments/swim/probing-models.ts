@@ -1,8 +1,8 @@
 import { randomInt } from 'hearsay-common'
 
 /**
- * Samples the first detection period in SWIM's analytical model (section 3.1), where each member probes one random peer
- * per period.
+ * Samples the number of periods until some member probes a crashed member. Each member probes one random peer per
+ * period (SWIM paper, section 3.1).
  */
 export function randomFirstDetection(members: number, random: () => number): number {
   for (let period = 1; ; period++) {
@@ -21,9 +21,8 @@ export function meanOfRandom(members: number): number {
 }
 
 /**
- * Returns the mean first detection time with round-robin probing, if all members are at the same position in their
- * cycle of m probes. After `done` probes, a member has probed the victim with probability done/m. A member that has
- * done so does not probe the victim again until its next cycle.
+ * Returns the mean first detection time with round-robin probing. It assumes that all members start their probe cycles
+ * at the same time.
  */
 export function meanOfRoundRobin(members: number): number {
   const others = members - 1

@@ -31,8 +31,8 @@ export interface ProtocolVariant {
 }
 
 /**
- * Wraps the SWIM layer to behave like the paper's processes: a member that is declared dead never returns, at any
- * incarnation. A process that learns of its own death is expelled, and stops sending and receiving.
+ * Wraps the SWIM layer so that a member's death is final, as in the SWIM paper. When a process learns that it was
+ * declared dead, it stops sending and receiving.
  */
 export class SelfTerminatingProcess implements Layer {
   readonly #env: SelfTerminatingEnv
@@ -123,10 +123,7 @@ class SelfTerminatingEnv extends WrappedEnv {
     this.#known.delete(peer)
   }
 
-  /**
-   * Sends an update once to every member, as the basic protocol does. The member that the update is about receives it
-   * too.
-   */
+  /** Sends an update once to every member, including the member that the update is about. */
   #multicast(update: Alive | Dead): void {
     if (!this.#variant.infects) for (const peer of this.#known) super.send(peer, update, 'datagram')
   }

@@ -3,15 +3,15 @@ import { ln, log10 } from 'hearsay-common'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { PAPER_SWIM } from './load.ts'
 
-/** Returns the paper's suspicion timeout in periods. The paper also piggybacks each update this many times. */
+/**
+ * Returns the SWIM paper's suspicion timeout, in probe periods. The same number is how many times an update is
+ * piggybacked.
+ */
 export function paperPeriods(members: number): number {
   return 3 * Math.ceil(ln(members + 1))
 }
 
-/**
- * Returns options that give the SWIM paper's suspicion timeout. The multiplier depends on `members`, because the layer
- * scales the timeout by log10 of the cluster size.
- */
+/** Returns options that give the SWIM paper's suspicion timeout in a cluster of size `members`. */
 export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
   const scale = Math.floor(Math.max(1, log10(members)) * 1000) / 1000
   return { ...PAPER_SWIM, suspicionMult: paperPeriods(members) / scale }
@@ -19,17 +19,15 @@ export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
 
 /** How the suspicion of one crashed member spread, and how long it lasted. */
 export interface CrashOutcome {
-  /**
-   * The number of periods for which the first member to suspect the victim waited before it declared the victim dead.
-   */
+  /** How many periods the first suspicion lasted before the crashed member was declared dead. */
   readonly suspectedFor: number
   /** Periods from the first suspicion until half of the other members had received it. */
   readonly medianInfection: number
 }
 
 /**
- * Crashes one member, the victim. Runs until half of the other members have heard that the victim is suspected, and the
- * first member to suspect it has declared it dead.
+ * Crashes one member. Runs until half of the other members have heard the suspicion, and the first suspecting member
+ * has declared the crashed member dead.
  */
 export function crashOne(seed: number, members: number, swim: Partial<SwimOptions>): CrashOutcome {
   const cluster = new SwimCluster({ seed, size: members, swim })

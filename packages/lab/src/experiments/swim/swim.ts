@@ -128,7 +128,7 @@ const LOAD_GROUPS = [8, 16, 32, 64, 128, 256, 512] as const
 const LOSSY_PERIODS = 400
 const HELPERS = 3
 const LOSS = 0.05
-/** The group sizes at which the curve in the SWIM paper's figure 3c changes, each with its number of periods. */
+/** Pairs of a group size and its suspicion timeout in periods, from the SWIM paper's figure 3c. */
 const SUSPICION_GROUPS = [
   [8, 9],
   [19, 9],

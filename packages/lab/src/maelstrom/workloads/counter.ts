@@ -18,9 +18,9 @@ interface Totals {
 }
 
 /**
- * The `g-counter` and `pn-counter` workloads: a CRDT with two monotonic totals per node instance, merged by taking the
- * maximum (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506, 2011, specifications 6 and 7). A node publishes its own
- * totals, so each update supersedes its earlier ones.
+ * The `g-counter` and `pn-counter` workloads. Each node instance publishes the totals of its own increments and
+ * decrements. Receivers keep the highest totals of each instance (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506,
+ * 2011, specifications 6 and 7).
  */
 export class CounterWorkload implements Workload {
   readonly #totals = new Map<string, Totals>()

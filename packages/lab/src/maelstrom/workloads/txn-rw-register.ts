@@ -33,9 +33,8 @@ interface Register extends Timestamp {
  * broadcast as one update. The write with the later timestamp wins (Lamport, "Time, Clocks, and the Ordering of
  * Events", CACM 21(7), 1978).
  *
- * Timestamps totally order the writing transactions, a transaction's timestamp is later than everything it read, and
- * neither intermediate writes nor partial transactions are visible. This rules out G0, G1a, G1b and G1c, so the
- * isolation level is read committed (Adya's PL-2) with atomic visibility. Lost updates are possible.
+ * The isolation level is read committed (Adya's PL-2). A transaction's writes become visible together, and get a later
+ * timestamp than every value that the transaction read. Lost updates are possible.
  */
 export class TxnRwRegister implements Workload {
   readonly #context: WorkloadContext

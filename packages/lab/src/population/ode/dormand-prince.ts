@@ -44,8 +44,8 @@ export function integrate(derivative: Derivative, start: readonly number[], opti
 }
 
 /**
- * The Butcher tableau: row i holds the weights of the earlier slopes in stage i. The last row is the fifth-order
- * solution.
+ * The Butcher tableau. Row i holds the weights that stage i gives to the earlier slopes. The last row gives the
+ * fifth-order solution.
  */
 const STAGES: readonly (readonly number[])[] = [
   [],

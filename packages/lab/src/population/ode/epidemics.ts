@@ -35,7 +35,8 @@ export function sir(beta: number, gamma: number, options: EpidemicOptions): Epid
 
 /**
  * Solves the rumor-mongering model, ds/dt = -s i and di/dt = s i - (1/k)(1-s) i (Demers et al. 1987, section 1.4). It
- * describes push with feedback and a coin, at one call per unit of time. Its residue satisfies s = e^{-(k+1)(1-s)}.
+ * models the `feedback-coin` rule with one push per unit of time. The fraction s that is never reached satisfies s =
+ * e^{-(k+1)(1-s)}.
  *
  * @param k - A node stops with probability 1/k after each unnecessary contact.
  * @returns The state after every integration step.

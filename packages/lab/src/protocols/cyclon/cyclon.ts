@@ -21,10 +21,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   readonly #env: Env<CyclonMessage>
   readonly #options: CyclonOptions
   readonly #view: View
-  /**
-   * The value of this node's shuffle counter at which each peer's age was 0. A peer's age is the current counter minus
-   * this value.
-   */
+  /** For each peer, the value of `#round` at which its age was 0. */
   readonly #createdAt = new Map<PeerId, number>()
   readonly #random: () => number
   readonly #contacts: Contacts | undefined
@@ -105,10 +102,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     else if (knownEvent.type === 'member-gone') this.#removePeer(knownEvent.member.peer)
   }
 
-  /**
-   * Handles a join by starting one random walk per view slot. The walks place the new node in as many views as an
-   * existing node is in.
-   */
+  /** Starts `viewSize` random walks. Each walk places the new node in one peer's view. */
   #onJoin(newcomer: PeerId): void {
     for (let i = 0; i < this.#options.viewSize; i++) this.#forward(newcomer, this.#options.walkLength)
   }
@@ -149,10 +143,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     this.#env.send(oldest, { tag: CYCLON_TAGS.shuffle, peers }, 'datagram')
   }
 
-  /**
-   * Joins the overlay again if the view is empty. The view is empty if no peer replied, or if the join messages were
-   * lost.
-   */
+  /** Joins the overlay again if the view is empty. */
   #rejoin(): void {
     const contact = this.#contacts?.randomLive() ?? this.#contact
     if (contact !== undefined) this.join(contact)

@@ -9,7 +9,7 @@ export const CYCLON_TAGS = {
   shuffleReply: 4,
 } as const
 
-/** A peer and its age: the number of shuffles since the peer itself created this entry. */
+/** A peer in a view. Its age is the number of shuffles since that peer advertised itself. */
 export interface AgedPeer {
   readonly peer: PeerId
   readonly age: number
@@ -28,10 +28,7 @@ export interface CyclonWalk extends Message {
   readonly hops: number
 }
 
-/**
- * A message to a new node, naming the peer that the new node has replaced in the sender's view. The new node adds that
- * peer to its own view, so the peer stays in the same number of views.
- */
+/** Tells a new node which peer it has replaced in the sender's view. The new node adds that peer to its own view. */
 export interface CyclonPlace extends Message {
   readonly tag: typeof CYCLON_TAGS.place
   readonly peers: readonly AgedPeer[]

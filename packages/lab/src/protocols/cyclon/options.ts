@@ -1,9 +1,6 @@
 import { DURATION, integers, invalidOption, resolveOptions } from 'hearsay-common'
 
-/**
- * Options for Cyclon. The size defaults come from the comparison in the HyParView paper (section 5.1); the interval is
- * not from a paper.
- */
+/** Options for Cyclon. The default sizes come from the HyParView paper (section 5.1). */
 export interface CyclonOptions {
   /** The view size (c). Default 35, for 10,000 nodes. */
   readonly viewSize: number

@@ -1,7 +1,7 @@
 import { list, type NeighborEvent, PEER, type Protocol, record, UINT } from 'hearsay/core'
 import { CYCLON_TAGS, type CyclonMessage } from './messages.ts'
 
-/** The wire format of the peer list in a shuffle. Its length limit is enough for any view size. */
+/** The wire format of the peer list in a shuffle. */
 const PEERS = list(record({ peer: PEER, age: UINT }), 256)
 
 /** The wire protocol of `Cyclon`. */

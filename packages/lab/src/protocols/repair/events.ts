@@ -9,7 +9,7 @@ export interface PublicationEvent extends LayerEvent {
   readonly from: PeerId
 }
 
-/** Emitted when a range of publications is lost, because no peer that was asked for them still had them. */
+/** Emitted when a range of publications is lost: the node requested them, but no peer supplied them. */
 export interface PublicationGapEvent extends LayerEvent {
   readonly type: 'publication-gap'
   readonly origin: number

@@ -15,8 +15,8 @@ export interface LogState {
   /** The highest sequence number received. */
   readonly highest: number
   /**
-   * The lowest sequence number that still counts as recent. A node that has just discovered the publisher requests
-   * messages starting at this number.
+   * The sequence number of the oldest recent message. A node that has just discovered the publisher requests messages
+   * from this number on.
    */
   readonly floor: number
 }

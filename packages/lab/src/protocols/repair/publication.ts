@@ -7,8 +7,8 @@ export interface Publication {
   /** Starts at 1. */
   readonly sequence: number
   /**
-   * The lowest sequence number that still counts as recent. A node that has just discovered the publisher requests
-   * messages starting at this number.
+   * The sequence number of the publisher's oldest recent message. A node that has just discovered the publisher
+   * requests messages from this number on.
    */
   readonly floor: number
   readonly body: Uint8Array

@@ -7,10 +7,7 @@ export interface Range {
   readonly last: number
 }
 
-/**
- * How far a missing sequence number may lag behind the highest known one. Publications that lag further are declared
- * lost.
- */
+/** A missing publication is declared lost once it is more than this many sequence numbers behind the newest one. */
 export const MAX_AHEAD = 4096
 
 /** Tracks the publications received from one publisher. */
@@ -18,10 +15,7 @@ export class PublisherLog {
   readonly origin: number
   /** The key of this log's request timer. */
   readonly id: number
-  /**
-   * The lowest sequence number that still counts as recent. It is the highest `floor` that any received publication has
-   * carried.
-   */
+  /** The highest `floor` of any received publication. */
   floor = 1
   /** When the log last received a new publication, in milliseconds. */
   activeAt: number
@@ -30,9 +24,9 @@ export class PublisherLog {
   /** When publications were last requested, in milliseconds. */
   requestedAt: number = Number.NEGATIVE_INFINITY
   readonly #ahead = new Set<number>()
-  /** The log starts after this sequence number. It does not wait for publications up to this number. */
+  /** The log expects only publications after this sequence number. */
   readonly #begin: number
-  /** The sequence numbers that arrived although they precede the start of the log. */
+  /** The received sequence numbers that are at or below `#begin`. */
   readonly #early = new Set<number>()
   #through: number
   #known: number
@@ -57,7 +51,7 @@ export class PublisherLog {
     return this.#through < this.#known
   }
 
-  /** The time at which the current first missing range became the first, in milliseconds. */
+  /** When the log began to wait for its first missing range, in milliseconds. */
   get holeSince(): number {
     return this.#holeSince
   }
@@ -67,8 +61,8 @@ export class PublisherLog {
   }
 
   /**
-   * Accepts a publication that precedes the start of the log, and returns whether it is new. The log can start too late
-   * if it was opened by a digest that overtook the publication.
+   * Accepts a publication from before the start of the log, and returns whether it is new. This happens when a digest
+   * overtakes the publication and opens the log.
    */
   acceptEarly(sequence: number): boolean {
     if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
@@ -121,10 +115,7 @@ export class PublisherLog {
     return lost.map(({ first, last }) => ({ first, last: Math.min(last, before - 1) }))
   }
 
-  /**
-   * If a missing publication lags by more than {@link MAX_AHEAD}, the sequence number to skip ahead to. Otherwise
-   * undefined.
-   */
+  /** The sequence number to skip to if the log is more than {@link MAX_AHEAD} behind. Otherwise undefined. */
   get tooFarBehind(): number | undefined {
     const lowest = this.#known - MAX_AHEAD
     return this.#through < lowest ? lowest + 1 : undefined

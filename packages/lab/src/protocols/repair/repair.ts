@@ -28,8 +28,8 @@ import { RetransmitBuffer } from './retransmit-buffer.ts'
 const STEP_MS = 1000
 
 /**
- * Assigns a publisher's sequence numbers. It also tracks the floor: the lowest number whose message is still within the
- * retention period.
+ * Assigns a publisher's sequence numbers. It also tracks the floor, which is the number of the oldest message within
+ * the retention period.
  */
 export class LowWaterMark {
   readonly #retentionMs: number
@@ -76,7 +76,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #sequencer: LowWaterMark
   /** The publishers' logs by origin, least recently active first. */
   readonly #logs = new Map<number, PublisherLog>()
-  /** The logs whose request timer is running, by the timer's key. */
+  /** The logs that have a running request timer, by timer key. */
   readonly #requesting = new Map<number, PublisherLog>()
   readonly #counters: RepairCounters = { repaired: 0, digests: 0 }
   /** The local node's origin, once it has published. */
@@ -198,8 +198,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Compares one entry of a peer's digest with the local log, and returns the ranges to request. If there is no log
-   * yet, it opens one at the entry's `floor`. A node that is not ready opens the log after `highest` instead.
+   * Compares one entry of a peer's digest with the local log, and returns the ranges to request. Opens a log if the
+   * publisher is new.
    */
   #compare(from: PeerId, { origin, highest, floor }: LogState): RequestedRange[] {
     const now = this.#env.now()
@@ -265,7 +265,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     if (log.hasHoles) this.#scheduleRepair(log, from)
   }
 
-  /** Returns the sequence number after which the log of a newly discovered publisher starts. */
+  /** Returns the last sequence number to skip when a new publisher is discovered. */
   #initialSequence({ origin, sequence, floor }: Publication): number {
     return this.#isReady && origin !== this.#origin ? floor - 1 : sequence - 1
   }
@@ -336,8 +336,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Sends a repair message. Non-members are contacted over a connection, because a spoofed datagram could otherwise
-   * direct a large response at a victim.
+   * Sends a repair message. Non-members get it over a connection, so that a request with a spoofed address cannot flood
+   * a victim with datagrams.
    */
   #send(to: PeerId, message: RepairMessage): void {
     const isNonMember = this.#sampler.includes?.(to) === false

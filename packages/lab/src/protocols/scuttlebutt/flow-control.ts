@@ -2,9 +2,8 @@ import type { Rates } from './messages.ts'
 import type { FlowOptions } from './options.ts'
 
 /**
- * Limits this node's update rate (section 4 of the Scuttlebutt paper). The rate increases additively after an exchange
- * in which all updates fit, and decreases multiplicatively after a truncated exchange. In each exchange, the two nodes
- * also redistribute their combined rate.
+ * Limits this node's update rate (Scuttlebutt paper, section 4). The rate rises when all updates fit into an exchange,
+ * and falls when they do not. Two nodes that exchange updates also share their rates according to demand.
  */
 export class ScuttlebuttFlowControl {
   readonly #options: FlowOptions
@@ -88,10 +87,7 @@ export class ScuttlebuttFlowControl {
 /** The weight of the latest period in the moving average of demand. */
 const WEIGHT = 0.25
 
-/**
- * Returns this node's share of the rate that it and a peer have together. If that rate covers both demands, each node
- * gets its demand plus half of the surplus. Otherwise each node gets half, unless one of them needs less.
- */
+/** Divides the combined rate of two nodes according to their demands, and returns this node's share. */
 export function ownShare(own: Rates, other: Rates): number {
   const sum = own.rate + other.rate
   const left = sum - own.desiredRate - other.desiredRate

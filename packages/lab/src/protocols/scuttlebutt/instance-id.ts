@@ -5,7 +5,10 @@ import { randomInt } from 'hearsay-common'
  * the same id.
  */
 const PER_GENERATION = 0x100000
-/** The exclusive upper bound of instance ids. It leaves room for a larger id to supersede any accepted id. */
+/**
+ * Received instance ids must be below this limit. A node can therefore always pick a larger id than one that it has
+ * accepted.
+ */
 const ID_LIMIT = 0x10000000000000
 
 /** The largest valid generation. */

@@ -21,7 +21,9 @@ export interface DigestEntry {
   readonly instance: number
   /** The highest version held, or 0. */
   readonly version: number
-  /** A 32-bit checksum of the versions held. It detects different contents at the same version. */
+  /**
+   * A 32-bit checksum of the stored updates. It reveals when two replicas have the same version but different contents.
+   */
   readonly checksum: number
 }
 
@@ -29,7 +31,7 @@ export interface DigestEntry {
 export interface DeltaGroup {
   readonly peer: PeerId
   readonly instance: number
-  /** The version that the receiver must already have, taken from its digest. */
+  /** The version that the updates follow. The receiver must already have this version. */
   readonly base: number
   readonly updates: readonly Update[]
 }
@@ -59,8 +61,8 @@ export interface ScuttlebuttDeltas extends Message {
   readonly tag: typeof SCUTTLEBUTT_TAGS.deltas
   readonly groups: readonly DeltaGroup[]
   /**
-   * The change to the receiver's rate in updates per second, which may be negative. The sender applies the opposite
-   * change.
+   * The amount that the receiver adds to its rate, in updates per second. The sender subtracts the same amount from its
+   * own rate. It may be negative.
    */
   readonly gain: number
 }

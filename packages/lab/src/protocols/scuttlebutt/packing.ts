@@ -27,10 +27,7 @@ interface Backlog {
   readonly updates: readonly Update[]
 }
 
-/**
- * Selects the updates that a peer lacks according to its digest, as many as fit. Each participant's oldest updates come
- * first.
- */
+/** Selects the updates that a peer lacks, up to the size limit. Each participant's oldest updates come first. */
 export function packDeltas(
   replicas: Iterable<readonly [PeerId, ParticipantMap]>,
   digest: ReadonlyMap<PeerId, DigestEntry>,
@@ -98,9 +95,8 @@ function findBacklogs(
  * Finds participants whose version matches the peer's digest but whose checksum does not. This happens when a node
  * skips an overwritten update, and the participant dies before the newer update has spread.
  *
- * For each of these participants, returns either the whole map or a random suffix of it. The order is random too, so
- * that a permanent mismatch cannot block the others. A mismatch is permanent if the peer has forgotten the participant,
- * because the peer then accepts none of its updates.
+ * Returns updates to resend for each of these participants: its whole map, or a random suffix. The participants are
+ * shuffled, because some mismatches never resolve and would otherwise fill every message.
  */
 function findMismatches(
   replicas: Iterable<readonly [PeerId, ParticipantMap]>,

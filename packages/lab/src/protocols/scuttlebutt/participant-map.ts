@@ -34,7 +34,7 @@ export class ParticipantMap {
     return this.#bytes
   }
 
-  /** A checksum of the versions held. Equal maps have equal checksums. */
+  /** A checksum of the stored updates' version numbers. Equal maps have equal checksums. */
   get checksum(): number {
     return this.#checksum
   }
@@ -73,7 +73,7 @@ export class ParticipantMap {
     if (this.#log.length > 2 * this.#byKey.size + SLACK) this.#log = this.#log.filter((one) => this.#isCurrent(one))
   }
 
-  /** Returns whether an update at or below the current version is missing. */
+  /** Returns whether the map lacks an update although the map's version already covers it. */
   lacks({ key, version }: Update): boolean {
     return version <= this.#version && (this.#byKey.get(key)?.version ?? 0) < version
   }
@@ -123,7 +123,7 @@ export class ParticipantMap {
   }
 }
 
-/** Hashes a version to 32 bits, so that the XOR of several versions is unlikely to be zero. */
+/** Hashes a version number to 32 bits, for the checksum. */
 function hashVersion(version: number): number {
   let z = (version | 0) ^ Math.floor(version / 0x100000000)
   z = Math.imul(z ^ (z >>> 16), 0x21f0aaad)
@@ -131,5 +131,5 @@ function hashVersion(version: number): number {
   return z ^ (z >>> 15)
 }
 
-/** The number of overwritten updates that the log may always hold without being compacted. */
+/** How many extra overwritten updates the log tolerates before it is compacted. */
 const SLACK = 16

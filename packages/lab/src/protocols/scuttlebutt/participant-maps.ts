@@ -20,13 +20,13 @@ export interface ApplyResult {
 
 /** Counts of rejected input, by reason. */
 export interface RejectionCounts {
-  /** The number of delta groups rejected because their base version is higher than the local version. */
+  /** The number of delta groups that were rejected because earlier updates were missing. */
   gaps: number
   /** Groups and updates rejected because a limit was reached. */
   overLimit: number
 }
 
-/** The maps of all participants. Each is complete up to a version, and their total size is bounded. */
+/** Stores every participant's map, up to a total size limit. */
 export class ParticipantMaps {
   readonly own: ParticipantMap
   readonly rejections: RejectionCounts = { gaps: 0, overLimit: 0 }
@@ -72,7 +72,8 @@ export class ParticipantMaps {
   }
 
   /**
-   * Applies a group's new and missing updates, up to the limits. Returns undefined if the group is stale or rejected.
+   * Applies the updates in a group that this node lacks, up to the size limits. Returns undefined if the group is stale
+   * or rejected.
    */
   take(group: DeltaGroup): ApplyResult | undefined {
     if (group.peer === this.#self || !isInstanceId(group.instance)) return undefined
@@ -87,7 +88,7 @@ export class ParticipantMaps {
     return replica && { isNewInstance, updates: this.#append(replica, group.updates) }
   }
 
-  /** Writes a local update. The caller must have checked the limits, possibly when it queued the update. */
+  /** Writes a local update. The caller must check the size limits first. */
   write(key: string, value: Uint8Array): void {
     this.#put(this.own, { key, value, version: this.own.version + 1 })
   }
@@ -115,10 +116,7 @@ export class ParticipantMaps {
     if (this.#all.has(peer) && peer !== this.#self && !this.#goneAt.has(peer)) this.#goneAt.set(peer, now)
   }
 
-  /**
-   * Marks a participant as present again. If its map was already forgotten, removes its digest entry so that peers
-   * resend the map.
-   */
+  /** Marks a departed participant as present again. If its map was forgotten, peers will resend the map. */
   rejoin(peer: PeerId): void {
     this.#goneAt.delete(peer)
     if (this.#forgotten.has(peer)) this.#remove(peer)

@@ -209,8 +209,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Switches to a higher instance id if a peer's digest has an earlier instance of this node that would override the
-   * current instance.
+   * Switches to a higher instance id if a peer's digest shows that state from this node's previous run would override
+   * its current state.
    */
   #supersede({ instance, version }: DigestEntry): void {
     const { own } = this.#replicas

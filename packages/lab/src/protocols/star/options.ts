@@ -3,8 +3,8 @@ import { DURATION, resolveOptions } from 'hearsay-common'
 /** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {
   /**
-   * How long the hub may stay silent after a node has sent it a message, in milliseconds. If this time passes, the node
-   * pings the hub. Default 1000.
+   * How long a node waits to hear from its hub after sending it a message, in milliseconds. The node then pings the
+   * hub. Default 1000.
    */
   readonly silentMs: number
   /**
@@ -12,7 +12,7 @@ export interface StarOptions {
    * trips. Default 1000.
    */
   readonly replyTimeoutMs: number
-  /** How often a node pings the candidates that outrank its current hub, in milliseconds. Default 1000. */
+  /** How often a node pings higher-ranked nodes to find a better hub, in milliseconds. Default 1000. */
   readonly searchIntervalMs: number
   /**
    * How long a hub keeps a neighbor that does not renew its lease, in milliseconds. Neighbors renew three times per

@@ -5,10 +5,7 @@ import { type StarOptions, starOptions } from './options.ts'
 
 /** The interval between timeout checks, in milliseconds. */
 const TICK_MS = 100
-/**
- * The maximum number of hub candidates that are pinged at once. The value is not from the paper. One of the 64
- * highest-ranked nodes is almost always reachable.
- */
+/** How many of the highest-ranked nodes are pinged in a search for a hub. */
 const MAX_CANDIDATES = 64
 
 /**
@@ -16,9 +13,9 @@ const MAX_CANDIDATES = 64
  * node that it can reach (its hub), so a broadcast reaches all nodes in two hops.
  *
  * A node that loses its hub switches to the highest-ranked node that responds, as in the bully algorithm
- * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). No agreement is
- * required: with two hubs the overlay is a deeper tree, or two trees. A hub always outranks its leaves, so there are no
- * cycles. See `../README.md` for deviations.
+ * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). Nodes need not
+ * agree on one hub. Each node connects only to a higher-ranked node, so the overlay never has a cycle. See
+ * `../README.md` for deviations.
  */
 export class Star implements Layer<StarMessage>, PeerSampler {
   readonly #env: Env<StarMessage>
@@ -32,7 +29,7 @@ export class Star implements Layer<StarMessage>, PeerSampler {
   #neighbors: readonly PeerId[] = []
   /** When the oldest unanswered message was sent to the hub. */
   #unansweredSince: number | undefined
-  /** The time of the unanswered ping to the hub. Undefined if the hub has been heard from since. */
+  /** When the hub was pinged. Undefined once any message from the hub has arrived. */
   #pingedAt: number | undefined
   #renewedAt: number
   #searchedAt = Number.NEGATIVE_INFINITY
@@ -124,7 +121,7 @@ export class Star implements Layer<StarMessage>, PeerSampler {
     this.#env.send(this.#hub, { tag: STAR_TAGS.request, isHub: true }, 'datagram')
   }
 
-  /** Pings the best candidates that outrank the current hub. A candidate that responds becomes the hub. */
+  /** Pings nodes that outrank the current hub. A node that responds becomes the new hub. */
   #searchForHub(now: number): void {
     this.#searchedAt = now
     for (const peer of this.#peers.slice(0, Math.min(MAX_CANDIDATES, this.#rank(this.#hub)))) {

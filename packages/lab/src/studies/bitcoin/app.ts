@@ -18,8 +18,8 @@ export interface BitcoinRelayOptions {
 const LOW_FEE = 2
 
 /**
- * Returns the plugin that relays transactions and compact blocks for one node. The node passes on only what it has
- * verified. It limits transactions with a low fee by a token bucket, so that spam cannot crowd out the others.
+ * Returns a plugin that verifies and relays transactions and compact blocks. It rate-limits low-fee transactions, so
+ * that spam cannot crowd out other transactions.
  *
  * @example
  * import { bitcoinRelay } from './app.ts'
@@ -31,10 +31,7 @@ const LOW_FEE = 2
  */
 export function bitcoinRelay(options: BitcoinRelayOptions): ReturnType<typeof relay> {
   const { bits, coinValue, lowFeeRate, trickleMs, clock } = options
-  /**
-   * The time at which the token bucket will be full again. The bucket holds one second's worth of tokens, but at least
-   * one token.
-   */
+  /** The time at which the token bucket for low-fee transactions will be full again. */
   let fullAt = 0
 
   function acceptTransaction(bytes: Uint8Array): boolean {
@@ -57,8 +54,8 @@ export function bitcoinRelay(options: BitcoinRelayOptions): ReturnType<typeof re
 }
 
 /**
- * Returns false if `check` returns false or throws. Exceptions are caught because malformed input from a peer is
- * normal, and should not cause a warning.
+ * Returns false if `check` returns false or throws. Malformed input from a peer is normal, so it must not cause a
+ * warning.
  */
 function succeeds(check: () => unknown): boolean {
   try {

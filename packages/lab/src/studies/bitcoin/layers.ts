@@ -55,8 +55,8 @@ export function announce(context: Context, payloads: readonly Uint8Array[], tric
 }
 
 /**
- * Relays a compact block. With `isSketch`, each node pushes the block to all of its peers, not only to those that asked
- * for pushes.
+ * Relays a compact block. With `isSketch`, each node pushes the block to all peers, instead of only to its
+ * high-bandwidth peers.
  */
 export function compact(context: Context, block: Block, overlap: number, isSketch = false): Spread {
   const [hash, random] = [memoizedSha256(), context.random('mempools')]

@@ -13,9 +13,7 @@ export interface Payment {
   readonly signature: string
 }
 
-/**
- * A plugin that lets the application sign with the node's key, and use hearsay's detection of conflicting statements.
- */
+/** A plugin that lets the application sign and verify statements. hearsay detects statements that conflict. */
 export const signing: Plugin<{ readonly signatures: Signatures }> = {
   name: 'signing',
   setup({ trust }) {
@@ -34,8 +32,7 @@ export interface PaymentsOptions {
 }
 
 /**
- * Publishes and receives signed payments. The class needs no reputation code: hearsay scores members by the validator's
- * verdicts, and hearsay's auditors detect conflicting signed statements.
+ * Publishes and receives signed payments. hearsay itself penalizes members that send invalid or conflicting payments.
  */
 export class Payments {
   readonly #node: HearsayNode<[typeof signing]>
@@ -70,8 +67,8 @@ export class Payments {
   }
 
   /**
-   * Validates a payment. A rejection penalizes the member that published the payment, which need not be the payer. It
-   * therefore rejects only payments that no honest member would publish.
+   * Validates a payment. A rejection penalizes the publisher, so reject only payments that an honest member would never
+   * publish.
    */
   #validate(text: string): 'accept' | 'reject' | 'ignore' {
     const payment = parsePayment(text)
@@ -84,8 +81,8 @@ export class Payments {
   }
 
   /**
-   * Returns the statement that a payer signs. Two different signed statements with the same payment number prove
-   * equivocation.
+   * Returns the statement that a payer signs. Signing two different statements for one payment number proves that the
+   * payer cheated.
    */
   #statementOf({ payer, number, payee }: Omit<Payment, 'signature'>): Statement {
     const digest = this.#node.signatures.hash(Buffer.from(JSON.stringify([payer, payee])))

@@ -15,8 +15,8 @@ import { type Payment, Payments, signing } from './app.ts'
 const ZONES = ['east', 'west'] as const
 
 /**
- * The payee's name in each kind of false payment. The scenario uses these names to recognize lies. The members do not
- * know that the names are special.
+ * The payee's name in each kind of false payment. Only the study uses these names to recognize lies; the members do
+ * not.
  */
 const FALSE_PAYEES = { conflict: 'accomplice', forgery: 'thief' } as const
 
@@ -35,8 +35,8 @@ async function lie(attack: Attack, payments: Payments, observed: Payment | undef
 }
 
 /**
- * A plugin for colluding attackers. The node still counts as an auditor and as a relay for proofs, but sends nothing in
- * either role.
+ * A plugin for colluding attackers. It runs the `evidence` plugin but drops its messages, so the node never reports
+ * another attacker.
  */
 const silentAuditor: Plugin = {
   name: 'evidence',
@@ -59,13 +59,10 @@ type Context = StudyContext<Parameter>
 /** An attacker makes this many payments for each payment of an honest member. */
 const HONEST_INTERVALS = 30
 const SETTLE_TIMEOUT_MS = 60_000
-/** The penalty points that the research notes give for a conflicting message and for an invalid signature. */
+/** The points that the point system deducts for a conflicting payment and for a forged one. */
 const PENALTIES: Readonly<Record<Attack, number>> = { conflict: 5, forgery: 10 }
 
-/**
- * The lie rates at which hearsay is compared with the point system. The rate in the `lieRate` parameter is compared as
- * well.
- */
+/** The lie rates to test, in addition to the `lieRate` parameter. */
 const LIE_RATES = [0.01, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1]
 const ATTACKS = { conflict: 'Double spends', forgery: 'Forgeries' } as const
 
@@ -245,8 +242,8 @@ async function runAttack(context: Context, net: StudyNetwork, attack: Attack, li
 }
 
 /**
- * Applies the point system from the research notes in its best case: every payment comes straight from its payer, and
- * every lie is recognized at once. All honest members then have the same scores, so one row represents them all.
+ * Returns when the point system from the research notes would quarantine each attacker. It assumes that every member
+ * recognizes each lie at once, so one row of results covers all members.
  */
 function applyPoints({ attack, histories }: Observations): Observations['quarantinedAt'] {
   const quarantinedAt = (history: History): number | undefined => {
@@ -283,8 +280,8 @@ function percent(share: number): string {
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes the lie rates at which the point system is at least as good as hearsay. That means that it quarantines more
- * attackers, or quarantines the same number and is no slower.
+ * Describes the lie rates at which the point system matches or beats hearsay. The number of quarantined attackers
+ * decides, and speed breaks ties.
  */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)

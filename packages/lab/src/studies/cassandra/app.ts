@@ -16,9 +16,8 @@ export interface Clock {
 export type Level = 'one' | 'local-quorum' | 'local-all' | 'two-regions'
 
 /**
- * For each consistency level, a function that returns how many replicas must confirm a write. `regionSize` is the
- * number of nodes in the writer's region. The store counts replicas, not regions, so only a count above `regionSize`
- * guarantees a copy in another region.
+ * How many replicas must confirm a write at each consistency level. `regionSize` is the number of nodes in the writer's
+ * region. Requiring more replicas than that guarantees a copy in another region.
  */
 export const LEVELS: Readonly<Record<Level, (regionSize: number) => number>> = {
   one: () => 1,
@@ -116,8 +115,8 @@ export class Database extends EventEmitter<{ down: [member: string] }> {
 }
 
 /**
- * Creates Cassandra's failure detector. The detector starts by expecting a heartbeat every `gossipMs`, which is close
- * to the mean interval that a long-running node observes. Real Cassandra starts by expecting twice that interval.
+ * Creates Cassandra's failure detector. It initially expects a heartbeat every `gossipMs`, like a node that has run for
+ * a long time. A newly started Cassandra node expects twice that interval.
  */
 export function createDetector(threshold: number, gossipMs: number): CassandraPhiAccrual {
   return new CassandraPhiAccrual({ threshold, firstIntervalMs: gossipMs, maxIntervalMs: 2 * gossipMs })

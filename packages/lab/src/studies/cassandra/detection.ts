@@ -5,15 +5,12 @@ import type { NetworkOptions, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { createDetector } from './app.ts'
 
-/** The values of phi that the search tries. The last is Cassandra's default. */
+/** The phi thresholds to compare. The last is Cassandra's default. */
 const THRESHOLDS: readonly number[] = [1, 2, 3, 4, 6, 8]
 const WARM_UP_ROUNDS = 16
 const HEALTHY_ROUNDS = 14
 const MAX_ROUNDS = 200
-/**
- * The time window of the partition detector in the research notes. That detector counts the peers that a node has heard
- * from directly within the window.
- */
+/** The partition detector from the research notes counts the peers that a node has heard from within this time. */
 const SKETCH_WINDOW_MS = 10_000
 const NO_DETECTOR = { heartbeat() {}, isAvailable: () => true, resume() {} }
 
@@ -36,13 +33,12 @@ export interface Convictions {
 /** The result of {@link measureDetection}. */
 export interface Detection {
   readonly byThreshold: readonly Convictions[]
-  /** The total number of hours for which nodes watched live peers, summed over all pairs of nodes. */
+  /** How many hours each node monitored each live peer, added up. */
   readonly pairHours: number
-  /** The number of times that a survivor failed to report a crash, with phi at the highest threshold. */
+  /** How many times a surviving node missed a crash at the highest phi threshold. */
   readonly undetected: number
   /**
-   * The share of nodes that would become read-only in a healthy cluster, if they used the partition detector from the
-   * research notes.
+   * The share of nodes that the partition detector from the research notes would make read-only in a healthy cluster.
    */
   readonly readOnlyShare: number
 }
@@ -50,9 +46,8 @@ export interface Detection {
 /**
  * Gossips the heartbeats of the first `watched` nodes through the whole cluster, and then crashes half of those nodes.
  *
- * Every node runs the layer behind the `endpointState()` plugin. To save memory, the tables hold only the watched
- * endpoints. This is valid because each endpoint's state spreads independently. Marking a node as down does not affect
- * gossip, so one run evaluates all phi thresholds.
+ * To save memory, nodes store only the state of the watched nodes. One run measures all phi thresholds, because the
+ * threshold does not affect gossip.
  */
 export async function measureDetection(setup: LayerSetup, periodMs: number, watched: number): Promise<Detection> {
   const { seed, nodes, network } = setup

@@ -8,7 +8,9 @@ type Parameter = OutageParameter | 'layerNodes' | 'watched'
 
 const INTERVALS_MS = [1000, 500, 250]
 const CLAIMED_SECONDS = 10
-/** The largest cluster whose traffic is measured. The measurement uses full tables, which need nodes² entries. */
+/**
+ * The largest cluster whose traffic is measured. Larger clusters cost too much, because the tables need nodes² entries.
+ */
 const MAX_FULL_TABLE_NODES = 100
 
 /** Failure detection by phi accrual over gossip, and the loss of a region. */

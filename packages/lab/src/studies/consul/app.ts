@@ -10,7 +10,7 @@ import {
 
 type Plugins = [ReturnType<typeof catalog>, ReturnType<typeof federation>]
 
-/** The node options that make a node a member of one pool. */
+/** The node options for joining one gossip pool (LAN or WAN). */
 type PoolOptions = Pick<NodeOptions, 'region' | 'label' | 'profile' | 'broadcasts'>
 
 /** A member of a datacenter's LAN pool. */
@@ -43,7 +43,7 @@ export function lanOptions(datacenter: string, options: FederationOptions = {}):
   return { region: datacenter, label: datacenter, broadcasts: false, plugins }
 }
 
-/** Returns the options of a gateway's second node, which joins the WAN pool. */
+/** Returns the node options for the WAN pool. A gateway runs a second node to join this pool. */
 export function wanOptions(datacenter: string): PoolOptions {
   return { region: datacenter, label: 'wan', profile: 'wan', broadcasts: false }
 }

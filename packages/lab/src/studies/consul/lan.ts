@@ -12,8 +12,8 @@ export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRe
   readonly observations: Observations
   readonly bytesPerSecond: number
   /**
-   * The results of the design from the research notes. They count the members that saw a registration, that missed it,
-   * and that kept listing an instance after its host had failed.
+   * The results of the research notes' design, as counts of members. `stale` members still listed an instance after its
+   * host had failed.
    */
   readonly sketch: Record<'seen' | 'missed' | 'stale', number>
 }
@@ -82,9 +82,8 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Starts the design from the research notes: a registration is sent once to a few members, is not forwarded, and never
- * expires. The notes do not say what a receiver does. Here, a receiver lists the instance as healthy, which favours the
- * notes' design.
+ * Starts the research notes' design, which sends each registration once to a few members. The receivers never forward
+ * or expire it. The notes do not say how receivers use it, so here they list the instance as healthy.
  */
 function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: DiscoveryNode[]) => DiscoveryNode[]) {
   const listed = new Map(nodes.map((node) => [node, new Set<string>()]))
@@ -101,8 +100,8 @@ function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: Discove
 }
 
 /**
- * Cuts off several hosts of a large pool, one at a time. Returns the seconds until all members had declared each host
- * failed. The nodes run only SWIM, because the catalog reacts to SWIM's failure reports without delay.
+ * Cuts off hosts of a large pool, one at a time. For each host, returns the seconds until all members declared it
+ * failed. The nodes run only SWIM, because the catalog would add no delay.
  */
 export async function runLargePool(context: StudyContext<LanParameter>): Promise<number[]> {
   const { poolNodes: nodes, probeIntervalMs, changes, loss } = context.parameters

@@ -1,12 +1,9 @@
 import type { StudyNetwork } from '../study.ts'
 
-/**
- * The limit for every wait. It is long enough for a loaded machine, and for the longest timeouts that the parameters
- * allow.
- */
+/** The timeout for every wait. It allows for a loaded machine and for the slowest parameters. */
 export const TIMEOUT_MS = 180_000
 
-/** Measures how long changes take to reach their observers, and counts the observers that a change never reaches. */
+/** Measures how long observers take to see a change, and counts the observers that miss it. */
 export class Observations {
   /** The number of times that an observer saw a change. */
   seen = 0

@@ -14,10 +14,7 @@ export const RECORD_BYTES = 85
 const SIGNED_BYTES = 21
 const ID_BYTES = 32
 const RETENTION = 14 * ROLLING_PERIOD
-/**
- * How early or late an identifier may be heard, in intervals (two hours). An identifier that is heard outside this
- * tolerance is treated as a replay.
- */
+/** How early or late an identifier may be heard, in intervals (two hours). Otherwise it counts as a replay. */
 const TOLERANCE = 12
 /**
  * The key for set reconciliation. It need not be secret, because only the health authority can add items to the set.
@@ -29,7 +26,7 @@ const METHODS = ['compare', 'fetch', 'offer'] as const
 export type Connection = (method: (typeof METHODS)[number], payload: Uint8Array) => Promise<Uint8Array>
 
 /**
- * Options of a phone. `authority` is the health authority's Ed25519 public key, and `now` returns the Unix time in
+ * The options of a phone. `authority` is the health authority's Ed25519 public key. `now` returns the Unix time in
  * seconds. Pass `randomBytes` from `node:crypto`.
  */
 export interface PhoneOptions {

@@ -13,7 +13,7 @@ export function intervalOf(unixSeconds: number): number {
   return Math.floor(unixSeconds / INTERVAL_S)
 }
 
-/** Returns the first interval of the day that contains an interval. */
+/** Rounds an interval number down to the first interval of its day. */
 export function rollingStartOf(interval: number): number {
   return interval - (interval % ROLLING_PERIOD)
 }

@@ -3,7 +3,7 @@ import type { Beacon } from './scenario.ts'
 
 const SKETCH_EPOCH_S = 900
 const TRIALS = 100_000
-/** An output needs at least this many samples before its frequencies are compared. */
+/** The privacy estimate ignores any output with fewer samples than this. */
 const MIN_SAMPLES = 8000
 
 /**
@@ -14,16 +14,15 @@ export function sketchIdentifier(person: number, atS: number): string {
   return hash('sha256', `salt user-${person} ${Math.floor(atS / SKETCH_EPOCH_S)}`)
 }
 
-/** Hashes every user id for every epoch in which a beacon was heard, and returns each user's identifiers. */
+/** Guesses each user's identifiers by hashing every user id with every epoch that has a beacon. */
 export function guessSketchIdentifiers(people: number, beacons: readonly Beacon[]): string[][] {
   const epochs = [...new Set(beacons.map(({ atS }) => atS - (atS % SKETCH_EPOCH_S)))]
   return Array.from({ length: people }, (_, person) => epochs.map((atS) => sketchIdentifier(person, atS)))
 }
 
 /**
- * Simulates an eavesdropper who hears all beacons and joins them into tracks. Two beacons share a track if their
- * identifiers are equal or belong to the same group. Returns the beacons whose track lasts over 15 minutes, and the
- * duration of the longest track.
+ * Simulates an eavesdropper who links beacons into tracks. Beacons are linked if their identifiers are equal or in the
+ * same entry of `groups`. Returns the beacons of all tracks over 15 minutes, and the longest track's duration.
  */
 export function link(beacons: readonly Beacon[], groups: readonly string[][]): { linked: Beacon[]; longestS: number } {
   const owners = new Map(groups.flatMap((group, owner) => group.map((identifier) => [identifier, owner] as const)))
@@ -36,10 +35,7 @@ export function link(beacons: readonly Beacon[], groups: readonly string[][]): {
   return { linked, longestS: beacons.reduce((longest, beacon) => Math.max(longest, lengthOf(beacon)), 0) }
 }
 
-/**
- * Estimates the privacy loss ε. Calls `release` many times with the counts 10 and 11, and compares how often each
- * output occurs for the two counts. Returns the largest log ratio of those frequencies.
- */
+/** Estimates the privacy loss ε of `release`, by comparing its output frequencies for the counts 10 and 11. */
 export function observedEpsilon(release: (count: number) => number): number {
   const frequencies = new Map<number, [number, number]>()
   for (let trial = 0; trial < 2 * TRIALS; trial++) {

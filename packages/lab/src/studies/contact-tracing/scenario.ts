@@ -19,8 +19,7 @@ export interface Outbreak {
 }
 
 /**
- * The time of each person's alert. It is `Infinity` if the person was alerted only when all phones went online at the
- * end.
+ * The time of each person's alert. `Infinity` means that the alert came only at the end, when all phones went online.
  */
 export type Alerts = Map<number, number>
 

@@ -5,13 +5,12 @@ export type Contact = Readonly<Record<'a' | 'b' | 'startS' | 'endS', number>>
 
 const DAY_S = 86_400
 const STEP_S = 20
-/** The SocioPatterns contact traces: each file's name, and the statistics that generated input imitates. */
+/** The file names and statistics of the SocioPatterns contact traces. Generated traces imitate these statistics. */
 const OFFICE = { file: 'contacts-office.csv', people: 217, contacts: 33_751, pairs: 4274, days: 10 }
 const CONFERENCE = { file: 'contacts-conference.csv', people: 403, contacts: 26_040, pairs: 9565, days: 2 }
 
 /**
- * Returns the contacts among the most active people, sorted by time. `people` is how many to include, or 0 for all.
- * Person 0 is the most active.
+ * Returns the contacts among the `people` most active people (0 for all), sorted by time. Person 0 is the most active.
  */
 export function loadTrace(data: DataFolder, isConference: boolean, people: number, random: Random): Contact[] {
   const trace = isConference ? CONFERENCE : OFFICE

@@ -114,8 +114,8 @@ export class Beacon extends EventEmitter<{ block: [Block]; vote: [Vote]; slashed
   }
 
   /**
-   * Validates a header. A node forwards a header only once it has the block's body, so the peer that sent the header
-   * must be able to serve the body.
+   * Validates a header, and downloads its block before accepting it. Accepted headers are forwarded, and the receivers
+   * then ask this node for the block.
    */
   async #onHeader(signed: Uint8Array, via: string): Promise<'accept' | 'ignore' | 'reject'> {
     const header = verifyHeader(this.#trust, this.#options, signed)

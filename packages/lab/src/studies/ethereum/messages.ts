@@ -6,7 +6,7 @@ export type Header = { readonly slot: number; readonly parent: string; readonly 
 /** An attestation: the block that a validator considers the head of the chain in a slot. */
 export type Vote = { readonly slot: number; readonly validator: number; readonly head: string }
 
-/** The public schedule of duties. It names the members that may sign each header and vote. */
+/** The public schedule of which member may sign each header and vote. */
 export interface Duties {
   proposerOf(slot: number): string
   /**
@@ -26,9 +26,7 @@ export function pack(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat(parts.flatMap((part) => [Buffer.from(part.length.toString(16).padStart(8, '0'), 'hex'), part]))
 }
 
-/**
- * Reverses {@link pack}. If the input is truncated, so is the last part, which then fails its hash or signature check.
- */
+/** Reverses {@link pack}. Truncated input does not throw: the last part is too short, and later fails verification. */
 export function unpack(packed: Uint8Array): Buffer[] {
   const [bytes, parts] = [Buffer.from(packed.buffer, packed.byteOffset, packed.length), [] as Buffer[]]
   for (let at = 0; at + 4 <= bytes.length; at += 4 + bytes.readUInt32BE(at))
@@ -53,8 +51,8 @@ export function verifyVote(trust: Signatures, duties: Duties, signed: Uint8Array
 }
 
 /**
- * Checks a slashing proof, which must hold two votes by one validator for different blocks in the same slot. Returns
- * that validator if the proof is valid. The check needs no chain state.
+ * Verifies a slashing proof: two votes by one validator for different blocks in the same slot. Returns the validator if
+ * the proof is valid.
  */
 export function verifyProof(trust: Signatures, duties: Duties, proof: Uint8Array): number | undefined {
   const [a, b] = unpack(proof).map((signed, i) => (i < 2 ? verifyVote(trust, duties, signed) : undefined))

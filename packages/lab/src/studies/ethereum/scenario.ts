@@ -9,8 +9,8 @@ export type Parameter = 'slots' | 'slotMs' | 'blockKiB' | 'uploadMbps' | 'subnet
 /** The inputs of a scenario. `regions` are the names that the network model knows. */
 export type Setting = StudyContext<Parameter> & { readonly net: StudyNetwork; readonly regions: readonly string[] }
 /**
- * How blocks spread. `delays` has, for each block, the milliseconds until each honest node had executed it. `bytes` is
- * the traffic per node and block.
+ * The results of block propagation. `delays[i]` lists the milliseconds that each honest node took to get and execute
+ * block i. `bytes` is the traffic per node and block.
  */
 export type Propagation = { readonly delays: number[][]; readonly bytes: number }
 
@@ -27,8 +27,8 @@ type Send = (slot: number, body: Uint8Array) => Promise<unknown>
 const [EPOCH_SLOTS, EXECUTION_MS, STATE_BYTES, TIMEOUT_MS, CLEAN_BLOCKS] = [32, 50, 128 * 1024, 120_000, 3]
 
 /**
- * Runs a baseline design that sends whole blocks. In the `sketch` design, which is from the research notes, the
- * proposer sends a block to 20 peers (8 + 12), and every other node forwards it to 10.
+ * Runs a baseline design that sends whole blocks. `sketch` is the research notes' design: the proposer sends a block to
+ * 20 peers, and each receiver forwards it to 10.
  */
 export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub'): Promise<Propagation> {
   const { net, parameters } = setting

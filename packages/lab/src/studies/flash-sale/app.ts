@@ -31,8 +31,8 @@ export class Shop {
   }
 
   /**
-   * Creates the stock and distributes it among the shops. Call it once, on one shop. Distribution only moves existing
-   * units, so neither a wrong forecast nor a crash halfway can cause overselling.
+   * Creates the stock and distributes it among the shops. Call it once, on one shop. A wrong forecast or a crash cannot
+   * cause overselling, because distribution only moves existing units.
    *
    * @param forecast - The expected demand by member name, in any unit.
    */

@@ -5,10 +5,7 @@ import { type Purchase, Shop, type ShopNode } from './app.ts'
 
 const POLL_MS = 100
 
-/**
- * Allocates stock by the rule from the research notes. The rule assumes that the ratios add up to 1, and never moves a
- * unit afterwards.
- */
+/** Splits the stock into fixed quotas, as the research notes do. `ratios` must add up to 1. */
 function allocateBySketch(units: number, ratios: readonly number[], random: Random): number[] {
   const quotas = ratios.map((ratio) => Math.floor(units * ratio))
   for (let left = units - quotas.reduce((sum, quota) => sum + quota, 0); left > 0; left--) {
@@ -19,10 +16,10 @@ function allocateBySketch(units: number, ratios: readonly number[], random: Rand
 }
 
 /**
- * Runs the countdown from the research notes, and resolves with the time at which the node starts. The countdown
- * message carries the remaining time, so latency delays the start. The node checks the deadline every 100 ms.
+ * Runs the research notes' countdown, and resolves with the time at which the node starts selling. The node receives
+ * the remaining time in a message, and checks its deadline every 100 ms.
  *
- * @param phase - The part of a polling interval that is left at the deadline, from 0 to 1.
+ * @param phase - The delay from the deadline to the next check, as a fraction of the 100 ms interval.
  */
 function followCountdown(net: StudyNetwork, node: ShopNode, phase: number): Promise<number> {
   return new Promise((resolve) => {
@@ -81,14 +78,11 @@ export interface Sale {
   /** For each surviving shop, the delay between the announced start time and the shop's opening. */
   readonly startsMs: readonly number[]
   readonly sketchStartsMs: readonly number[]
-  /**
-   * The number of shops that opened too far from the announced time. The allowed deviation comes from the clock error
-   * bounds of the shop and the announcer.
-   */
+  /** The number of shops that missed the announced opening time by more than the clock error bounds allow. */
   readonly outsideBound: number
 }
 
-/** Draws the forecast, the true demand, the clocks and the failures. */
+/** Generates a random workload: the forecast, the true demand, the clocks and the failures. */
 export function createWorkload({ parameters: p, random: randomFor }: Context): Workload {
   const random = randomFor('workload')
   const shops = Array.from({ length: p.nodes }, (_, i) => i)

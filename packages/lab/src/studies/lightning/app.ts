@@ -20,10 +20,7 @@ export class ChannelGossip {
   readonly plugin: ReturnType<typeof relay>
   /** The number of signatures in the accepted messages. `node.stats().relay` counts the rejected messages. */
   verifiedSignatures = 0
-  /**
-   * The updates that arrived before their channel's announcement, oldest first, each mapped to its channel id. Updates
-   * can arrive early because the relay does not preserve order.
-   */
+  /** Maps each update that arrived before its channel's announcement to the channel id, oldest first. */
   readonly #orphans = new Map<Uint8Array, string>()
   #relay: Relay | undefined
 
@@ -78,8 +75,8 @@ export class ChannelGossip {
   }
 
   /**
-   * Publishes the updates that were waiting for this channel's announcement. The relay rejected them earlier, so it
-   * would not forward them by itself.
+   * Publishes the updates that arrived before this channel's announcement. The relay rejected them on arrival, so they
+   * have not been forwarded.
    */
   #adoptOrphans(channel: string): void {
     for (const [bytes, awaited] of this.#orphans)

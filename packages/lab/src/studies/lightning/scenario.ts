@@ -24,8 +24,8 @@ const LATENCY = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
 const DAY_MS = 86_400_000
 
 /**
- * Counts a payer's routes to all nodes. Also counts the routes that would fail, because a hop is now disabled or
- * demands a higher fee.
+ * Computes a payer's routes from `view`, and counts how many would fail in `truth`. A route fails if a hop is now
+ * disabled or charges more.
  */
 function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tried: number; failed: number } {
   const failing = new Set<Route | undefined>()
@@ -41,8 +41,8 @@ function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tr
 }
 
 /**
- * Runs the scenario on full nodes. An attacker sends a tampered copy ahead of each message. Later, the hub disables
- * channels.
+ * Runs the scenario on full nodes. An attacker sends a tampered copy ahead of each message. Later, the node with the
+ * most channels disables some channels.
  */
 export function gossipSigned(context: Context, snapshot: ChannelGraph, messages: readonly Buffer[]): Promise<Figures> {
   const { nodes: size, reconcileMs } = context.parameters
@@ -153,7 +153,9 @@ export async function gossipUpdates(context: Context, snapshot: ChannelGraph, fl
   }
 }
 
-/** Grows a connected part of the graph from the hub. Each node gossips with up to three of its channel partners. */
+/**
+ * Picks a connected part of the graph, starting at its best-connected node. Returns each picked node's gossip peers.
+ */
 function gossipOverlay(context: Context, { outgoing }: ChannelGraph) {
   const [random, hub] = [context.random('overlay'), publicKey('hub')]
   const [indexes, frontier, links] = [new Map([[hub, 0]]), [...(outgoing.get(hub) ?? [])], [] as Edge[]]

@@ -49,9 +49,8 @@ export function loadMessages(data: DataFolder, random: Random, count: number): B
 }
 
 /**
- * Returns the real graph, or without real data generates `count` channels by preferential attachment. The snapshot has
- * no keys, so nodes are identified by number. Only the node with the most channels has a key, which belongs to the
- * signer named `hub`.
+ * Loads the real channel graph, or generates `count` channels if there is no data. Nodes are identified by number,
+ * except the node with the most channels. Its id is `publicKey('hub')`.
  */
 export function loadGraph(data: DataFolder, random: Random, count: number): ChannelGraph {
   const ends = [0]

@@ -7,7 +7,7 @@ const STEPS_PER_S = 10
 /** The decisions of a player. */
 export type Policy = Pick<BitrateController, 'record' | 'choose'>
 
-/** A video player that downloads segments and plays them, with the counters that judge its policy. */
+/** A video player that downloads and plays segments, and keeps playback statistics. */
 export class Player {
   readonly counts = {
     segments: 0,
@@ -17,18 +17,12 @@ export class Player {
     switches: 0,
     /** The number of quality increases that came too soon after a decrease. */
     flaps: 0,
-    /**
-     * The number of times that reports misled the player. A choice counts if it is higher than the choice without
-     * reports, or at least two levels lower.
-     */
+    /** How often other viewers' reports raised the chosen quality level, or lowered it by two or more levels. */
     misled: 0,
   }
   readonly #policy: Policy
   readonly #maxBufferS: number
-  /**
-   * A reference controller. It sees the same downloads and buffer as the player's policy, but no reports from other
-   * viewers.
-   */
+  /** A controller that ignores other viewers' reports. The player compares its own choices with this controller's. */
   readonly #alone = new BitrateController()
   #download: { readonly kbit: number; leftKbit: number; elapsedS: number } | undefined
   #bufferS = 0

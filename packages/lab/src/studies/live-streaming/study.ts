@@ -8,16 +8,15 @@ type Parameter = 'cellSize' | 'durationS' | 'bufferS' | 'congestion' | 'steady' 
 type Context = StudyContext<Parameter>
 
 /**
- * The number of gossip exchanges per aggregation round. Few exchanges keep the reports fresh. They also make the
- * quantiles less exact, but the error is small compared with the steps between bitrates.
+ * The number of gossip exchanges per aggregation round. It is low to keep reports fresh, at a small cost in accuracy.
  */
 const CYCLES = 8
 /** The safety margins to try for viewers that ignore reports. Viewers that use reports always get the first margin. */
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
 /**
- * Returns the policy from the research notes. Once there are more than five reports, it plays the highest level that
- * fits the mean reported throughput.
+ * Returns the research notes' policy: play the highest level that fits the mean reported throughput. The policy needs
+ * more than five reports.
  */
 function sketch(cell: Gauge): Policy {
   const meter = new BitrateController({ cell })
@@ -130,10 +129,7 @@ function score(players: readonly Player[]) {
 
 type Score = ReturnType<typeof score>
 
-/**
- * Estimates what the score field `key` would be for viewers who play at `kbps` and use no reports. It interpolates
- * between the runs in `alone`, which differ in their safety margin.
- */
+/** Estimates the score field `key` at the bitrate `kbps`, by linear interpolation between the scores in `alone`. */
 function interpolate(alone: readonly Score[], kbps: number, key: keyof Score): number {
   const curve = alone.toSorted((a, b) => a['bitrate-kbps'] - b['bitrate-kbps'])
   const low = curve.reduce((last, point) => (point['bitrate-kbps'] <= kbps ? point : last))

@@ -128,8 +128,8 @@ export class EdgeServer {
   }
 
   /**
-   * Notifies the sender of each expired message. Every server sends a notice, but the notices for one message share an
-   * id, so the sender receives only one.
+   * Notifies the sender of each expired message. All servers use the same notice id, so the sender gets only one
+   * notice.
    */
   async #reportExpired(): Promise<void> {
     const report = async ({ id, to }: Chat): Promise<void> => {

@@ -11,7 +11,7 @@ import type { Fate, Parameter, User, Workload } from './workload.ts'
 const CAPACITIES = [10, 8, 7, 5, 4, 6]
 const SETTLE_TIMEOUT_MS = 600_000
 
-/** The fate of a message, with the times at which it reached a server, was accepted and was shown. */
+/** A message's outcome, with the times of its arrival, acceptance and display. */
 export interface TimedFate extends Fate {
   arrivedAt?: number
   acceptedAt?: number
@@ -28,8 +28,8 @@ interface Edge {
 }
 
 /**
- * Runs the workload until every message has been shown or reported as expired. A run without crashes ends as soon as
- * the servers' queues are empty.
+ * Runs the workload until every message has been shown or reported as expired. If `crashes` is 0, it waits only until
+ * the servers have accepted the messages.
  */
 export async function runScenario(
   net: StudyNetwork,

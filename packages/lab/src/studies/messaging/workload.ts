@@ -98,9 +98,9 @@ export function attemptsToReach({ kind, radio }: User, at: number, gapMs: number
 }
 
 /**
- * Simulates the design from the research notes, without crashes or overload. The sender's server and then the
- * recipient's server each make up to five delivery attempts, regardless of the other's success. If a server fails to
- * deliver, its two neighbours also try. Messages have no ids and are not stored.
+ * Simulates the research notes' design, without crashes or overload. The sender's server and the recipient's server
+ * each try to deliver a message up to five times. If a server fails, its two neighbours also try. Messages have no ids,
+ * so the recipient may see duplicates.
  */
 export function runSketch({ messages }: Workload, gapMs: number): Fate[] {
   return messages.map((written) => {

@@ -27,8 +27,8 @@ export interface ProductOptions {
 }
 
 /**
- * Caches products on each server, and invalidates them everywhere after a write. A read is never more than `maxStaleMs`
- * out of date, even in a partition. The cost is a reload from the database after each change.
+ * Caches products on each server. A write invalidates the product everywhere, and servers then reload it from the
+ * database. A read is never more than `maxStaleMs` out of date, even in a partition.
  */
 export function cachedProducts(
   node: HearsayNode<[ReturnType<typeof cache>]>,

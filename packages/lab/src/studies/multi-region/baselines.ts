@@ -21,8 +21,8 @@ const PROTOCOL = defineProtocol<{ readonly tag: 0; readonly id: string; readonly
 })
 
 /**
- * Spreads invalidations by the rule from the research notes. A server sends an invalidation to three random members,
- * and each member that has not seen it forwards it with probability 0.7.
+ * Spreads invalidations as the research notes do. The writer sends each one to three random members. On first receipt,
+ * a member forwards it with probability 0.7.
  */
 export function sketch(random: Random): Plugin<{ readonly sketch: Channel }> {
   return {

@@ -16,17 +16,13 @@ export type Variant = (typeof VARIANTS)[number]
 /** The measurements of one variant. */
 export interface VariantResult {
   /**
-   * One entry for each pair of a write and a server other than its writer. `ms` is the time from the write's
-   * acknowledgement until the server learned of the write, or Infinity if it never did. `responseMs` is the time from
-   * the commit to the acknowledgement.
+   * How long each write took to reach each other server. `ms` counts from the write's acknowledgement, and is Infinity
+   * if the write never arrived. `responseMs` is the time from the commit to the acknowledgement.
    */
   readonly arrivals: readonly { readonly ms: number; readonly responseMs: number }[]
   readonly writes: number
   readonly loads: number
-  /**
-   * The staleness of each read in the replayed trace, in milliseconds. `inPartition` has the staleness of each read
-   * during the partition.
-   */
+  /** The staleness of each read in the replayed trace, in milliseconds. */
   readonly staleness: readonly number[]
   readonly inPartition: readonly number[]
   readonly staleAfterHealing: number
@@ -47,14 +43,11 @@ const TIMEOUT_MS = 120_000
 /** The keys that are written during the partition. */
 const AUDITED_KEYS = ['audit-1', 'audit-2', 'audit-3']
 
-/** The database, which is in the first region. It also keeps the write history, against which reads are checked. */
+/** The database, located in the first region. It records all writes so that stale reads can be detected. */
 class Origin {
   loads = 0
   readonly committedAt = new Map<string, number>()
-  /**
-   * The time at which each write's response reached the writer, by key and version. The writer sends its invalidation
-   * at that time.
-   */
+  /** The time at which each write was acknowledged to its writer, by key and version. */
   readonly #acknowledgedAt = new Map<string, number[]>()
   readonly #net: StudyNetwork
 
@@ -190,8 +183,8 @@ async function startServers(
 }
 
 /**
- * Replays the trace. Each request enters a random region, which routes it by key. Popular keys are more likely to be
- * written, but no key is written twice.
+ * Replays the trace's reads in random regions, and mixes in writes. Writes favor popular keys, but no key is written
+ * twice.
  */
 async function replay(
   context: StudyContext<Parameter>,

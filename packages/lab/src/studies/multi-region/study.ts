@@ -34,7 +34,7 @@ export function loadTrace(data: DataFolder, random: Random, length: number): num
   })
 }
 
-/** The assumed size of a product page, against which the cluster's own traffic is compared. */
+/** The assumed size of a product page. The study compares the cluster's traffic with this size. */
 const PAGE_BYTES = 20_000
 const PLOTTED_MS = [0, 25, 50, 75, 100, 125, 150, 175, 200, 250, 300, 400, 500, 600, 700, 800, 900, 1000]
 const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sketch: 'The notes’ rule' }
@@ -123,7 +123,7 @@ function percent<T>(items: readonly T[], matches: (item: T) => boolean): number 
   return (100 * items.filter(matches).length) / items.length
 }
 
-/** Four ways to keep the caches of many regions fresh, on the same requests and writes. */
+/** Compares four ways to keep caches fresh across regions, using one workload. */
 export const study: Study<Parameter | 'compare'> = {
   name: 'multi-region',
   title: 'Cache invalidation and replication across regions',

@@ -46,11 +46,14 @@ export interface RegionOptions {
 export interface ScanOptions {
   /** Returns whether to read an unchanged object again, to check it for corruption. */
   readonly verify?: (key: string) => boolean
-  /** Returns whether a change is expected. Too many unexpected changes make the region distrust its bucket. */
+  /**
+   * Returns whether a change is expected. After too many unexpected changes, the region assumes that its bucket was
+   * wiped or replaced.
+   */
   readonly isAllowed?: (key: string, object: ObjectInfo | undefined) => boolean
   /**
-   * Returns whether a peer has yet to copy a recorded change. A pending change counts toward the limit at which the
-   * region distrusts its bucket. If the limit is exceeded, the pending change is distrusted too.
+   * Returns whether a peer has yet to copy a recorded change. The scan treats such a change as new when it checks
+   * whether the bucket was wiped or replaced.
    */
   readonly isPending?: (version: Version) => boolean
   /** Replaces {@link inspect} for new and changed objects, for example to add a cache. */
@@ -215,10 +218,7 @@ export class Region {
     return { metadataTag, seenAt: this.#options.clock.now }
   }
 
-  /**
-   * Checks an object for a metadata change, which listings do not show. Records the change, and returns whether there
-   * was one.
-   */
+  /** Records any change to an object's metadata, which bucket listings do not show. Returns whether it changed. */
   async #checkMetadata(key: string): Promise<boolean> {
     const { bucket, clock } = this.#options
     const entry = this.index.entries.get(key) as Entry
@@ -234,8 +234,8 @@ export class Region {
   }
 
   /**
-   * Records deletions, and returns whether the bucket is now distrusted. A bucket is distrusted if it seems to have
-   * been wiped, restored from a backup, or mixed up with another bucket.
+   * Records deletions. Returns true if the bucket seems to have been wiped, restored from a backup or swapped. The
+   * region then distrusts the changes, and does not let them override its peers' objects.
    */
   #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): boolean {
     const changed: string[] = []
@@ -263,8 +263,8 @@ export class Region {
   }
 
   /**
-   * Saves a copy of an object before it is overwritten or deleted. If the object lost a conflict, the copy goes under
-   * its conflict key. Otherwise, the copy goes to the trash.
+   * Saves a copy of an object before it is overwritten or deleted. The copy goes to the trash, or to a conflict key if
+   * the object lost a conflict.
    */
   async #keep(object: ObjectInfo, loser: Version | undefined): Promise<void> {
     const { bucket } = this.#options
@@ -291,8 +291,8 @@ export class Region {
   }
 
   /**
-   * Offers a version to peers for reconciliation, unless its object is corrupt. Withholding a corrupt object keeps it
-   * from spreading, and makes reconciliation find a peer's intact copy.
+   * Offers a version to peers for reconciliation. A corrupt object is not offered, so it cannot spread and this region
+   * fetches an intact copy.
    */
   #offer({ version, isCorrupt }: Entry): void {
     if (isCorrupt || version.rank === 0) return

@@ -145,15 +145,12 @@ function repairAsInTheNotes(buckets: readonly MemoryBucket[]): void {
   }
 }
 
-/** The buckets and the ground truth. The first byte of an object is its generation. */
+/** The simulated buckets and their expected contents. */
 class World {
   readonly buckets: MemoryBucket[]
   olderOverwrites = 0
   readonly #context: Context
-  /**
-   * For each key, the expected final contents of its object and its conflict copies. The keys with injected faults come
-   * first.
-   */
+  /** The expected final contents of each key, including conflict copies. Keys with injected faults come first. */
   readonly #expected = new Map<string, Buffer[]>()
 
   constructor(context: Context, net: StudyNetwork) {

@@ -6,10 +6,7 @@ export interface Version {
   readonly key: string
   /** The version vector: the number of writes to this key that each region has observed in its own bucket. */
   readonly vector: Readonly<Record<string, number>>
-  /**
-   * A timestamp that is higher than that of every earlier version. It is used only to decide which version wins a
-   * conflict.
-   */
+  /** A timestamp that decides which version wins a conflict. It increases with every version of the key. */
   readonly rank: number
   readonly content?: Content | undefined
 }
@@ -19,7 +16,9 @@ export interface Entry {
   readonly version: Version
   readonly object?: ObjectInfo | undefined
   readonly isCorrupt?: boolean | undefined
-  /** Whether the object changed while the bucket was distrusted, and has not been read since. */
+  /**
+   * Whether the object changed when the bucket seemed to have been wiped or replaced. Cleared once the object is read.
+   */
   readonly isDoubtful?: boolean | undefined
   /**
    * A hash of the object's metadata as this bucket reported it. It can differ from the metadata that was written,
@@ -27,8 +26,8 @@ export interface Entry {
    */
   readonly metadataTag?: string | undefined
   /**
-   * The time at which the object was first seen. Shortly after a write, metadata can change without a new ETag or
-   * modification time. The field is cleared once that period is over.
+   * When the object was first seen. While this field is set, every scan rechecks the metadata. A second write soon
+   * after the first can change the metadata but keep the ETag and modification time.
    */
   readonly seenAt?: number | undefined
   /**
@@ -83,10 +82,7 @@ export function conflictKeyOf(loser: Version): string {
   return `${loser.key}.conflict-${tagOf(loser)}`
 }
 
-/**
- * Returns whether an action of this kind replaces or deletes an object, so that the old object survives only in the
- * trash.
- */
+/** Returns whether this kind of action moves the old object to the trash. */
 export const supersedes = (kind: Action['kind'] | undefined): boolean => kind === 'replace' || kind === 'delete'
 
 function includes(a: Version, b: Version): boolean {

@@ -22,8 +22,8 @@ type Context = StudyContext<Parameter>
 const LATENCY_MS = 20
 const UNIFORM_SHARES = [0, 0.1, 0.2, 0.4]
 /**
- * If some Indian state has received no national item, the study publishes up to this many extra items. Gossip is
- * probabilistic, so the state counts as starved only if it also misses all of the extra items.
+ * The maximum number of extra national items to publish while some Indian state has received none. The retries rule out
+ * bad luck.
  */
 const EXTRA_ITEMS = 50
 
@@ -88,10 +88,9 @@ function runLayers(context: Context, sites: readonly Site[], uniformShare: numbe
 }
 
 /**
- * Simulates the model from the research notes, in which an item infects whole Indian states for ten rounds. An infected
- * state infects another with probability 0.8 if they share a language, and otherwise 0.3. The notes leave the targets
- * and three more probability factors undefined. Here, each factor is 0.8, and the targets are the states of the item's
- * language plus one random state.
+ * Simulates the research notes' model, in which an item spreads between whole Indian states for ten rounds. The
+ * infection probability is 0.8 between states that share a language, and otherwise 0.3. The notes leave three more
+ * factors undefined, so each is assumed to be 0.8. The choice of target states is also an assumption.
  */
 function runSketch(sites: readonly Site[], workload: readonly Publication[], random: Random): Score {
   const mainLanguages = new Map(sites.toReversed().map(({ state, language }) => [state, language]))

@@ -94,7 +94,7 @@ export type Score = {
    * The percentage of servers whose language matches a regional item. Every strategy must reach at least these servers.
    */
   readonly 'audience-percent': number
-  /** The percentage of national items that a server received in the worst-served Indian state. */
+  /** The delivery rate of national items in the worst-served Indian state, in percent. */
   readonly 'worst-state-percent': number
   readonly 'starved-states': number
   /** The time within which 80% of the relevant deliveries happened. */

@@ -36,15 +36,15 @@ type Cell = { isSplit: boolean; readonly places: Map<string, Place> }
 /** The search radius. Places farther away are never returned. */
 export const RADIUS_KM = 3
 /**
- * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²), and how many rings of the
- * largest cells cover the search radius.
+ * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search covers `ROOT_RINGS`
+ * rings of the largest cells.
  */
 const [ROOT_RESOLUTION, MAX_RESOLUTION, ROOT_RINGS] = [7, 9, 3]
 const MAX_PLACES = 5000
 const RADIANS = Math.PI / 180
 const circles = new Map<string, { readonly center: Point; readonly km: number }>()
 
-/** A geospatial index whose H3 cells are the keys of a ring. */
+/** A geospatial index. It divides the map into H3 cells, and assigns the cells to nodes with a hash ring. */
 export class GeoIndex {
   readonly ring: Ring<Request, Place[] | 'split'>
   /** The ids of the cells that have been split. They are replicated so that requests can skip those cells. */
@@ -149,8 +149,8 @@ export class GeoIndex {
 }
 
 /**
- * Returns the cell that stores a point. H3 cells do not nest exactly, so this function finds the point's smallest cell
- * and returns that cell's ancestor.
+ * Returns the cell that stores a point. It always derives the cell from the finest resolution, because H3 cells do not
+ * nest exactly.
  */
 export function cellOf([lat, lng]: Point, resolution: number = ROOT_RESOLUTION): string {
   return h3.cellToParent(h3.latLngToCell(lat, lng, MAX_RESOLUTION), resolution)
@@ -163,8 +163,8 @@ export function distanceKm(a: Point, b: Point): number {
 }
 
 /**
- * Returns a lower bound on the distance from `from` to any place in a cell. The bound accounts for the cell's
- * descendants, which extend up to 6% beyond the cell's corners.
+ * Returns a lower bound on the distance from `from` to any place in a cell. Places can lie up to 6% beyond the cell's
+ * corners, because H3 cells do not nest exactly.
  */
 function minDistanceKm(from: Point, id: string): number {
   let circle = circles.get(id)

@@ -11,7 +11,7 @@ export interface Search {
   readonly kind: 'ride' | 'restaurant'
   readonly start: number
   readonly end: number
-  /** Whether the server's first choice of node was the real owner of the cell. */
+  /** Whether the server knew which node owned the searched cell. */
   readonly isRouted: boolean
   readonly outcome: 'found' | 'empty' | 'failed' | 'assigned twice'
   /** Whether the result differs from a brute-force search. */
@@ -21,10 +21,7 @@ export interface Search {
 /** The observations of one run. Times are in milliseconds. */
 export interface Outcome {
   readonly searches: readonly Search[]
-  /**
-   * The requests per second that each node served for driver cells. The time before the partition is divided into ten
-   * periods, with one row each.
-   */
+  /** Each node's requests per second to the driver index. Each row covers a tenth of the time before the partition. */
   readonly loads: readonly number[][]
   readonly counts: Readonly<Record<'split-cells' | 'moved-cells' | 'keys-handed-over' | 'failed-splits', number>>
   readonly partitionedAt: number
@@ -41,10 +38,7 @@ type Listing = { place: Place; maybe: [number, number]; surely: [number, number]
 const TIMEOUT_MS = 120_000
 const [REPORT_MS, MEAN_TRIP_MS, LOOKUPS_PER_SECOND] = [4000, 5000, 10]
 
-/**
- * Simulates ride requests and lookups while two nodes are replaced. The adaptive design then also goes through a
- * partition.
- */
+/** Simulates ride requests and lookups while two nodes are replaced. If `design` is `adaptive`, a partition follows. */
 export async function simulate(
   { parameters, random: randomFor }: StudyContext<Parameter>,
   net: StudyNetwork,

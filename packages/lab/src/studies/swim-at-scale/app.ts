@@ -12,9 +12,9 @@ export interface Failure {
 const MAX_FAILURES = 10_000
 
 /**
- * Records a node's failure reports, and detects which of them were false positives. A member that restarted returns
- * with a new `instance`, whereas one that was only slow or unreachable keeps its `instance`. Run this log in production
- * to see whether the `swim` settings are too aggressive.
+ * Records a node's failure reports, and detects false positives. A report was false if the member returns with the same
+ * `instance`, because a restart changes `instance`. Run this log in production to see whether the `swim` settings are
+ * too aggressive.
  */
 export class FailureLog {
   /** The latest failures, oldest first. */

@@ -28,8 +28,7 @@ export interface TrialSetup {
 /** The measurements of one trial. Traffic rates are per node, and are measured before any fault. */
 export interface TrialResult {
   /**
-   * For each crash, the milliseconds that each survivor took to detect it. If a survivor never detected the crash, its
-   * entry is the timeout.
+   * For each crash, the milliseconds that each survivor took to detect it. A missed crash is recorded as the timeout.
    */
   readonly detectionsMs: readonly (readonly number[])[]
   /** The number of cases in which a survivor did not detect a crash before the timeout. */

@@ -5,9 +5,8 @@ import { retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstable'
 export type Settings = Partial<SwimOptions>
 
 /**
- * The YAML configuration from the research notes, with three omissions. The suspicion settings are added separately.
- * The compression threshold has no equivalent in hearsay. The message size of 4,096 bytes exceeds hearsay's datagram
- * limit of 1,400 bytes.
+ * The research notes' YAML configuration, without its suspicion settings. Its compression threshold and 4,096-byte
+ * message size are left out, because hearsay does not support them.
  */
 const YAML = {
   probeIntervalMs: 500,
@@ -18,9 +17,9 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the settings from the research notes for a cluster size. The notes' YAML gives both a suspicion multiplier of
- * 3 and a timeout of 60 s, so each `yaml-` entry is one interpretation. `sketch` matches the notes' `ProductionSWIM`
- * class, which has no Lifeguard or push/pull.
+ * Returns the research notes' settings for a cluster size. The notes' YAML sets the suspicion timeout ambiguously (3
+ * periods and 60 s), so each `yaml-` entry is one interpretation. `sketch` matches the notes' `ProductionSWIM` class,
+ * which has no Lifeguard or push/pull.
  */
 export function settingsOfTheNotes(
   nodes: number,

@@ -23,7 +23,7 @@ export interface WholeNodeResult {
   readonly undetected: number
   /** The number of members that reported the isolated node as failed and later saw it return. */
   readonly falseReports: number
-  /** The number of survivors that, at the end of the run, still fail to list some other survivor as alive. */
+  /** The number of survivors that do not list all other survivors as alive at the end of the run. */
   readonly notReturned: number
 }
 

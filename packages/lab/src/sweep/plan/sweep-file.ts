@@ -36,8 +36,8 @@ export function parseSweep(text: string, path: string): SweepPlan {
 }
 
 /**
- * What the error message needs if a YAML node is not a map. `where` is the node's location, `label` is its key with a
- * trailing space, and `example` shows a valid map.
+ * The parts of the error message for a YAML node that is not a map. `label` is the node's key plus a space, and
+ * `example` is a valid map.
  */
 interface ErrorContext {
   readonly where: string
@@ -142,7 +142,7 @@ function readFixed(entries: Entries, task: SweepTask, grid: Grid): Record<string
   )
 }
 
-/** Checks the number of points, and only then generates the values. */
+/** Generates the axis values and seeds. It first checks that the sweep does not have too many points. */
 function expand(
   entries: Entries,
   { entries: grid, task, axes }: Grid,

@@ -1,9 +1,6 @@
 import { withDefaults, type Parameters, type SweepTask } from '../tasks/task.ts'
 
-/**
- * The maximum number of points in a sweep. A larger sweep is usually a mistake, and otherwise must be split into
- * several files.
- */
+/** The maximum number of points in a sweep. Split a larger sweep into several files. */
 export const MAX_POINTS = 1_000_000
 
 /** The values of one swept parameter. */

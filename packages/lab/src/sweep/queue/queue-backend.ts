@@ -21,7 +21,7 @@ export interface QueueOptions {
  * transit.
  */
 const BATCH_MS = 100
-/** The number of jobs in flight: `FIRST_JOBS` until the time per point is known, and then up to `MAX_JOBS`. */
+/** The number of jobs in flight until the first batch has been timed. */
 const FIRST_JOBS = 8
 const MAX_JOBS = 1024
 /** How often overdue jobs are polled. Each poll checks at most `MAX_POLLED_JOBS` jobs, oldest first. */

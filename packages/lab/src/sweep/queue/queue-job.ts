@@ -14,7 +14,7 @@ export interface QueueJob {
   readonly points: readonly SweepPoint[]
 }
 
-/** The keys that `v.record` drops silently. No task has a parameter or result with such a name. */
+/** The keys that Valibot's `v.record` silently drops. No task uses them as parameter or result names. */
 const RESERVED_NAMES = ['__proto__', 'constructor', 'prototype']
 
 /** Returns the schema of an object that maps names to values. It rejects reserved names instead of dropping them. */

@@ -31,9 +31,8 @@ export interface WorkerTotals {
 }
 
 /**
- * The duration of a job's lock. It is far below BullMQ's default of 30 s, because a killed worker's jobs are reassigned
- * only when their locks expire. Points run on separate threads, so they never keep a live worker from renewing its
- * locks.
+ * The duration of a job's lock. It is short, because a killed worker's jobs are reassigned only when their locks
+ * expire. Slow points cannot delay lock renewal, because they run on other threads.
  */
 const LOCK_MS = 3000
 const STALLED_CHECK_MS = 1000

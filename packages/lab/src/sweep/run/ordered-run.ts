@@ -4,8 +4,7 @@ import { BatchSizer } from './batch-sizer.ts'
 import { resultLine } from './result-line.ts'
 
 /**
- * How far dispatch may run ahead of the first point whose result is still unwritten. This limit keeps the buffered
- * result lines below about 30 MB.
+ * How many points may be dispatched beyond the first unwritten result. This keeps buffered results below about 30 MB.
  */
 const MAX_AHEAD = 50_000
 

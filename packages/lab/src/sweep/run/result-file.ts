@@ -10,8 +10,8 @@ const MAX_LINE_BYTES = 1 << 20
 const CHUNK_BYTES = 1 << 16
 
 /**
- * The file lock is refreshed every second, and is stale after five seconds. A new process retries for longer than five
- * seconds, so that it can take over the lock of a killed process.
+ * The timing of the file lock, in milliseconds. Lock retries must last longer than `stale`, so that a new process can
+ * take over a killed process's lock.
  */
 const LOCK_OPTIONS = { update: 1000, stale: 5000 }
 const LOCK_RETRIES = 26
@@ -138,7 +138,7 @@ function isLineOf(line: string, prefix: string): boolean {
   }
 }
 
-/** Returns whether `text` could be a partly written result line. If not, the file is not this sweep's result file. */
+/** Returns whether `text` could be the start of a result line that begins with `prefix`. */
 function isPartialLine(text: string, prefix: string): boolean {
   return text.startsWith(prefix) || prefix.startsWith(text)
 }

@@ -4,9 +4,7 @@ import type { Backend, BatchResult } from './backend.ts'
 import type { PointBatch } from './point-worker.ts'
 import { WorkerPool } from '../../workers/worker-pool.ts'
 
-/**
- * The number of batches sent to each thread at once. One waits while the other is measured, so the thread never idles.
- */
+/** The number of batches in flight per thread. The second batch is queued so that the thread never idles. */
 const BATCHES_PER_THREAD = 2
 /**
  * The target duration of a batch. It is about a hundred times the round trip to a thread, which takes tens of

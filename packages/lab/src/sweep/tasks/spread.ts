@@ -55,8 +55,7 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
 }
 
 /**
- * Returns an array that is filled in as the simulation runs. It receives each node's arrival time, in milliseconds
- * since this call.
+ * Records how many milliseconds the event takes to reach each node. The returned array fills as the simulation runs.
  */
 function watchArrivals(sim: Simulation): number[] {
   const arrivals: number[] = []

@@ -64,7 +64,7 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
 }
 
 interface Detections {
-  /** When each survivor first detected the crash, in milliseconds from now. */
+  /** How many milliseconds each survivor took to detect the crash. */
   readonly detectionTimes: number[]
   falsePositives: number
 }

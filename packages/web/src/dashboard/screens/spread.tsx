@@ -9,10 +9,7 @@ import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
 import { WriteButton } from '../write-button.tsx'
 
-/**
- * How many times a trace is repeated, and after what delay, if some members have no record of the message. Repeating
- * helps because a trace request can overtake a new test message.
- */
+/** The retries of a test message's trace. A trace request can reach a member before the test message does. */
 const RETRACE = { times: 3, afterMs: 700 }
 
 /** Sends a test message, or traces the message in `#/spread?id=ID`. */

@@ -14,8 +14,8 @@ const MAX_ENTRIES = 100
 const SILENCE_MS = 5000
 const RETRY_MS = 1000
 /**
- * The maximum number of open topic tails. Each tail holds one of the browser's six connections per host, and polling
- * needs the other connections.
+ * The maximum number of open topic streams. A browser allows only six connections per host, and polling needs some of
+ * them.
  */
 const MAX_TAILS = 3
 

@@ -20,10 +20,7 @@ export function Topics() {
   return name ? <Topic key={name} name={name} /> : <TopicList />
 }
 
-/**
- * Polls the topics and computes their rates. If different members answered two polls, no rate is computed between those
- * polls, because their totals are not comparable.
- */
+/** Polls the topics and computes their message rates. Two polls yield a rate only if the same members answered both. */
 function useTopics(name: string | undefined, maxSamples: number) {
   const poll = usePoll<TopicsResponse>(api('topics', { name }), surveyMs())
   const read = ({ topics, answered, silent }: TopicsResponse) => ({

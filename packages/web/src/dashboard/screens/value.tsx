@@ -51,8 +51,8 @@ interface EditorProps {
 }
 
 /**
- * Edits, creates or deletes a key. An edit keeps the `actions` that it started with, so check-and-set detects whether
- * the key changed during the edit.
+ * Edits, creates or deletes a key. An edit is saved against the version that it started from, so concurrent changes are
+ * detected.
  */
 export function KeyEditor({ name, value, actions, onChange, children }: EditorProps) {
   const [edit, setEdit] = useState<{ text: string; actions: KeyActions } | undefined>(undefined)

@@ -11,7 +11,7 @@ export function reach(frame: Frame, run: Run): string {
   return `${share(frame, holders)} had the ${nounOf(run)} ${isAll ? `after ${time}` : 'at the end'}.`
 }
 
-/** Reports when the latest rumor had reached half of its own zone. */
+/** Reports when the latest rumor had reached half of the nodes in its publisher's zone. */
 export function reachInZone(frame: Frame, run: Run): string {
   const { arrivals, zones } = frame
   const home = zones[arrivals?.node[0] ?? 0]

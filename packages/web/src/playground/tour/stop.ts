@@ -1,6 +1,6 @@
 import { type Action, checkRun, type Frame, type Run, type RunInput } from 'hearsay-lab/internal'
 
-/** A stop on the guided tour. It consists of a short run, and one change to that run for the user to try. */
+/** A stop on the guided tour: a short simulation, and one change for the user to try. */
 export interface Stop {
   /** The last segment of the stop's address. */
   readonly id: string
@@ -15,8 +15,8 @@ export interface Stop {
   /** The change that the user tries. Its settings and actions are added to those of `setup`. */
   readonly change: Partial<Pick<Run, 'nodes' | 'settings' | 'actions'>>
   /**
-   * Functions that each describe a result from the run's last frame. They must work for any run, whatever has happened
-   * in it.
+   * Functions that describe the run's results, given its last frame. They must handle any run, even one that the user
+   * has edited.
    */
   readonly observers: readonly ((frame: Frame, run: Run) => string)[]
 }
@@ -49,7 +49,7 @@ export const partition = (at: number, ...groups: number[][]): Action => ({ at, k
 /** Returns an action that ends the partition. */
 export const heal = (at: number): Action => ({ at, kind: 'heal' })
 
-/** Configures a rumor run. Its rounds are short enough to watch, but long enough for a call and its response. */
+/** Returns the setup of a run of the rumor protocol, with rounds short enough to watch. */
 export function rumor(rounds: number, settings: Run['settings'], rest: Partial<RunInput> = {}): Stop['setup'] {
   return {
     protocol: 'rumor',

@@ -8,10 +8,7 @@ import { frame, load, run, seek, snapshot } from '../state.ts'
 import { PARTS, STOPS } from './parts.ts'
 import { resultOf, runsOf, type Stop } from './stop.ts'
 
-/**
- * The label for each kind of run: the stop's setup, the setup with the stop's change, or a run that the user has
- * edited.
- */
+/** The label for each variant of a tour stop's run. */
 const LABELS = { before: 'Before', after: 'After', own: 'With your own changes' }
 type Variant = keyof typeof LABELS
 
@@ -134,7 +131,7 @@ function watch(target: Run): void {
   document.querySelector('.picture')?.scrollIntoView({ block: 'nearest' })
 }
 
-/** Extends the current run to the maximum duration, so that a tour stop's short run can continue outside the tour. */
+/** Extends the current run to the maximum duration, so that the user can continue it outside the tour. */
 function continueFreely(): void {
   if (route.peek().query.has('run')) return
   void load({ ...run.peek(), durationMs: LIMITS.durationMs }, { atMs: frame.peek()?.nowMs ?? 0 })

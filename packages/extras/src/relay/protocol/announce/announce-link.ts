@@ -4,8 +4,8 @@ import { BoundedMap } from 'hearsay-common'
 export class AnnounceLink {
   readonly #limit: number
   /**
-   * The state of each item id: `KNOWN` if the neighbor has the item, or `QUEUED` if the announcement is pending. For an
-   * announced item, the value counts how often the item was sent.
+   * The state of each item id: `KNOWN` (the neighbor has it), `QUEUED` (to be announced), or the number of times it was
+   * sent.
    */
   readonly #states: BoundedMap<number, number>
   #queue: number[] = []
@@ -25,7 +25,7 @@ export class AnnounceLink {
     return this.#queue.length
   }
 
-  /** Records that the neighbor has a message. Returns whether this was recorded before. */
+  /** Records that the neighbor has a message. Returns `true` if that was already known. */
   markKnown(id: number): boolean {
     const wasKnown = this.#states.get(id) === KNOWN
     this.#states.set(id, KNOWN)
@@ -41,10 +41,7 @@ export class AnnounceLink {
     if (state !== KNOWN && state !== QUEUED && this.#toReconcile.size < this.#limit) this.#toReconcile.add(id)
   }
 
-  /**
-   * Adds an id to the next reconciliation round, even if the neighbor has the item. Used when the neighbor seems not to
-   * know that this node has the item too.
-   */
+  /** Adds an id to the next reconciliation round, even if the neighbor has the item. */
   forceReconcile(id: number): void {
     if (this.#toReconcile.size < this.#limit) this.#toReconcile.add(id)
   }
@@ -67,7 +64,7 @@ export class AnnounceLink {
     this.#queue.push(id)
   }
 
-  /** Removes and returns the queued ids, which the neighbor may now request. */
+  /** Empties the announcement queue and returns its ids, marking them as announced. */
   takeQueue(): number[] {
     const ids = this.#queue.filter((id) => this.#states.get(id) === QUEUED)
     for (const id of ids) this.markAnnounced(id)
@@ -81,8 +78,8 @@ export class AnnounceLink {
   }
 
   /**
-   * Counts a request for `id`, and returns whether to answer it. The neighbor may only request an id that was announced
-   * to it, and only a few times.
+   * Counts a request for `id`, and returns whether to answer it. Only announced ids are served, and only a few times
+   * each.
    */
   serve(id: number): boolean {
     const served = this.#states.get(id)

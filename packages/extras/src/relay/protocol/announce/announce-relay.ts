@@ -50,9 +50,8 @@ export interface AnnounceCounters {
 }
 
 /**
- * Announce-request relay, like Bitcoin's inv, getdata and tx. A node announces messages to its neighbors, and they
- * request the ones that they lack. So a node gets an announcement from almost every neighbor, but the payload from only
- * one. See the relay README for deviations.
+ * Relays messages by announcement and request, like Bitcoin's inv, getdata and tx. A node announces message ids to its
+ * neighbors, and each neighbor requests the messages that it lacks. See the relay README for deviations from Bitcoin.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
@@ -264,10 +263,7 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     this.#env.setTimer(this.#trickleMs(), TIMER.trickle, peer)
   }
 
-  /**
-   * Returns the delay until queued announcements are sent. A Poisson delay is memoryless, so it can be sampled on
-   * demand.
-   */
+  /** Returns the delay until queued announcements are sent. */
   #trickleMs(): number {
     const { trickleMs } = this.#options
     if (this.#setup.schedule === 'fixed') return trickleMs
@@ -312,10 +308,7 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     this.#queuedRequests.clear()
   }
 
-  /**
-   * Announces the retained messages to one neighbor again. The neighbor may have missed the first announcements, or
-   * ignored them because it did not know this node as a neighbor yet.
-   */
+  /** Announces the retained messages to one neighbor again, in case the neighbor missed them. */
   #catchUp(): void {
     this.#env.setTimer(this.#options.catchUpMs, TIMER.catchUp, 0)
     const { neighbors } = this.#sampler

@@ -48,7 +48,7 @@ export interface Compare extends Message {
   readonly round: number
   /** The size of the sender's reconciliation set. */
   readonly size: number
-  /** The number of differing items in the previous round, as a fraction of the smaller set's size. */
+  /** How many items differed in the previous round, as a fraction of the smaller set. */
   readonly share: number
 }
 
@@ -70,7 +70,7 @@ export interface SketchExtensionRequest extends Message {
 export interface ReconcileDiff extends Message {
   readonly tag: typeof ANNOUNCE_TAGS.settle
   readonly round: number
-  /** Whether the difference was decoded. If not, both sides announce their whole set. */
+  /** Whether the set difference could be decoded. If not, each side announces all the ids in its set. */
   readonly isKnown: boolean
   /** The short ids that the sender lacks. */
   readonly missing: readonly number[]

@@ -6,7 +6,7 @@ import { COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hea
  */
 export interface AnnounceOptions {
   /**
-   * Mean time for which announcements to a neighbor are batched, in milliseconds. Default: 2000 (Bitcoin, outbound
+   * How long announcements to a neighbor are batched on average, in milliseconds. Default: 2000 (Bitcoin, outbound
    * peers).
    */
   readonly trickleMs: number
@@ -17,10 +17,7 @@ export interface AnnounceOptions {
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. Default: 20000. */
   readonly maxMissing: number
-  /**
-   * The maximum number of messages that one neighbor has announced and this node has not requested yet. Default: 5000
-   * (Bitcoin).
-   */
+  /** The maximum number of announced messages waiting to be requested, per neighbor. Default: 5000 (Bitcoin). */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 100 (Bitcoin). */
   readonly maxInFlight: number
@@ -37,7 +34,7 @@ export interface AnnounceOptions {
    * message to all neighbors.
    */
   readonly reconcileMs: number
-  /** With reconciliation, the number of neighbors that still get an announcement directly. Default: 1 (Bitcoin). */
+  /** How many neighbors still get direct announcements when set reconciliation is on. Default: 1 (Bitcoin). */
   readonly floodFanout: number
   /**
    * How long message ids are kept for deduplication, in milliseconds. A duplicate that arrives after this time is

@@ -32,14 +32,13 @@ interface IncomingRound {
 interface Rounds {
   outgoing?: OutgoingRound | undefined
   incoming?: IncomingRound | undefined
-  /** The number of differing items in the previous round, as a fraction of the smaller set's size. */
+  /** How many items differed in the previous round, as a fraction of the smaller set. */
   share: number
 }
 
 /**
- * Set reconciliation of pending announcements with one neighbor at a time: Erlay (Naumenko et al., "Erlay: Efficient
- * Transaction Relay for Bitcoin", CCS 2019) as specified in BIP330. A message that both sides have costs nothing. A
- * message that only one side has costs four bytes plus its announcement.
+ * Finds the messages that a neighbor lacks by set reconciliation, as specified in BIP330. Source: Naumenko et al.,
+ * "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019.
  */
 export class Reconciliation {
   readonly #ports: ReconciliationPorts
@@ -49,7 +48,7 @@ export class Reconciliation {
     this.#ports = ports
   }
 
-  /** Starts a reconciliation round with `peer`. If the previous round got no answer, its ids are included again. */
+  /** Starts a reconciliation round with `peer`. Ids from an unanswered previous round are carried over. */
   begin(peer: PeerId): void {
     const link = this.#ports.links.get(peer)
     if (link === undefined) return
@@ -120,8 +119,7 @@ export class Reconciliation {
   }
 
   /**
-   * Ends a round. Announces the ids in `set` that the neighbor lacks, and marks the remaining ids as known to the
-   * neighbor.
+   * Ends a reconciliation round by announcing the ids that the neighbor lacks.
    *
    * @param lacking - The short ids that the neighbor lacks. Any that are not in `set` are ignored. Pass `undefined` to
    *   announce the whole set.
@@ -153,16 +151,12 @@ export class Reconciliation {
 }
 
 /**
- * The maximum capacity of a round's first sketch. If the sets differ by more, announcing the ids is faster than
- * decoding a sketch. BIP330 expects a difference of at most 20.
+ * The maximum capacity of a round's first sketch. For larger differences, announcing the ids is faster than decoding.
  */
 const MAX_SUMS = 64
 /** The fraction of items assumed to differ in the first round. The value is from the example in BIP330. */
 const FIRST_SHARE = 0.1
-/**
- * The number of spare power sums in each sketch. The first keeps the sketch from being empty, as in BIP330. The second
- * verifies that decoding is complete.
- */
+/** The number of spare power sums in a sketch: one so that it is never empty (BIP330), and one to verify decoding. */
 const SPARE_SUMS = 2
 
 /** Returns the sketch capacity needed for two sets of the given sizes, using BIP330's estimate of their difference. */

@@ -38,10 +38,7 @@ class BatchLink {
 
 /** Maximum batches tracked per neighbor. */
 const MAX_TRACKED = 1024
-/**
- * The maximum number of responses to a neighbor per batch: two each for the compact form, missing items and the full
- * batch.
- */
+/** The maximum number of responses to a neighbor per batch. It allows each of the three request types twice. */
 const MAX_SERVED = 6
 
 const TIMER = { missing: 0, catchUp: 1 } as const
@@ -86,15 +83,15 @@ export interface BatchCounters {
 /** A batch retained to serve requests. */
 interface RetainedBatch {
   readonly batch: Batch
-  /** Indexes of the items that this node lacked, and that other nodes probably lack too. */
+  /** The indexes of the items that were not in this node's pool. Other nodes probably lack these items too. */
   readonly unpooled: readonly number[]
   form: CompactForm | undefined
 }
 
 /**
- * Relays batches of items that most nodes already have, as Bitcoin relays blocks (Corallo, BIP152, "Compact Block
- * Relay", 2016). Items are sent as short ids. The receiver reconstructs the batch from its pool and requests the rest.
- * The pool is filled by the {@link DeliveredEvent}s of a lower layer. See the relay README for deviations.
+ * Relays batches of items that most nodes already have (Corallo, BIP152, "Compact Block Relay", 2016). Items are sent
+ * as short ids. The receiver looks them up in its pool of received items, and requests the missing items. The {@link
+ * DeliveredEvent}s of a lower layer fill the pool. See the relay README for deviations from BIP152.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
@@ -282,8 +279,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * Returns whether to reconstruct a batch from the pool. Reconstruction scans the whole pool, so it is limited to one
-   * attempt per peer and batch, and to a few batches at a time.
+   * Returns whether a peer's compact batch may be reconstructed. Attempts are limited, because each scans the whole
+   * pool.
    */
   #mayReconstruct(from: PeerId, id: number): boolean {
     const isAsked = this.#requests.requestedFrom(id) === from
@@ -306,7 +303,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     this.#onComplete(from, id, partial, items)
   }
 
-  /** Verifies a fully reconstructed batch against its header, and requests it in full on a mismatch. */
+  /** Verifies a reconstructed batch against its header. On a mismatch, requests the full batch. */
   #onComplete(from: PeerId, id: number, partial: Reconstruction, sent: readonly Uint8Array[]): void {
     const batch = partial.batch(sent)
     if (!isValidBatch(batch, this.#options)) return this.#reject(from, id) // pooled items can add up to any size
@@ -330,7 +327,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     this.#deliver(from, id, batch, this.#notPooled(batch.items))
   }
 
-  /** Rejects a peer's message. If the batch was requested from that peer, the next announcer is asked. */
+  /** Rejects a peer's message about a batch. A pending request for that batch moves on to another peer. */
   #reject(from: PeerId, id: number): void {
     this.#counters.rejected++
     this.#requests.fail(from, id)
@@ -354,8 +351,9 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * @param wasAsked - Whether this node had to request the batch. If so, the peer is not in high-bandwidth mode, so the
-   *   mode message is sent again.
+   * Asks `peer` to push future batches without waiting for a request (high-bandwidth mode).
+   *
+   * @param wasAsked - Whether this node had to request the last batch. If so, the peer is asked to push again.
    */
   #promote(peer: PeerId, wasAsked: boolean): void {
     if (this.#setup.push === 'root' || this.#options.maxHighBandwidthPeers === 0 || !this.#links.has(peer)) return
@@ -434,10 +432,7 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 }
 
-/**
- * Tracks the neighbors that have recently delivered a batch before any other neighbor did. This node asks them to push
- * compact batches without waiting for a request.
- */
+/** Tracks the neighbors that were recently the first to deliver a batch. They are asked to push future batches. */
 class HighBandwidthPeers {
   readonly #limit: number
   #peers: PeerId[] = []
@@ -451,10 +446,7 @@ class HighBandwidthPeers {
     return this.#peers
   }
 
-  /**
-   * Records that `peer` was the first to deliver a batch. Returns whether `peer` is new in the list, and the peer that
-   * was evicted to make room, if any.
-   */
+  /** Moves `peer` to the front of the list. If the list overflows, evicts the last peer. */
   promote(peer: PeerId): { readonly isNew: boolean; readonly evicted: PeerId | undefined } {
     const isNew = !this.#peers.includes(peer)
     this.#peers = [peer, ...this.#peers.filter((other) => other !== peer)]

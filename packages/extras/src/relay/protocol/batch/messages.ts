@@ -12,7 +12,7 @@ export const BATCH_TAGS = {
   batch: 14,
 } as const
 
-/** Announces a batch by its header, from which the receiver decides whether to request it. */
+/** Announces a batch by its header. The receiver may then request the batch. */
 export interface HeaderAnnounce extends Message {
   readonly tag: typeof BATCH_TAGS.header
   readonly header: Uint8Array

@@ -12,7 +12,7 @@ export interface BatchOptions {
   readonly requestTimeoutMs: number
   /** Maximum missing batches tracked at once. Default: 64. */
   readonly maxMissing: number
-  /** The maximum number of batches that one neighbor has announced and this node has not requested yet. Default: 16. */
+  /** The maximum number of announced batches waiting to be requested, per neighbor. Default: 16. */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 16 (Bitcoin Core). */
   readonly maxInFlight: number

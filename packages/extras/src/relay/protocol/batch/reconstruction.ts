@@ -8,10 +8,7 @@ export class Reconstruction {
   readonly header: Uint8Array
   /** Indexes of the unknown items, ascending. */
   readonly missing: readonly number[]
-  /**
-   * The indexes of the items that were not in the local pool, in ascending order. An item is listed even if the sender
-   * sent it in full.
-   */
+  /** The indexes of the items that were not in the local pool, in ascending order. */
   readonly unpooled: readonly number[]
   /** The number of ambiguous short ids, whose items have to be requested. */
   readonly collisions: number

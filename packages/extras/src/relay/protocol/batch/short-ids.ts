@@ -5,9 +5,8 @@ import type { Hash } from '../content-id.ts'
 const SHORT_ID_BYTES = 6
 
 /**
- * Computes short ids as in BIP152 ("Short transaction IDs"): it applies SipHash-2-4 to an item's hash, and keeps the
- * first bytes. The key is the first 16 bytes of SHA-256(header, 8-byte little-endian nonce), so items crafted to
- * collide under one nonce do not collide under another.
+ * Computes short ids as in BIP152 ("Short transaction IDs"). A short id is the truncated SipHash-2-4 of an item's hash.
+ * The SipHash key depends on the header and a nonce, so an attacker cannot prepare collisions.
  */
 export class ShortIds {
   readonly #sip: SipHash

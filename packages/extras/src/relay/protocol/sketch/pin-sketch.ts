@@ -5,9 +5,8 @@ import { findRoots } from './polynomial.ts'
 const SUM_BYTES = 4
 
 /**
- * A sketch of a set of numbers from 1 to 2^32 - 1, as in BIP330 (PinSketch: Dodis, Ostrovsky, Reyzin, Smith, "Fuzzy
- * Extractors", section 6.3). It stores the odd power sums of the numbers, in four bytes each. Merging two sketches
- * gives a sketch of the symmetric difference, however large the intersection is.
+ * A PinSketch (BIP330): a small summary of a set of numbers from 1 to 2^32 - 1. Merging two sketches gives a sketch of
+ * the sets' symmetric difference. Source: Dodis, Ostrovsky, Reyzin, Smith, "Fuzzy Extractors", section 6.3.
  */
 export class PinSketch {
   #sums: Int32Array
@@ -61,8 +60,8 @@ export class PinSketch {
   }
 
   /**
-   * Decodes the set's elements. Returns `undefined` unless the set is smaller than the sketch's capacity, because one
-   * sum is needed to verify the result. A wrong result passes this check with probability 2^-32.
+   * Decodes the set's elements, or returns `undefined` if there are `capacity` or more. The result is wrong with
+   * probability 2^-32.
    */
   elements(): number[] | undefined {
     const locator = findLocator(this.#sums)

@@ -1,9 +1,6 @@
 import { inverse, multiply } from './field.ts'
 
-/**
- * A polynomial as a list of coefficients, starting with that of x^0. The last coefficient is nonzero, and the zero
- * polynomial is an empty list.
- */
+/** A polynomial as a list of coefficients, lowest degree first. The list has no trailing zeros. */
 export type Polynomial = readonly number[]
 
 const X: Polynomial = [0, 1]
@@ -26,6 +23,8 @@ export function findRoots(polynomial: Polynomial): number[] | undefined {
 }
 
 /**
+ * Finds the roots of a polynomial by splitting it into factors recursively.
+ *
  * @param conjugates - The conjugates of x, modulo the polynomial.
  * @param from - The first bit that may separate the roots.
  */
@@ -87,10 +86,7 @@ function quotient(polynomial: Polynomial, divisor: Polynomial): Polynomial {
   return divided(polynomial, divisor).slice(divisor.length - 1)
 }
 
-/**
- * Divides by a monic polynomial. Returns the remainder followed by the quotient, in one array. The remainder keeps its
- * leading zeros.
- */
+/** Divides by a monic polynomial. Returns one array: the remainder, padded with zeros, and then the quotient. */
 function divided(polynomial: Polynomial, divisor: Polynomial): number[] {
   const left = polynomial.slice()
   const last = divisor.length - 1

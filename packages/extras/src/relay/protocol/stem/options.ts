@@ -1,13 +1,12 @@
 import { COUNT, DELAY, DURATION, integers, numbers, resolveOptions } from 'hearsay-common'
 
 /**
- * Options for the stem-and-fluff relay. Defaults follow BIP156 and its Bitcoin Core implementation where they define
- * one.
+ * Options for the Dandelion++ relay. Where possible, the defaults follow BIP156 and its Bitcoin Core implementation.
  */
 export interface StemOptions {
   /**
-   * The length of an epoch, in milliseconds. A node picks its role and its stem peers once per epoch. Default: 600000,
-   * the paper's 10 minutes.
+   * How often a node picks new stem peers and decides whether to forward or broadcast, in milliseconds. This period is
+   * called an epoch. Default: 600000, as in the Dandelion++ paper.
    */
   readonly epochMs: number
   /**
@@ -16,8 +15,8 @@ export interface StemOptions {
    */
   readonly fluffProbability: number
   /**
-   * The number of neighbors to which a node forwards stem messages in an epoch. Default: 2, which maximizes anonymity
-   * in the paper's graph.
+   * The number of neighbors to which a node forwards stem messages in an epoch. Default: 2, which gives the best
+   * anonymity in the Dandelion++ paper.
    */
   readonly stemPeers: number
   /**
@@ -31,14 +30,11 @@ export interface StemOptions {
    */
   readonly embargoMeanMs: number
   /**
-   * The maximum number of messages that this node has forwarded and whose broadcast it still awaits. At the limit, new
-   * messages are broadcast at once. Default: 1000.
+   * The maximum number of forwarded stem messages that have not been broadcast yet. At the limit, this node broadcasts
+   * new messages at once. Default: 1000.
    */
   readonly maxEmbargoed: number
-  /**
-   * The maximum number of messages that a single neighbor may have under embargo at this node (see `maxEmbargoed`).
-   * Default: 100.
-   */
+  /** Like `maxEmbargoed`, but for the messages from a single neighbor. Default: 100. */
   readonly maxEmbargoedPerPeer: number
   /**
    * The maximum number of message ids kept for deduplication. A message whose id was evicted can be delivered again.

@@ -18,17 +18,12 @@ import type { Stem } from './messages.ts'
 import { type StemOptions, stemOptions } from './options.ts'
 import { StemRoutes } from './stem-routes.ts'
 
-/**
- * The stem relay's timer kinds. They are high so as not to collide with the wrapped layer's kinds, which start at 0.
- */
+/** The stem relay's timer kinds. They must not collide with those of the wrapped layer, which start at 0. */
 const TIMER = { embargo: 254, epoch: 255 } as const
-/**
- * The maximum total size of the forwarded messages whose broadcast is still awaited. At the limit, stem messages from
- * peers are broadcast at once.
- */
+/** The maximum total size of the forwarded stem messages that have not been broadcast yet. */
 const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
 
-/** A message that this node has forwarded along a stem, and whose broadcast has not arrived yet. */
+/** A forwarded stem message that has not been broadcast yet. */
 interface EmbargoedMessage {
   readonly body: Uint8Array
   readonly from: PeerId
@@ -41,7 +36,7 @@ export interface StemCounters {
   forwarded: number
   /** Messages that this node broadcast (fluffed), for any reason. */
   fluffed: number
-  /** Messages that this node broadcast because no other node did so in time. */
+  /** Stem messages that this node broadcast itself, after waiting in vain for another node's broadcast. */
   embargoes: number
   /** Messages that this node broadcast because their stem path looped. */
   loops: number
@@ -50,10 +45,9 @@ export interface StemCounters {
 }
 
 /**
- * Hides the origin of messages (Dandelion++; BIP156). A message first follows a single random path (the stem), and is
- * then broadcast (the fluff). If a node on the stem does not see the broadcast in time, it broadcasts the message
- * itself, so dropping a message only delays it. This class wraps the broadcast layer and delivers each message once.
- * See the relay README for deviations.
+ * Wraps a broadcast layer to hide the origin of messages (Dandelion++; BIP156). A message first follows a single random
+ * path (the stem), and is then broadcast (the fluff). If the broadcast does not arrive in time, a node on the stem
+ * broadcasts the message itself. See the relay README for deviations from BIP156.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
@@ -101,7 +95,7 @@ export class StemRelay implements Layer, Dissemination {
     return this.#counters
   }
 
-  /** The number of messages that this node has forwarded along a stem, and whose broadcast has not arrived yet. */
+  /** The number of forwarded stem messages that have not been broadcast yet. */
   get embargoed(): number {
     return this.#embargoed.size
   }

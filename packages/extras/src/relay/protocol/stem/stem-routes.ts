@@ -2,10 +2,9 @@ import { BoundedMap, randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId, PeerSampler } from 'hearsay/core'
 
 /**
- * A node's routing state for one epoch of Dandelion++ (Fanti et al., "Dandelion++: Lightweight Cryptocurrency
- * Networking with Formal Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1). The node either broadcasts
- * stem messages or forwards them along fixed routes. All messages from one neighbor take the same route, so an observer
- * learns nothing from additional messages.
+ * A node's stem routes for one epoch. All messages from one neighbor take the same route, so more messages reveal
+ * nothing more to an observer. Source: Fanti et al., "Dandelion++: Lightweight Cryptocurrency Networking with Formal
+ * Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1.
  */
 export class StemRoutes {
   readonly #sampler: PeerSampler

@@ -8,18 +8,13 @@ export abstract class Interest {
     return 0
   }
 
-  /**
-   * Records the stopping-rule state of a peer that sent the rumor. Called before this node starts spreading the rumor.
-   */
+  /** Records the counter of a peer that sent this rumor. It is called before this node starts spreading the rumor. */
   onReceived(_counter: number): void {}
 
   /** Records that the rumor was sent to a peer in this cycle, and whether the peer needed it. */
   onContact(_isNeeded: boolean): void {}
 
-  /**
-   * Records the stopping-rule state of a peer contacted in this cycle. The state is 0 if the peer is not spreading the
-   * rumor.
-   */
+  /** Records a contacted peer's counter for this rumor. The counter is 0 if the peer is not spreading the rumor. */
   onPeerState(_counter: number): void {}
 
   /** Ends a cycle in which the rumor was spread. Returns whether to keep spreading it. */

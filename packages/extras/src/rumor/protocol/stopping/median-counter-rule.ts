@@ -17,15 +17,12 @@ export function medianCounterRule(ctrMax: number): StoppingRule {
 class MedianInterest extends Interest {
   readonly #ctrMax: number
   /**
-   * The state in the paper's terms. Values up to ctrMax are B-1 to B-ctrMax. Higher values count the cycles spent in
-   * state C.
+   * The rumor's state in the median-counter rule. Values up to ctrMax mean B-1 to B-ctrMax, and higher values mean C.
    */
   #state = 1
   #sawStateB = false
   #heardC = false
-  /**
-   * A vote among this cycle's peers: +1 for each peer whose state is at least this node's, and -1 for each other peer.
-   */
+  /** The number of this cycle's peers that have reached this node's state, minus the number that have not. */
   #ahead = 0
   #hasBegun = false
 

@@ -41,10 +41,9 @@ export function stoppingRule(kind: StopKind, k: number, random: () => number): S
 }
 
 /**
- * The counter rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4).
- * A node stops spreading a rumor after k cycles. Unless `isBlind` is set, a cycle counts only if every recipient
- * already knew the rumor, and the count is reset if the rumor was new to any recipient. The paper's tables cannot be
- * reproduced without that reset.
+ * The counter rule: a node stops spreading a rumor after k cycles. Unless `isBlind` is set, the count restarts whenever
+ * the rumor is new to a recipient. Source: Demers et al., "Epidemic algorithms for replicated database maintenance",
+ * PODC 1987, section 1.4. The paper's tables cannot be reproduced without the restart.
  */
 export function counterRule(k: number, isBlind: boolean): StoppingRule {
   return { needsFeedback: !isBlind, needsStates: false, begin: () => new CounterInterest(k, isBlind) }

@@ -7,8 +7,8 @@ import type { Bucket } from './messages.ts'
 export interface Estimate {
   readonly value: number
   /**
-   * The uncertainty of `value`: how far the peers' estimates were from `value` when the aggregation round ended. The
-   * uncertainty does not cover data lost in a node crash.
+   * The uncertainty of `value`, measured as its distance from the peers' estimates at the end of the aggregation round.
+   * It does not account for data lost in a node crash.
    */
   readonly error: number
 }
@@ -79,7 +79,7 @@ export interface Aggregates {
 export interface AggregatedEvent extends LayerEvent {
   readonly type: 'aggregated'
   readonly aggregates: Aggregates
-  /** The names of this node's quantities that have no result because the `maxQuantities` limit was exceeded. */
+  /** The names of this node's quantities that were dropped because of the `maxQuantities` limit. */
   readonly omitted: readonly string[]
   /** The grouping attribute. Set only if the results cover this node's group rather than the whole cluster. */
   readonly by?: string

@@ -19,21 +19,16 @@ import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 const TIMER = { cycle: 0, retry: 1 } as const
 /** How many times per period an unanswered push is retransmitted. */
 const RETRIES_PER_PERIOD = 4
-/**
- * The maximum number of times that a push is sent. If no response arrives, the sender presumes the peer dead and takes
- * its share back. Not from the paper.
- */
+/** How many times a push is sent before the sender may presume the peer dead. Not from the paper. */
 const MAX_ATTEMPTS = 8
 /** The number of peers to which a leaving node tries to hand over its mass. */
 const HANDOVER_PEERS = 3
-/**
- * The maximum number of responses cached per epoch, to answer retransmitted pushes. About one push arrives per cycle.
- */
+/** The maximum number of responses that are cached per epoch to answer retransmitted pushes. */
 const MAX_CACHED_RESPONSES = 1024
 
 /**
- * This node's value for a quantity, or a function that returns the value at the start of each epoch. If the function
- * returns undefined or a non-finite number, the node receives the aggregate without contributing.
+ * This node's value for a quantity, or a function that returns the value once per epoch. A result of undefined or a
+ * non-finite number contributes nothing, but the node still receives the aggregate.
  */
 export type QuantitySource = number | (() => number | undefined)
 
@@ -77,7 +72,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   #latest: Aggregates | undefined
   #isIdle = false
   #rejected = 0
-  /** The remaining peers to which this node can try to hand over its mass. Set only while the node is leaving. */
+  /** While this node is leaving: the peers that it can still ask to take over its mass. */
   #successors: PeerId[] | undefined
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
@@ -179,8 +174,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Starts gossiping at once when this node has joined a peer's epoch. The other nodes must learn of the epoch in time
-   * to contribute.
+   * Starts gossiping about an epoch that a peer began. The first exchange is immediate, so that the other nodes learn
+   * of the epoch in time to contribute.
    */
   #follow(): void {
     this.#run()
@@ -246,8 +241,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Sends all of this node's mass to a successor. Waits for the exchanges in progress first, because their responses
-   * add mass.
+   * Sends all of this leaving node's mass to a peer. Pending exchanges must finish first, because their responses add
+   * mass.
    */
   #handOver(): void {
     const to = this.isExchanging || this.#mass.weight === 0 ? undefined : this.#successors?.pop()
@@ -274,8 +269,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Retransmits an unanswered push, or gives up and takes the pushed share back. A live peer may have merged the share
-   * already, so this node gives up on a live peer only when this node is leaving.
+   * Retransmits an unanswered push, or gives up and takes the pushed share back. Retries to a live peer continue unless
+   * this node is leaving. That peer may have merged the share, so taking it back could count it twice.
    */
   #retryPush(id: number): void {
     const pending = this.#pendingPushes.get(id)
@@ -291,7 +286,7 @@ export class Aggregation implements Layer<AggregationMessage> {
     if (response !== undefined) this.#send(from, response)
   }
 
-  /** Halves the local mass before adding the peer's share, so that both nodes end up with the same mass. */
+  /** Merges a peer's push into this node's mass, and returns the response to send, if any. */
   #mergePush(push: Push | MassHandover): PushResponse | undefined {
     if (this.#successors !== undefined) return this.#createResponse(push.id, undefined)
     const isHandover = push.tag === AGGREGATION_TAGS.handover

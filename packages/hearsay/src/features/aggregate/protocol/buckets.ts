@@ -2,9 +2,9 @@ import { exp, ln } from 'hearsay-common'
 import type { Bucket } from './messages.ts'
 
 /**
- * Logarithmic buckets whose bounds grow by 2^(1/8), so that every value is within 4.4% of its bucket's midpoint
- * (Masson, Rim, Lee, "DDSketch", VLDB 2019, with the bounds of OpenTelemetry's exponential histogram at scale 3). Index
- * 0 holds values near zero, and negative indexes hold negative values.
+ * The number of histogram buckets per doubling of the value. With 8, every value is within 4.4% of its bucket's
+ * midpoint. Index 0 holds values near zero, and negative indexes hold negative values. Source: Masson, Rim, Lee,
+ * "DDSketch", VLDB 2019. The bounds match OpenTelemetry's exponential histogram at scale 3.
  */
 const PER_OCTAVE = 8
 const LN2 = 0.6931471805599453

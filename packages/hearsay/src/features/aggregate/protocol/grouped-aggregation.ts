@@ -8,7 +8,7 @@ import { Aggregation, type QuantitySource } from './aggregation.ts'
 import { AGGREGATION_TAGS, type AggregationMessage, type GroupId } from './messages.ts'
 import type { AggregationOptions } from './options.ts'
 
-/** The timer kind that all groups use for their timers. It differs from every timer kind of {@link Aggregation}. */
+/** The timer kind shared by all groups. It must differ from the timer kinds of {@link Aggregation}. */
 const GROUP_TIMER = 255
 
 /**
@@ -26,16 +26,12 @@ interface Grouping {
   readonly sources: Map<string, QuantitySource>
   current: Group | undefined
   /**
-   * The group that this node most recently left. The group is kept so that this node can hand over its mass and answer
-   * retransmitted pushes.
+   * The group that this node left most recently. It is kept to finish the handover and to answer retransmitted pushes.
    */
   previous: Group | undefined
 }
 
-/**
- * Runs one {@link Aggregation} for the whole cluster, and one for each group that this node belongs to. A group's
- * messages go only to its members. To bound memory use, messages for other groups create no state.
- */
+/** Runs one {@link Aggregation} for the whole cluster, and one for each group that this node belongs to. */
 export class GroupedAggregation implements Layer<AggregationMessage> {
   readonly eventTypes: readonly string[] = []
   readonly #env: Env<AggregationMessage>
@@ -140,8 +136,8 @@ export class GroupedAggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Returns the aggregation layer for this node's current or previous group. The layer for the current group is created
-   * on demand, so that a node takes part even if it has set no quantity.
+   * Returns the aggregation layer for this node's current or previous group. Creates the current group's layer if
+   * necessary.
    */
   #layerOf({ by, name }: GroupId): Aggregation | undefined {
     const grouping = this.#ownGroup(by) === name ? this.#grouping(by) : this.#groupings.get(by)

@@ -3,14 +3,19 @@ import type { QuantityShare, Share, Token } from './messages.ts'
 import { Quantity } from './quantity.ts'
 
 /**
- * The number of tokens, each of which gives an independent estimate of the cluster size. An early crash can skew one
- * estimate, but not the median of nine. Must be odd. Not from the paper.
+ * The number of tokens. Each token gives one estimate of the cluster size, and the result is their median. Must be odd.
+ * Not from the paper.
  */
 export const TOKENS = 9
-/** A placeholder rank above every uint32. The lowest rank wins, so any real token replaces it. */
+/**
+ * The rank of a placeholder token. It is above every uint32, so any real token wins a merge against the placeholder.
+ */
 const NO_RANK = 0x100000000
 
-/** This node's part of the total mass of an epoch. Splitting and merging conserve the sum over all nodes. */
+/**
+ * This node's part of the sums and weights that are being aggregated in an epoch. Nodes exchange mass, but the
+ * cluster's total stays constant.
+ */
 export class Mass {
   #weight = 0
   #tokens: readonly Token[] = Array.from({ length: TOKENS }, () => ({ rank: NO_RANK, weight: 0 }))
@@ -73,10 +78,7 @@ export class Mass {
     return { epoch, nodes, quantities }
   }
 
-  /**
-   * Converts a weight to a node count: the median of the tokens' estimates, with half their interquartile range as the
-   * error.
-   */
+  /** Converts a weight to a node count, using the median of the tokens' estimates. */
   #count(weight: number): Estimate {
     const counts = this.#tokens.map((token) => weight / token.weight).sort((a, b) => a - b)
     const [lower, middle, upper] = [1, 2, 3].map((quarter) => counts[(quarter * (TOKENS - 1)) / 4] as number)
@@ -84,8 +86,8 @@ export class Mass {
   }
 
   /**
-   * Returns the named quantity, creating it if necessary. If there are more than `maxQuantities`, the quantity whose
-   * name sorts last is dropped, so that all nodes keep the same quantities.
+   * Returns the named quantity, creating it if necessary. Above `maxQuantities`, the name that sorts last is dropped,
+   * so that all nodes keep the same names.
    */
   #quantity(name: string): Quantity | undefined {
     if (!this.#quantities.has(name)) this.#quantities.set(name, new Quantity(name))
@@ -99,10 +101,7 @@ export class Mass {
   }
 }
 
-/**
- * Merges two tokens: the lower rank wins. Every node starts with its own token, and eventually only the lowest-ranked
- * token remains in the cluster.
- */
+/** Merges two tokens. If their ranks differ, the token with the lower rank wins. */
 function mergeTokens(a: Token, b: Token): Token {
   if (a.rank === b.rank) return { rank: a.rank, weight: a.weight + b.weight }
   return a.rank < b.rank ? a : b

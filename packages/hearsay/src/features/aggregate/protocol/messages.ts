@@ -8,8 +8,8 @@ export const AGGREGATION_TAGS = {
 } as const
 
 /**
- * A token for counting nodes. The token has a total weight of 1, which gossip spreads over the cluster, and each node
- * holds a fraction. When two tokens are merged, only the token with the lower rank survives.
+ * A token for counting nodes. Gossip spreads the token's weight of 1 evenly, so each of n nodes ends up with 1/n. When
+ * two tokens meet, only the token with the lower rank survives.
  */
 export interface Token {
   /** A random uint32 chosen by the node that created the token. */
@@ -34,7 +34,7 @@ export interface QuantityShare {
   readonly buckets: readonly Bucket[]
 }
 
-/** A part of the total mass of an epoch. The sender subtracts it from its own mass. */
+/** The part of a node's mass that a message transfers to a peer. */
 export interface Share {
   /** The weight that this share carries. Each contributing node adds 1 to the cluster's total weight. */
   readonly weight: number
@@ -71,8 +71,8 @@ export interface Push extends Transfer {
 }
 
 /**
- * The response to a push. If the responder refuses the push, the response carries no share. A push is refused if it is
- * from an earlier epoch, or if the responder is leaving.
+ * The response to a push. It has no share if the responder refuses the push. The responder refuses pushes from earlier
+ * epochs, and all pushes while it is leaving.
  */
 export interface PushResponse extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.response

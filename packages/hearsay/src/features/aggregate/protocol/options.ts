@@ -2,10 +2,7 @@ import { choices, integers, numbers, type Overrides, resolveOptions } from 'hear
 
 /** Aggregation options. If nodes disagree on the epoch length, the shortest one applies. */
 export interface AggregationOptions {
-  /**
-   * The interval between the exchanges that a node starts, in milliseconds. Default: 1000, as for hearsay's other
-   * gossip.
-   */
+  /** The interval between the exchanges that a node starts, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
    * Exchanges per epoch. Each one at least halves the error. Default: 30, as in the experiments of Jelasity, Montresor

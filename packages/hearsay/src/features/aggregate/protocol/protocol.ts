@@ -3,7 +3,7 @@ import type { Protocol } from '../../../core/protocol.ts'
 import type { AggregatedEvent } from './aggregates.ts'
 import { AGGREGATION_TAGS, type AggregationMessage } from './messages.ts'
 
-/** The histogram buckets of one quantity. The limit is the total number of buckets. */
+/** The histogram buckets of one quantity. At most 1281 different buckets exist. */
 const BUCKETS = list(record({ index: INT, weight: FLOAT }), 1281)
 const QUANTITIES = list(record({ name: TEXT, sum: FLOAT, min: FLOAT, max: FLOAT, buckets: BUCKETS }), 64)
 const SHARE = record({ weight: FLOAT, tokens: list(record({ rank: UINT, weight: FLOAT }), 9), quantities: QUANTITIES })

@@ -2,10 +2,7 @@ import { Aggregate, type Estimate } from './aggregates.ts'
 import { bucketIndex } from './buckets.ts'
 import type { QuantityShare } from './messages.ts'
 
-/**
- * This node's part of the totals (sum and weight) for one quantity. Only ratios such as sum / weight are meaningful,
- * because a lost message removes both sum and weight.
- */
+/** This node's part of the sum and weight of one quantity. */
 export class Quantity {
   readonly #name: string
   #weight = 0
@@ -43,10 +40,7 @@ export class Quantity {
     return { name: this.#name, sum: this.#sum, min: this.#min, max: this.#max, buckets: this.#list() }
   }
 
-  /**
-   * Adds a peer's share, and updates the error estimate. The estimate is the largest recent difference between a peer's
-   * mean and this node's mean.
-   */
+  /** Adds a peer's share, and updates the error estimate by comparing the peer's mean with this node's mean. */
   merge(share: QuantityShare): void {
     const difference = Math.abs(this.#sum / this.#weight - share.sum / weightOf(share))
     if (Number.isFinite(difference)) this.#disagreement = Math.max(this.#disagreement / 2, difference)

@@ -5,13 +5,10 @@ import type { AggregationMessage, Bucket, QuantityShare, Share } from './message
 
 /** Epoch numbers from here up are rejected, so that the next epoch number is always a safe integer. */
 const MAX_EPOCH = 0x10000000000000
-/**
- * The largest weight that a message may carry. The weights of all nodes add up to the cluster size, so real weights are
- * far smaller.
- */
+/** The largest weight that a message may carry. A real weight never exceeds the cluster size. */
 const MAX_WEIGHT = 0x100000000
 
-/** Maximum length of a quantity's name in bytes, and therefore also in characters. */
+/** The maximum length of a quantity's name, in bytes. */
 export const MAX_NAME_BYTES = 128
 
 /** Validates every number in a message, because a single NaN would spread to the whole cluster. */

@@ -17,7 +17,10 @@ const MAX_GOSSIPED_BYTES = 700
  * exchange.
  */
 const MAX_BYTES = 15 * 1024 * 1024
-/** How far an update may be ahead of this node's wall clock. An update from the far future could never be replaced. */
+/**
+ * How far an update's timestamp may be ahead of this node's wall clock. The latest timestamp wins, so an update from
+ * the far future could never be replaced.
+ */
 const MAX_AHEAD_MS = 3_600_000
 /** How often expired entries are removed, in milliseconds. This is Alertmanager's maintenance interval. */
 const MAINTENANCE_INTERVAL_MS = 15 * 60_000
@@ -91,8 +94,8 @@ export class AlertmanagerState implements Layer {
   }
 
   /**
-   * Merges a received part, and gossips the changes. Changes that are too large for gossip are not forwarded, because
-   * their origin has sent them to every member.
+   * Merges a received part, and gossips the changes if they are small enough. Larger changes need no forwarding,
+   * because their author sends them to every member.
    */
   #onPart(from: PeerId, part: StatePart): void {
     const update = this.#merge(part, from)

@@ -1,6 +1,6 @@
 import { sameBytes, utf8Length } from 'hearsay-common'
 
-/** Limits on the number and total size of stored parts. No known Alertmanager version sends unknown keys. */
+/** Limits on the number and total size of stored parts. */
 const MAX_PARTS = 256
 const MAX_BYTES = 4 * 1024 * 1024
 
@@ -11,8 +11,8 @@ export interface OpaquePart {
 }
 
 /**
- * Stores state parts that this node cannot parse or merge. Each distinct part is kept verbatim and included in
- * push-pull exchanges, for members that can merge it. When the store is full, the oldest parts are evicted.
+ * Stores state parts that this node cannot parse, so that push-pull exchanges can pass them on unchanged. When the
+ * store is full, the oldest parts are evicted.
  */
 export class OpaqueParts {
   #parts: OpaquePart[] = []

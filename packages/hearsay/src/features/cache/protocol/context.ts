@@ -12,8 +12,7 @@ export type InvalidationEnv = Env<InvalidationMessage, InvalidationEvent>
 export interface InvalidationNode {
   readonly instance: number
   /**
-   * Whether strict mode is on. Members then relay nothing for each other, because a relay could forge or withhold
-   * messages.
+   * Whether strict mode is on. In strict mode, members never relay messages, because a relay could forge or drop them.
    */
   readonly isStrict?: boolean
   readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined; locationOf(peer: PeerId): MemberLocation }
@@ -21,6 +20,9 @@ export interface InvalidationNode {
   readonly clock: () => number
   /** Returns whether the node has joined its cluster, and no member runs an incompatible version of this protocol. */
   readonly isReady: () => boolean
-  /** How long to wait for a failed member to return, in milliseconds. Only nodes in the majority stop waiting. */
+  /**
+   * How long to wait for a failed member to return, in milliseconds. The timeout applies only on the majority side of a
+   * partition.
+   */
   readonly failedTimeoutMs: number
 }

@@ -19,21 +19,20 @@ import { Watermark } from './watermark.ts'
 const BATCH_INTERVAL_MS = 20
 /** A batch is full at this many UTF-16 code units. */
 const BATCH_LENGTH = 16_384
-/** The maximum number of batches that a new node keeps for members that it has not discovered yet. */
+/** The maximum number of batches that a new node saves for members it discovers later. */
 const MAX_EARLY_BATCHES = 256
 /**
  * The interval between a member's reports to the coordinator. It grows with the cluster, so that the coordinator gets
  * about 250 reports a second.
  */
 const REPORT_MS = { min: 1000, perMember: 4 }
-/** The interval between the coordinator's probes of failed members. Each probe goes to one member. */
+/** The interval at which the coordinator probes one failed member. */
 const PROBE_INTERVAL_MS = 2000
 /** An upper bound on the time that a node takes to leave after its final batch. */
 const MAX_LEAVE_MS = 30_000
 /**
- * How long a new node waits for a lost member, which may have known members that this node has not discovered. After
- * `gap` milliseconds, the node assumes a partition and declares a gap. After `max` milliseconds (the reap timeout), the
- * node stops waiting.
+ * How long a new node waits for a member that has disappeared, in milliseconds. After `gap`, the node assumes that it
+ * has missed invalidations. After `max`, the node stops waiting.
  */
 const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
@@ -41,8 +40,8 @@ const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 interface FailedMember extends ViewMember {
   readonly since: number
   /**
-   * When a probe would have shown a crash. After that, the member may have been partitioned, and may have admitted
-   * nodes that this node does not know, so its stop no longer ends the wait.
+   * The deadline for a probe to show that the member crashed. If the member stops later, this node keeps waiting. The
+   * member may have run behind a partition meanwhile, and admitted nodes that this node does not know.
    */
   readonly silentAt: number
   probedAt: number
@@ -66,8 +65,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
   #flushedAt = Number.NEGATIVE_INFINITY
   #sequence = 0
   /**
-   * The batches that this node published while some members did not know it yet. Each newly discovered member is sent
-   * these batches.
+   * The batches that this node published before all members knew it. They are resent to each newly discovered member.
    */
   #early: { readonly batch: Batch; readonly since: number }[] = []
   readonly #newcomers = new Set<PeerId>()
@@ -92,10 +90,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return [...this.#failed].map(({ name }) => name)
   }
 
-  /**
-   * The names of the lost or missing members that this new node is waiting for. While it waits, the node cannot be sure
-   * that it knows all members.
-   */
+  /** The names of the unreachable members that this new node is waiting for. */
   get lost(): string[] {
     const { isInDoubt, lost, searching = [] } = this.watermark
     return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
@@ -131,8 +126,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops reporting to the coordinator. If `isComplete` is true and all invalidations are acknowledged, this node also
-   * tells the members that they need not clear their caches.
+   * Stops reporting to the coordinator. If `isComplete` is true and no invalidation is pending, also sends a final
+   * batch. That batch tells the members that they need not clear their caches.
    */
   leave(isComplete: boolean): void {
     this.#hasLeft = true
@@ -278,8 +273,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops waiting for the failed members that `matches` selects. Also declares a gap, because this node and those
-   * members may have missed each other's invalidations.
+   * Stops waiting for the failed members that `matches` selects. Invalidations to or from those members may have been
+   * lost, so this method also declares a gap.
    */
   #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
@@ -287,10 +282,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     if (this.#failed.size < before) this.watermark.declareGap()
   }
 
-  /**
-   * Puts a member back in the view if it is still in the cluster long after its final batch. The member has not left,
-   * so the batch cannot have been genuine.
-   */
+  /** Puts members back in the view if they announced a leave but are still in the cluster after `MAX_LEAVE_MS`. */
   #checkLeaving(): void {
     for (const [member, since] of this.#leaving) {
       if (this.#env.now() - since < MAX_LEAVE_MS) return
@@ -303,8 +295,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Declares a gap if this new node has waited too long for a lost member. The gap makes undiscovered members clear
-   * their caches when they meet this node.
+   * Declares a gap if this new node has waited too long for a member that disappeared. Members that this node discovers
+   * later will then clear their caches.
    */
   #checkLost(): void {
     const { watermark } = this

@@ -15,7 +15,7 @@ export interface Invalidation {
   readonly scope: (typeof SCOPES)[number]
   /** The key, prefix or tag. Empty for the scope `all`. */
   readonly target: string
-  /** Whether the publisher has applied the invalidation to Redis, the second level. */
+  /** Whether the publisher has applied the invalidation to Redis. */
   readonly isInRedis: boolean
 }
 
@@ -27,13 +27,11 @@ export interface Batch {
   readonly sequence: number
   readonly items: readonly Invalidation[]
   /**
-   * The publisher's epoch. Set only in the final batch of a leaving publisher, to show that all members have
-   * acknowledged its invalidations.
+   * The epoch of a leaving publisher. Set only in its final batch, which it sends once all its invalidations are
+   * acknowledged.
    */
   readonly finalEpoch?: number | undefined
-  /**
-   * In a final batch, the digest of the publisher's member list. Omitted if a member outside that list may be running.
-   */
+  /** In a final batch, the digest of the publisher's member list. Omitted if that list may lack a running member. */
   readonly finalView?: number | undefined
   /** The instance id of a member that is known to have stopped, because its address refused a connection. */
   readonly stopped?: number | undefined
@@ -69,14 +67,10 @@ export interface Ack {
 /** Describes whether a node can be sure that it knows all running members. */
 export interface Knowledge {
   /**
-   * Whether there has been a time at which all members knew the node. If so, the node knows of every member that has
-   * failed since that time.
+   * Whether all members have known the node at some time. From that time on, the node learns of every member failure.
    */
   readonly isEstablished: boolean
-  /**
-   * Whether the node may be unaware of some members. This happens if the node lost a member that could have told it
-   * about them.
-   */
+  /** Whether the node may be unaware of some members, because a member disappeared while the node was new. */
   readonly isInDoubt: boolean
 }
 
@@ -86,9 +80,9 @@ export interface Report {
   readonly id: number
   readonly epoch: number
   /**
-   * A claim that the sender's invalidations from before the time `at` have been applied by every member in the sender's
-   * member list. `view` is the digest of that list. `at` is measured by the coordinator's clock, and `coordinator` is
-   * the coordinator's instance id.
+   * States that all members known to the sender have applied the sender's invalidations up to the time `at`. `at` uses
+   * the coordinator's clock. `coordinator` is the coordinator's instance id, and `view` is the digest of the sender's
+   * member list.
    */
   readonly settled?:
     | ({ readonly coordinator: number; readonly view: number; readonly at: number } & Knowledge)

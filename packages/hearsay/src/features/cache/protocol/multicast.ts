@@ -4,14 +4,11 @@ import { type Ack, type Batch, INVALIDATION_TAGS, type Push } from './messages.t
 
 const FANOUT = 24
 /**
- * The parts that add up to the ack timeout, in milliseconds. `level` is added per level of the tree, `remote` for
- * another region, and `connection` for a batch too large for a datagram. `max` caps the total.
+ * The components of the ack timeout, in milliseconds. `level` is added per level of the relay tree. `remote` is added
+ * for another region, and `connection` for a batch too large for a datagram. `max` caps the total.
  */
 const WAIT_MS = { level: 100, remote: 500, connection: 1000, max: 2000 }
-/**
- * The number of delivery attempts that a relay makes. The publisher has no limit: it retries until the members have
- * acknowledged or are gone.
- */
+/** The number of delivery attempts that a relay makes. The publisher itself retries without a limit. */
 const RELAY_ATTEMPTS = 2
 /** The limit on deliveries in progress. It applies separately to this node's batches and to relayed batches. */
 const MAX_DELIVERIES = 1024
@@ -25,7 +22,7 @@ interface Delivery {
   readonly isRemote: boolean
   /** For a batch that this node published: the time of its first invalidation. */
   readonly since: number
-  /** For a relayed batch: its sender, the sender's delivery id, and the members to report back to the sender. */
+  /** For a relayed batch: the member to acknowledge, its delivery id, and the members reached so far. */
   readonly parent?: { readonly peer: PeerId; readonly id: number; reached: PeerId[] }
   attempts: number
   timer: TimerId
@@ -38,10 +35,7 @@ export class Multicast {
   readonly #isDirect: boolean
   readonly #own = new Map<number, Delivery>()
   readonly #relayed = new Map<number, Delivery>()
-  /**
-   * The last delivery id used. It starts at a random value, so that acks sent to this node before a restart match no
-   * delivery.
-   */
+  /** The last delivery id used. It starts at a random value, so that ids from before a restart are not reused. */
   #lastId: number
   /** The number of batch copies sent, and how many of them went to another region. */
   readonly counters = { sent: 0, sentToOtherRegions: 0 }
@@ -117,10 +111,7 @@ export class Multicast {
     return hasRoom
   }
 
-  /**
-   * Makes one delivery attempt. Each attempt uses different relays. Attempts 3, 5, 7 and so on go through a member that
-   * already has the batch.
-   */
+  /** Makes one attempt to deliver a batch, using different relays each time. */
   #attempt(delivery: Delivery): void {
     const { id, batch, missing, isRemote } = delivery
     const attempt = delivery.attempts++

@@ -9,15 +9,15 @@ export interface ViewMember {
   readonly peer: PeerId
   readonly name: string
   readonly instance: number
-  /** The revision of the view in which the member was added. */
+  /** The view's revision at the time when the member was added. */
   readonly revision: number
   /** Whether the member's address has refused a connection. */
   isStopped: boolean
-  /** On the coordinator: the member's latest valid report, with the revision of the view that it refers to. */
+  /** The member's latest valid report. Set only on the coordinator. */
   settled?: { readonly at: number; readonly revision: number } & Knowledge
 }
 
-/** The members that must acknowledge this node's invalidations, and a digest by which two nodes compare their views. */
+/** The members that must acknowledge this node's invalidations. Nodes compare their views by digest. */
 export class View {
   readonly members: Map<PeerId, ViewMember> = new Map()
   readonly #revisions = new BoundedMap<number, number>(64)

@@ -8,9 +8,9 @@ import type { View, ViewMember } from './view.ts'
 const DETOUR_AFTER_MS = 400
 
 /**
- * Computes the watermark: the time up to which this node has received every invalidation. Each member reports a time to
- * the coordinator (the member with the lowest instance id), which replies with the minimum of all reports. See the
- * README for why that is safe.
+ * Computes the watermark: the time up to which this node has received every invalidation. Each member reports up to
+ * what time its own invalidations have been delivered. The coordinator (the member with the lowest instance id) replies
+ * with the earliest reported time. See the README for why that is safe.
  */
 export class Watermark {
   readonly #env: InvalidationEnv
@@ -19,9 +19,7 @@ export class Watermark {
   readonly #settledAt: () => number | undefined
   /** The epochs that the current epoch replaces. */
   readonly #covered = new BoundedMap<number, true>(4096)
-  /**
-   * The send time of each recent report, by report id. The map is cleared whenever invalidations may have been missed.
-   */
+  /** The send time of each recent report, by report id. */
   #sentAt = new BoundedMap<number, number>(4)
   #lastId: number
   #unanswered: { readonly to: PeerId; readonly report: Report } | undefined
@@ -32,21 +30,16 @@ export class Watermark {
   #clock: { readonly coordinator: number; readonly offset: number } | undefined
   /** The time up to which this node has received every invalidation, measured by `InvalidationNode.clock`. */
   time: number = Number.NEGATIVE_INFINITY
-  /**
-   * A random number that is replaced at each gap, that is, whenever invalidations may have been missed. It starts at 0.
-   */
+  /** A random number that changes whenever invalidations may have been missed. It starts at 0. */
   epoch = 0
   /** Whether all members have known this node at some time. */
   isEstablished = false
   /**
-   * The members that this node lost while it was new, by instance id. A lost member may have known other members that
-   * this node has not discovered.
+   * The members that disappeared while this node was new, by instance id. They may have known members that this node
+   * has not discovered.
    */
   readonly lost: BoundedMap<number, ViewMember & { readonly since: number }> = new BoundedMap(64)
-  /**
-   * The names of the missing members found so far. Defined only while the plugin is searching for missing members that
-   * run the cache plugin.
-   */
+  /** The names of the unreachable members that `searchForMembers` has found. Undefined if no search is running. */
   searching: readonly string[] | undefined
 
   /**
@@ -73,8 +66,8 @@ export class Watermark {
   }
 
   /**
-   * Starts a new epoch, because invalidations may have been missed. Every member must drop its cached entries before
-   * its watermark can pass the current time.
+   * Declares that invalidations may have been missed. This starts a new epoch, which makes every member clear its
+   * caches.
    */
   declareGap(): void {
     this.#setEpoch(this.#newEpoch(), false)
@@ -159,8 +152,8 @@ export class Watermark {
   }
 
   /**
-   * Returns the watermark for a member that joined the view at `revision`. Returns undefined until every member has
-   * sent a report for `revision` or a later revision.
+   * Returns the watermark for a member that was added in view revision `revision`. Returns undefined if any member's
+   * latest report is missing or predates that revision.
    */
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()

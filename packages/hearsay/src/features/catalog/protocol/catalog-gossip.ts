@@ -27,24 +27,20 @@ const ANTI_ENTROPY_MS = 1000
 /** How long to wait for a pull response before requesting the same owner's state again. */
 const PULL_TIMEOUT_MS = 250
 /**
- * How long a new node tries to get every member's state. After this time, it settles for the states that one ready
- * member has.
+ * How long a new node tries to get every member's state. After that, a copy of one ready member's catalog is enough.
  */
 const FULL_SYNC_MS = 2000
 /**
- * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` for two reasons: an owner may exceed that
- * limit by 50%, and a replica holds both old and new entries during a transfer.
+ * The size limit of a replica, in bytes. It must be well above `MAX_STATE_BYTES`, because a replica holds both old and
+ * new entries during a transfer. An owner may also exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
-/** An upper bound for a key and the overhead of its entry. */
+/** An upper bound for the size of an entry without its value, in bytes. */
 const MAX_KEY_BYTES = 1024
 /** The maximum number of replicas kept for owners that are not in the member list yet. */
 const MAX_UNKNOWN_OWNERS = 256
 const UNKNOWN_OWNER_TTL_MS = 30_000
-/**
- * The approximate number of members that pull a new member's state directly from the new member. They spread the state
- * to everyone else.
- */
+/** About how many members fetch a new member's state directly from it. The rest get the state through gossip. */
 const DIRECT_PULLS = 16
 /** An upper bound for an encoded message without its deltas. */
 const MESSAGE_OVERHEAD_BYTES = 32
@@ -60,18 +56,15 @@ interface Replica {
   member: { readonly name: string; readonly peer: PeerId } | undefined
   readonly createdAt: number
   pulledAt: number
-  /**
-   * The replica's version when a push announced a change. Once the replica is complete, the changes after this version
-   * are forwarded.
-   */
+  /** Marks the changes to forward once the replica is complete: all changes after this version. */
   pushFrom: number | undefined
   /** In strict mode, the most recently applied signed deltas. Only signed deltas can be forwarded to other members. */
   retained?: readonly Delta[]
 }
 
 /**
- * Replicates each member's entries to all others. A change is pushed once by every node that receives it, and checksums
- * find what the pushes missed. See the feature's README.
+ * Replicates each member's entries to all other members. Every node forwards each change once. Periodic checksum
+ * comparisons repair missed changes. See the feature's README.
  */
 export class CatalogGossip implements Layer<CatalogMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -83,14 +76,11 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   readonly #signatures: Signatures | undefined
   readonly #replicas = new Map<number, Replica>()
   readonly #byName = new Map<string, Replica>()
-  /**
-   * The incomplete replicas of live members. A replica is incomplete until its first transfer ends, and during any
-   * later transfer.
-   */
+  /** The replicas of live members that are waiting for a transfer to start or finish. */
   readonly #incomplete = new Set<Replica>()
-  /** Maps each state that has unpushed changes to the version after which those changes start. */
+  /** The states with changes to push. Each value is the last version before those changes. */
   readonly #unpushed = new Map<OwnerState, number>()
-  /** Limits how far a version may jump, so that an owner can always refute a false version with a higher one. */
+  /** Rejects large version jumps. Otherwise a forged version could be too high for the owner to refute. */
   readonly #versions = new StepLimit()
   /** The signature verification results that {@link prepare} has computed, by delta. */
   #prepared: WeakMap<Delta, Verification> | undefined
@@ -109,8 +99,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Whether the first sync is complete: this node has every live member's state, or at least all the states that one
-   * ready member has.
+   * Whether the first sync is complete. This node then has every live member's state, or a copy of one ready member's
+   * catalog.
    */
   get isReady(): boolean {
     return this.#isReady
@@ -227,8 +217,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Returns the deltas that a replica at `cursor` lacks. In strict mode, only signed deltas can be sent. If this node
-   * lacks them, the result only announces the latest version.
+   * Returns the deltas that a replica at `cursor` lacks. In strict mode, if this node has no signed copy of those
+   * deltas, it returns only a version announcement.
    */
   #deltasFor(state: OwnerState, cursor: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): readonly Delta[] {
     const signatures = this.#signatures
@@ -279,10 +269,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     else this.#pullFromOwners(deltas)
   }
 
-  /**
-   * Pulls the versions that were announced but not delivered. It asks each owner directly, because no other member can
-   * supply them.
-   */
+  /** Requests announced versions that this node lacks, directly from their owners. */
   #pullFromOwners(announced: readonly Cursor[]): void {
     for (const { owner, latest } of announced) {
       const replica = this.#replicas.get(owner)
@@ -292,8 +279,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Refutes a false report about the version of this node's entries. A replica with a falsely high version would ignore
-   * this node's changes.
+   * Raises this node's version if a peer reports a higher, false one. Otherwise that peer would ignore this node's
+   * changes.
    */
   #refute({ owner, latest }: Cursor): void {
     if (this.#signatures !== undefined) return // no replica has accepted it
@@ -314,10 +301,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return hasRoom && isWhole && delta.owner !== this.own.owner ? this.#createReplica(delta.owner) : undefined
   }
 
-  /**
-   * Returns whether a delta is signed by its owner and fits the replica's state. A forwarded delta may not fit, because
-   * it was created for another replica.
-   */
+  /** Returns whether a delta is signed by its owner and can be applied to the replica. */
   #isAuthentic(signatures: Signatures, from: PeerId, { state, member }: Replica, delta: Delta): boolean {
     const isAnnouncement = delta.signature === undefined && delta.entries.length === 0
     if (isAnnouncement || member === undefined || delta.latest <= state.version) return false
@@ -397,10 +381,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     this.#catchUp(attempt)
   }
 
-  /**
-   * Pulls the incomplete states. Attempts alternate between two sources: the owner of an incomplete state, and any
-   * member.
-   */
+  /** Requests the incomplete states, either from one of their owners or from a random member. */
   #catchUp(attempt: number): void {
     const replicas = this.#notBeingPulled([...this.#incomplete])
     if (replicas.length === 0) return
@@ -419,8 +400,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Requests updates for `replicas` from the member `from`. In strict mode, the pull timeout starts only if `from` is
-   * the owner, so a request to another member never delays a request to the owner.
+   * Requests updates for `replicas` from the member `from`. In strict mode, only a request to the owner sets
+   * `pulledAt`, so that other requests cannot delay it.
    */
   #pull(from: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     for (const replica of replicas)

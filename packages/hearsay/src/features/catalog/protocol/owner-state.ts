@@ -40,17 +40,14 @@ export class OwnerState implements Cursor {
     this.#discardTombstones()
   }
 
-  /**
-   * Raises the version above a false `version` that the owner never wrote. This makes every replica replace its copy of
-   * the entries.
-   */
+  /** Raises this state's version above a forged `version`. Every replica then replaces its copy of the entries. */
   refute(version: number): void {
     this.version = this.latest = this.floor = version + 1
   }
 
   /**
-   * Returns a delta of at most about `maxBytes` with the changes that a replica lacks, or undefined if there is nothing
-   * to send.
+   * Returns a delta with the changes that a replica lacks, or undefined if there is nothing to send. `maxBytes` is an
+   * approximate size limit.
    */
   deltaFor(replica: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): Delta | undefined {
     if (!this.isComplete || this.version <= replica.version) return undefined

@@ -5,7 +5,7 @@ import type { Protocol } from '../../../core/protocol.ts'
 export const MAX_ENTRY_BYTES = 65_536
 /** The maximum number of bytes that one member may publish. */
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
-/** The target size of a response, in bytes. A response ends with the entry that takes it over this size. */
+/** The target size of a response, in bytes. The last entry may take a response over this size. */
 export const CHUNK_BYTES = 131_072
 /** The maximum number of owners that one message names. */
 export const MAX_OWNERS = 4096
@@ -31,7 +31,9 @@ export interface Cursor {
   readonly latest: number
 }
 
-/** An owner's entries with versions in `(since, version]`, in order. If `since` is 0, they replace the state. */
+/**
+ * An owner's entries with versions in `(since, version]`, in order. If `since` is 0, they replace the receiver's copy.
+ */
 export interface Delta extends Cursor {
   readonly since: number
   readonly entries: readonly Entry[]
@@ -47,8 +49,8 @@ export type CatalogMessage =
   | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
   | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
   /**
-   * A request for updates. `isFirstSync` is set if the sender is still not ready long after joining. In that case,
-   * `cursors` names every owner whose state the sender lacks.
+   * A request for updates. `isFirstSync` means that the sender's first sync is overdue. `cursors` then lists every
+   * state that the sender lacks.
    */
   | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
   | {
@@ -62,7 +64,7 @@ export type CatalogMessage =
 
 /** The events of the catalog's layer. */
 export type CatalogEvent =
-  /** This node has a newer, complete state of a live member. */
+  /** This node has received a complete update of a live member's state. */
   | { readonly type: 'state-changed'; readonly member: string }
   /** A delta exceeded a size limit, and was dropped. */
   | { readonly type: 'state-too-large' }

@@ -14,7 +14,7 @@ export function deltaBytes({ entries, signature }: Delta): number {
   return entries.reduce((bytes, entry) => bytes + entryBytes(entry), DELTA_OVERHEAD_BYTES + (signature?.length ?? 0))
 }
 
-/** Returns an empty delta that only announces a version. A replica that is behind cannot apply this delta. */
+/** Returns a delta without entries that only announces the owner's latest version. */
 export function announcement({ owner, floor, latest }: Cursor): Delta {
   return { owner, since: latest, version: latest, floor, latest, entries: [] }
 }
@@ -31,8 +31,8 @@ export function verifyDelta(signatures: Signatures, delta: Delta, member: string
 }
 
 /**
- * Returns the deltas to keep for forwarding, now that `delta` has been applied. The kept deltas are consecutive, and
- * together fit in one response.
+ * Adds `delta` to the deltas that are kept for forwarding, and returns the new list. The list has no gaps and fits in
+ * one response.
  */
 export function retain(retained: readonly Delta[], delta: Delta): readonly Delta[] {
   if (delta.version < delta.latest || deltaBytes(delta) > CHUNK_BYTES / MAX_RETAINED) return []

@@ -7,10 +7,7 @@ const MIN_INTERVAL_MS = 1000
 const MAX_INTERVAL_MS = 64_000
 /** Limits the summary traffic of a constantly changing value, in bytes per millisecond. */
 const MAX_RATE = 256
-/**
- * One in this many anti-entropy rounds uses a peer in another region. This applies only if the value has both local and
- * remote peers.
- */
+/** One in this many anti-entropy rounds prefers a peer in another region. */
 const ROUNDS_PER_REMOTE_ROUND = 4
 
 /** Decides when a value is compared with a peer, and with which peer. */
@@ -30,7 +27,7 @@ export class AntiEntropySchedule {
     return this.#intervalMs * (0.5 + randomFloat(this.#random) / 2)
   }
 
-  /** Doubles the interval, and returns the peer for this round if one is known. */
+  /** Doubles the anti-entropy interval, and picks a peer to compare with. Returns undefined if there are no peers. */
   nextRound(): PeerId | undefined {
     this.#intervalMs = Math.min(2 * this.#intervalMs, MAX_INTERVAL_MS)
     const { peers } = this.#value
@@ -41,10 +38,7 @@ export class AntiEntropySchedule {
     return candidates[randomInt(this.#random, candidates.length)]?.id
   }
 
-  /**
-   * Resets the interval to its minimum, which depends on the summary's size. Returns whether the interval became
-   * shorter.
-   */
+  /** Resets the anti-entropy interval to its minimum. Returns whether the interval became shorter. */
   reset(): boolean {
     const before = this.#intervalMs
     this.#intervalMs = Math.min(Math.max(MIN_INTERVAL_MS, this.#value.summaryBytes / MAX_RATE), MAX_INTERVAL_MS)

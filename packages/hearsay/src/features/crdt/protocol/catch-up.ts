@@ -4,9 +4,9 @@ import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * Brings a replica up to date. If any peer is synced, the replica fetches the state of one synced peer. Otherwise it
- * fetches the states of all peers, because any of them may have the data. Once the replica has seen a synced peer, only
- * a synced peer's state is enough, so that a crash is not mistaken for an empty value.
+ * Brings a replica up to date by fetching the state of one synced peer. If no peer is synced, the replica fetches from
+ * all peers instead. It never uses this fallback after seeing a synced peer: if that peer crashed, the value would
+ * wrongly look empty.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -29,10 +29,7 @@ export class CatchUp {
     return this.#value.isSynced || this.#hasSynced ? [] : this.#search.missing
   }
 
-  /**
-   * Why the replica cannot catch up. Set only if the replica still needs peers' states, and each of them is gone or
-   * cannot be merged.
-   */
+  /** Why the replica cannot catch up: the peers' states cannot be merged, or the peers that had the state are gone. */
   get problem(): ValueProblem | 'source-lost' | undefined {
     const remaining = this.#remaining
     const isStuck =
@@ -44,9 +41,9 @@ export class CatchUp {
   }
 
   /**
-   * Sends the next requests, and returns whether the replica has caught up. Catching up includes fetching the peers'
-   * drafts (updates that wait for a writer id). The replica does not hold back its own draft until then, because two
-   * replicas could wait for each other.
+   * Sends the next requests, and returns whether the replica has caught up. This includes fetching the peers' drafts
+   * (updates that wait for a writer id). Publishing the local draft must not wait for that, or two replicas could wait
+   * for each other.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean): boolean {

@@ -59,8 +59,8 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   }
 
   /**
-   * The progress of partition healing. `replicas` counts the open values, `unrepaired` the peers whose state has yet to
-   * be fetched, and `unverified` the peers that have yet to confirm.
+   * The progress of partition healing. `replicas` counts the open values. `unrepaired` counts the peer states that
+   * remain to be fetched. `unverified` counts the peers that have not confirmed the merged state.
    */
   get healingProgress(): { readonly replicas: number; readonly unrepaired: number; readonly unverified: number } {
     const progress = { replicas: this.#open.size, unrepaired: 0, unverified: 0 }
@@ -72,8 +72,8 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   }
 
   /**
-   * Opens a value, and emits `value-ready` once it has synced. If an earlier replica with the same name and type is
-   * still closing, that replica hands its state over to the new replica.
+   * Opens a value, and emits `value-ready` once it has synced. If the value is still closing on this node, the old
+   * replica hands its state to the new replica.
    * @throws {Error} If the value is already open.
    */
   open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, durable?: DurableValue<S>): CrdtReplica<S, Api> {

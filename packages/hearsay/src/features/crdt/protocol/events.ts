@@ -13,7 +13,7 @@ export interface HandoverFailure {
   readonly reason: 'no-peer' | 'timeout'
   /** The result of the type's `unconfirmed` hook, if any. */
   readonly detail: string | undefined
-  /** Whether the closing replica is durable, but only in-memory peers have confirmed its state. */
+  /** True if the closing replica is stored on disk, but has handed its state only to in-memory peers. */
   readonly isInMemoryOnly?: boolean
 }
 

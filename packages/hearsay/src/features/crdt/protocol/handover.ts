@@ -5,8 +5,8 @@ import type { ValueSync } from './value-sync.ts'
 import { WriterIdRelease } from './writer-id-release.ts'
 
 /**
- * The states of a handover, in their usual order. The state is derived at each step, because a local change or the loss
- * of a peer can return the handover to an earlier state.
+ * The states of a handover, in their usual order. A local change or a lost peer can move the handover back to an
+ * earlier state.
  */
 type State =
   /** The CRDT type's own protocol, such as escrow, still has state to transfer. */
@@ -25,19 +25,15 @@ type State =
   | 'releasing'
 
 /**
- * Hands the state of a closing replica to a peer. The peer must not be closing itself, and must confirm a request sent
- * after the closing began. This keeps two closing replicas from relying on each other. A durable replica prefers a
- * durable peer; if there is none, it uses an in-memory peer and reports this.
+ * Hands the state of a closing replica to a peer that is not closing. Only confirmations requested after the closing
+ * began count, so two closing replicas cannot rely on each other. A durable replica prefers a durable peer.
  */
 export class Handover {
   readonly #value: ValueSync
   readonly #search: ReplicaSurvey
   readonly #release: WriterIdRelease
   readonly #unconfirmed: () => string | undefined
-  /**
-   * The sequence number of the last local change. Remote changes are not tracked, because the peer that sent a change
-   * is responsible for handing it over.
-   */
+  /** The sequence number of the last local change. */
   #changedAt: number
   #announced: string | undefined
 
@@ -104,9 +100,7 @@ export class Handover {
     }
   }
 
-  /**
-   * The state of the handover while this replica's contents can still change. Undefined once the contents are final.
-   */
+  /** Why this replica's contents can still change, as a handover state. Undefined once the contents are final. */
   get #localState(): State | undefined {
     if (this.#unconfirmed() !== undefined) return 'settling'
     return this.#value.replica.writerIds.hasDraft ? 'publishing' : undefined
@@ -123,8 +117,8 @@ export class Handover {
   }
 
   /**
-   * Pushes the state to all peers, for a CRDT type with its own handover protocol. That protocol may involve any peer,
-   * and cannot rely on broadcasts.
+   * Pushes the state to all peers. Used for CRDT types that have their own handover protocol, which may involve any
+   * peer.
    */
   #pushToAll(isPeriodic: boolean): false {
     this.#search.poll()

@@ -17,7 +17,9 @@ export interface ValueHeader {
   readonly replica: string
   /** Whether the replica has finished its first sync, so that a newcomer can rely on its state. */
   readonly isSynced: boolean
-  /** False if the replica is closing or its disk has failed, so that it cannot take over another replica's state. */
+  /**
+   * Whether the replica can take over a closing replica's state. False if it is closing too, or its disk has failed.
+   */
   readonly canTakeOver: boolean
   /** Whether the replica keeps its state on disk. */
   readonly isDurable: boolean
@@ -34,9 +36,9 @@ export interface ValueDigest extends Message, ValueHeader {
   readonly hash: number
   /** A sequence number to echo in a {@link ValueStatus}, or 0 if the sender needs none. */
   readonly request: number
-  /** Whether the receiver only reports a difference, instead of starting an exchange. */
+  /** If true, a receiver whose state differs only reports the difference, and does not start a sync. */
   readonly isQuery: boolean
-  /** Whether this digest is a reply within an exchange. A reply does not trigger another round. */
+  /** Whether this digest answers a message from the receiver. A reply does not trigger another round of syncing. */
   readonly isReply: boolean
 }
 
@@ -45,8 +47,8 @@ export interface ValueStatus extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /**
-   * Whether the sender has merged everything that the receiver had when the receiver issued `request`. A durable sender
-   * sets this flag only once the merged state is on disk.
+   * Whether the sender has merged the receiver's whole state, as of `request`. A durable sender must also have saved
+   * the result to disk.
    */
   readonly hasMerged: boolean
   /** Whether the sender's state contained nothing that the receiver lacked. */

@@ -19,15 +19,12 @@ import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
 import { WriterIdSearch } from './writer-id-search.ts'
 
-/**
- * The maximum number of round trips between a closing replica and its replacement. Each round trip lets the hooks of
- * both replicas respond once.
- */
+/** The maximum number of state exchanges per step between a closing replica and its local replacement. */
 const MAX_ROUND_TRIPS = 4
 
 /**
- * A closing replica whose value has been reopened on the same node. While the value stays open, the closing replica
- * hands its state to the new replica directly and sends no messages.
+ * A replica that is still closing although this node has reopened the value. It hands its state directly to the new
+ * replica, without messages.
  */
 class Predecessor {
   readonly replica: UntypedReplica
@@ -62,14 +59,11 @@ export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 
 /** How often an unfinished catch-up, handover or verification checks for overdue responses. */
 const STEP_INTERVAL_MS = 250
-/**
- * The number of extra members that a verification asks. It also asks all known peers, and all peers that the trackers
- * list.
- */
+/** The number of members that partition healing asks about a value, besides the members known to have it open. */
 const VERIFICATION_SAMPLE = 32
 /**
- * How long a closing replica waits in case a new member has joined but is not known yet: ten gossip rounds. It applies
- * only to types with their own handover protocol, such as escrow counters.
+ * How long a closing escrow counter waits to learn of new members that could take over its state: ten gossip rounds. It
+ * also applies to other types with their own handover protocol.
  */
 const NEW_MEMBER_TIMEOUT_MS = 2000
 
@@ -113,13 +107,12 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   /** The search for a writer id. Defined while the replica has updates that wait for one. */
   #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
-  /** Whether the outcome of the catch-up has yet to be reported. */
+  /** Whether the result of syncing with peers still has to be reported. */
   #isAwaited = false
   #handover: Handover | undefined
   #waitsForSuccessor = false
   /**
-   * The last time at which the handover still had a chance of finding a successor. Undefined if this node has seen no
-   * other members.
+   * The last time at which finding a successor still seemed possible. Undefined if this node has seen no other members.
    */
   #hopefulAt: number | undefined
   #predecessors: Predecessor[] = []
@@ -292,10 +285,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return this.replicas.flatMap(({ hooks }) => hooks.unconfirmed?.() ?? []).join(' and ') || undefined
   }
 
-  /**
-   * Tells the CRDT object which replicas had stopped before the value was opened. These are this node's earlier
-   * replicas, and the replicas on nodes that are no longer members.
-   */
+  /** Tells the CRDT object which replicas had already stopped when the value was opened. */
   #reportGoneNodes(): void {
     const { ports, node } = this.#host
     const nodes = new Set(this.replica.hooks.knownReplicas?.().map((id) => id.slice(0, id.lastIndexOf('/'))))
@@ -303,10 +293,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.onNodeGone(node)
   }
 
-  /**
-   * Returns whether to stop waiting for a successor. The wait can continue even if there is no successor now, because a
-   * member may be about to open the value, or a new member may not be known yet.
-   */
+  /** Returns whether the closing replica should give up waiting for a peer to take over its state. */
   #isHopeless({ hasNoSuccessor, closingPeers }: Handover): boolean {
     const members = this.#host.ports.members.neighbors.length
     const now = this.#host.env.now()

@@ -4,13 +4,13 @@ import { MAX_STATE_BYTES, tooLarge } from './types/size-limits.ts'
 import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type UnsignedPiece } from './pieces.ts'
 
 /**
- * The maximum number of times that a piece may fail the check whether one piece includes another. Without a limit,
- * pieces with false ranges could cause quadratic decoding work.
+ * How often a piece may fail the `#includes` check before the check skips that piece. This limits the decoding work
+ * that a forged piece can cause.
  */
 const MAX_MISMATCHES = 8
 /**
- * The size limit for one author's pieces, in bytes, so that space remains for the other members. Pieces without an
- * author count toward every author's limit.
+ * The size limit for one member's signed deltas (pieces), in bytes. It leaves space for the other members. Pieces
+ * without an author count toward every member's limit.
  */
 const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
 
@@ -23,7 +23,7 @@ export class PieceSet<S extends CrdtState<S>> {
   readonly #type: Crdt<S, unknown>
   readonly #byAuthor = new Map<string, readonly Piece[]>()
   /**
-   * For each replica id or writer id, the highest update number that the id's owner has signed. See {@link
+   * The highest update number that each id's owner has signed, by replica id or writer id. See {@link
    * CrdtState.positions}.
    */
   readonly #positions = new Map<string, number>()
@@ -115,8 +115,8 @@ export class PieceSet<S extends CrdtState<S>> {
   }
 
   /**
-   * Returns whether `outer` includes `inner`. `outer` must also cover the update numbers (positions) of `inner`,
-   * because other pieces may refer to those numbers.
+   * Returns whether `outer` can replace `inner`. Besides the content, `outer` must cover the update numbers of `inner`,
+   * because other pieces may refer to them.
    */
   #includes(outer: Piece, inner: Piece, decoded: Map<Piece, S>): boolean {
     if (outer.first > inner.first || outer.last < inner.last) return false
@@ -133,8 +133,8 @@ export class PieceSet<S extends CrdtState<S>> {
 }
 
 /**
- * Returns the number of bytes that `pieces` add to a value's size. A small piece is rounded up to a minimum size, so
- * the size limit also limits the number of pieces.
+ * Returns how many bytes `pieces` count toward a value's size limit. Small pieces are rounded up, to limit their
+ * number.
  */
 export function sizeOf(pieces: readonly Piece[]): number {
   const minBytes = MAX_STATE_BYTES / MAX_PIECES

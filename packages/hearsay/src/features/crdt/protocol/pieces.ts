@@ -12,10 +12,7 @@ export interface Piece {
    * member may sign.
    */
   readonly author: string
-  /**
-   * The start of the piece's range, which ends at `last`. A piece claims to replace every piece by the same author that
-   * lies within this range.
-   */
+  /** The start of the range `first` to `last`. This piece claims to replace its author's other pieces in that range. */
   readonly first: number
   readonly last: number
   readonly delta: Uint8Array
@@ -39,10 +36,7 @@ export interface PieceScope {
 /** Thrown for a piece that must not be merged because of its signature or its signer. */
 export class PieceError extends Error {
   readonly author: string
-  /**
-   * Whether the piece is certainly forged. False if an honest replica with another configuration may have accepted the
-   * piece.
-   */
+  /** Whether the piece is certainly forged. If false, the sender may be honest and just configured differently. */
   readonly isForgery: boolean
 
   constructor(author: string, problem: string, isForgery: boolean) {

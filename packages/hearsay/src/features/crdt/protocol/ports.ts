@@ -12,7 +12,7 @@ export interface CrdtReplicatorPorts {
   readonly members: Peers
   /** The signing service. Defined only in strict mode. */
   readonly signatures?: Signatures | undefined
-  /** Returns whether this node has joined its cluster, so that `members` is complete. Default: always. */
+  /** Returns whether this node has joined its cluster. Until then, `members` is incomplete. Default: true. */
   hasJoined?(): boolean
   /** Returns whether the node with this name is one of `members`. Default: unknown. */
   isMember?(node: string): boolean

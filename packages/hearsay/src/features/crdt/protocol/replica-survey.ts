@@ -4,12 +4,9 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
-/** The number of queries that may be outstanding, which limits the connections that a short survey opens. */
+/** The maximum number of unanswered queries at a time. It keeps a survey from opening many connections. */
 const MAX_OUTSTANDING = 4
-/**
- * The query timeout, in milliseconds. A query that has timed out no longer counts as outstanding. It is resent after
- * twice the timeout.
- */
+/** The query timeout, in milliseconds. An unanswered query is resent after twice this time. */
 const QUERY_TIMEOUT_MS = 500
 
 /**

@@ -6,10 +6,7 @@ import { encodePieces, MAX_PIECES, type Piece, verifyPieces } from './pieces.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
 import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
-/**
- * A piece of up to this many bytes is merged into the next piece. Resending so few bytes costs about as much as a
- * separate signature.
- */
+/** A signed delta (piece) of up to this many bytes is merged into the next piece, which saves a signature. */
 const MAX_REPEATED_BYTES = 256
 /** The maximum number of pieces per author. Above this limit, the author merges its newest pieces. */
 const MAX_OWN_PIECES = 16
@@ -34,8 +31,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   readonly #signing: Signing<S>
   readonly #unsent: Piece[] = []
   /**
-   * The results of {@link prepare}, by encoded input. Each function returns the verified pieces, or throws the
-   * verification error.
+   * The results of {@link prepare}, by encoded input. Each result is a function that returns the verified pieces or
+   * throws.
    */
   readonly #prepared = new WeakMap<Uint8Array, () => Piece[]>()
   #latest: Piece | undefined
@@ -102,8 +99,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Signs a delta as a new piece. The piece's range is based on the current time, so that it rarely overlaps the ranges
-   * that this node signed before a restart.
+   * Signs a delta as a new piece. Pieces are numbered by the current time, so that numbers rarely repeat after a
+   * restart.
    */
   #signDelta(delta: Uint8Array): void {
     const { node: author, pieces } = this.#signing
@@ -116,8 +113,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Merges this node's pieces in groups of similar size, so that each update is re-signed only a logarithmic number of
-   * times. Merges all pieces once half of the value's content has been removed.
+   * Merges this node's signed deltas (pieces) into fewer pieces. Merging pieces of similar size keeps the cost of
+   * re-signing logarithmic.
    */
   #compact(): void {
     const { node: author, pieces } = this.#signing

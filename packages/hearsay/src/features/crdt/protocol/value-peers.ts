@@ -4,11 +4,11 @@ import type { ValueProblem } from './events.ts'
 import type { ValueDigest, ValueHeader } from './messages.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 
-/** The number of peers kept for an idle value. A node contacts fewer peers than this in half an hour. */
+/** The number of peers that are remembered for an idle value. */
 const MAX_PEERS = 32
 /**
- * The maximum number of peers tracked between calls to `trim`. With a low limit, new peers would keep evicting the
- * peers that have responded, and a search would never finish.
+ * The maximum number of peers between calls to `trim`. It is high, because a search that evicts its own results would
+ * never finish.
  */
 const MAX_ACTIVE_PEERS = 1024
 
@@ -24,35 +24,25 @@ export class ValuePeer {
   canTakeOver = false
   isDurable = false
   hasDraft = false
-  /**
-   * Whether this replica's last sync with the peer missed the peer's draft: the updates that were waiting for a writer
-   * id.
-   */
+  /** Whether the peer was holding back updates when this replica last fetched its state. */
   isDraftMissing = false
-  /**
-   * Whether the peer's last sync with this replica missed this replica's draft: the updates that were waiting for a
-   * writer id.
-   */
+  /** Whether this replica was holding back updates when the peer last fetched its state. */
   awaitsDraft = false
   /** The sequence number of the latest request that the peer has responded to. */
   responded = 0
-  /** The sequence number at which this replica last had the peer's complete state. */
+  /** The local sequence number of the last complete sync from this peer. */
   pulled = 0
   /** The sequence number of the latest summary that the peer has responded to. */
   fetched = 0
   /**
-   * The latest sequence number that the peer has confirmed. The peer has everything that this replica had at that
-   * point.
+   * The latest local sequence number that the peer has confirmed. The peer has this replica's state up to that point.
    */
   confirmed = 0
   /** The number of exchanges started with the peer since the last successful exchange. */
   tries = 0
   /** The earliest time for another exchange. */
   retryAt = 0
-  /**
-   * The time until which a delta from the peer is expected. A large delta is slow to arrive, and must not be requested
-   * twice.
-   */
+  /** The deadline for a delta that was requested from the peer. Until then, the delta is not requested again. */
   expectsDeltaUntil = 0
   /** A digest from the peer that this replica will answer after the peer's delta has arrived. */
   deferredDigest: ValueDigest | undefined
@@ -84,9 +74,7 @@ export class ValuePeers {
     return live.sort((a, b) => Number(this.isNearby(b)) - Number(this.isNearby(a)))
   }
 
-  /**
-   * How many times a peer has left or closed the value. A departing peer may have handed its state to any other peer.
-   */
+  /** How many times a peer has left the cluster or closed the value. */
   get departures(): number {
     return this.#departures
   }

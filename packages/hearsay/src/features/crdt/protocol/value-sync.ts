@@ -46,14 +46,14 @@ export interface ValueSyncSetup {
 }
 
 /**
- * The exchanges between one replica and its peers. Each request carries a sequence number that the response echoes.
- * From these numbers, the replica knows how up to date it is with each peer, and each peer with it.
+ * Syncs one replica with its peers. Responses echo each request's sequence number, which shows how far each peer is in
+ * sync.
  */
 export class ValueSync {
   readonly name: string
   readonly replica: UntypedReplica
   readonly peers: ValuePeers
-  /** The rendezvous key under which the nodes that have the value open find each other. */
+  /** The rendezvous key of the value. Nodes use it to find the value's other replicas. */
   readonly interest: Uint8Array
   isSynced = false
   /** Whether the replica has synced far enough to know which replicas hold spare writer ids. */
@@ -61,18 +61,17 @@ export class ValueSync {
   isClosing = false
   /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
   needsConfirmations = false
-  /** The sequence number up to which an eligible successor has confirmed this replica's state. */
+  /** The highest sequence number confirmed by a peer that can take over this replica's state. */
   handedOver = 0
   /** Like `handedOver`, but counts only durable peers. */
   handedOverToDisk = 0
-  /** The sequence number at which this replica last had the complete state of a synced peer. */
+  /** The local sequence number of the last complete sync from a peer that was itself synced. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
   summaryBytes = 0
   readonly #setup: ValueSyncSetup
   /**
-   * The first sequence number. It is random, so that late responses to this node's earlier replicas do not match this
-   * replica's requests.
+   * The first sequence number. It is random, so that a late response to an earlier replica matches no current request.
    */
   readonly #firstSequence: number
   #sequence: number
@@ -111,7 +110,7 @@ export class ValueSync {
     this.#hash = undefined
   }
 
-  /** Merges a delta, and ignores any failure. Anti-entropy later reports the failure and the peer that caused it. */
+  /** Merges a delta and ignores errors. Anti-entropy will hit the same error later and report it. */
   tryMerge(delta: Uint8Array, relay?: PeerId): void {
     // a relay has verified the signature, but it may not know the type, and so cannot check the content
     const sender = relay === undefined ? undefined : this.#setup.ports.members.nameOf(relay)
@@ -143,8 +142,8 @@ export class ValueSync {
   }
 
   /**
-   * Offers the state to the peers that synced while this replica was holding back updates. Call it once those updates
-   * are published.
+   * Notifies the peers that synced while this replica was holding back updates. Call it once those updates are
+   * published.
    */
   announceDraft(): void {
     for (const peer of this.peers.live) {
@@ -254,8 +253,8 @@ export class ValueSync {
   }
 
   /**
-   * Whether the replica's first sync is waiting for a delta from a peer. Asking a second peer now would transfer the
-   * whole state twice.
+   * Whether the replica is waiting for a peer to send the initial state. If so, it must not ask a second peer, or the
+   * whole state would be sent twice.
    */
   get #isReceivingFirstState(): boolean {
     return !this.isSynced && this.peers.live.some((peer) => this.#expectsDelta(peer))

@@ -2,12 +2,11 @@ import type { ReplicaSurvey } from './replica-survey.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * The data and verification phases of partition healing, for one value. The replica first fetches the state of every
- * peer, and then asks every peer to confirm the merged state. Afterward, every replica holds all updates that were made
- * before the healing round began.
+ * Repairs one value after a partition. The replica fetches every peer's state, and then asks every peer to confirm the
+ * merged state. Afterward, every replica has all updates from before the repair.
  */
 export class Verification {
-  /** The number of peers whose states remain to be fetched. An unfinished search counts as one. */
+  /** The number of peers whose states remain to be fetched. It is one higher while the search for peers is running. */
   unrepaired = 1
   /** The number of peers that have yet to confirm. */
   unverified = 1

@@ -8,8 +8,8 @@ import type { ValueSync } from './value-sync.ts'
 const TIMEOUT_MS = 1000
 
 /**
- * Transfers the writer ids of a closing replica to a successor. Other closing peers may have sent their ids to this
- * replica, so the replica also syncs with those peers and passes their ids on.
+ * Transfers the writer ids of a closing replica to a successor. This includes ids that other closing peers have sent to
+ * this replica.
  */
 export class WriterIdRelease {
   readonly #value: ValueSync

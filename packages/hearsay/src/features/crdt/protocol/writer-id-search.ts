@@ -10,14 +10,14 @@ const DRAFT_TIMEOUT_MS = 3000
 /** How long to wait for a peer, which may have crashed. */
 const PEER_TIMEOUT_MS = 1000
 /**
- * The maximum number of requests for a writer id to one peer. Retries are needed because the peer may not know yet that
- * an id was transferred to it.
+ * The maximum number of times that one peer is asked for a writer id. The peer may not have received its spare id yet
+ * at the first request.
  */
 const MAX_REQUESTS = 4
 
 /**
- * Finds a writer id for a replica's unsent updates by asking the replicas that hold spare ids. If no replica has a
- * spare id, or the search times out, the updates are published under a new id.
+ * Borrows a spare writer id from another replica, for this replica's unsent updates. If that fails or times out, the
+ * updates are published under a new id.
  */
 export class WriterIdSearch {
   readonly #value: ValueSync
@@ -37,10 +37,7 @@ export class WriterIdSearch {
     this.#startedAt = previous && previous.#startedAt
   }
 
-  /**
-   * Sends the next requests, or gives up and publishes the updates under a new id. For an in-memory replica, the
-   * timeout does not start until the node has a peer.
-   */
+  /** Asks peers for a writer id, or gives up and publishes the updates under a new id. */
   step(now: number, isDurable: boolean): void {
     const { replica, knowsLenders } = this.#value
     if (isDurable || this.#ports.members.neighbors.length > 0) this.#startedAt ??= now

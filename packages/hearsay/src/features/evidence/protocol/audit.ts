@@ -6,7 +6,7 @@ import { LazyPush } from './lazy-push.ts'
 import { contradict, decodeStatements, describeSigner, encodeStatements, idOf, isWellFormed } from './proof.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/** Selects a stream's auditors: the members at these offsets from the stream's position on the hash ring. */
+/** The auditors of a stream, as offsets from the stream's position on the hash ring. */
 const AUDITORS = [0, 1, 2, 3, 4]
 /**
  * How long statements are batched before they are reported to auditors. A batch of `REPORT_COUNT` statements is
@@ -31,7 +31,7 @@ interface Entry extends SignedStatement {
 }
 
 /**
- * Looks for contradictions among the statements that this node verifies. It also reports the statements to auditors,
+ * Detects members that sign conflicting statements. Also sends each verified statement to a few members (auditors),
  * which compare the statements from all nodes.
  */
 export class Audit extends LazyPush {
@@ -43,10 +43,7 @@ export class Audit extends LazyPush {
   readonly #byId = new Map<string, Entry>()
   #size = 0
   #unreported: Entry[] = []
-  /**
-   * An extra auditor, which receives all of this node's reports. This node picks it at random, so that an attacker
-   * cannot know all auditors.
-   */
+  /** A randomly chosen member that receives all of this node's reports. An attacker cannot predict this auditor. */
   #ownAuditor: PeerId | undefined
   #isSecondHand = false
 

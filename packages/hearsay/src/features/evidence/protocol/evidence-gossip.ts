@@ -4,10 +4,7 @@ import type { MemberJoinedEvent, Peers } from '../../../core/ports.ts'
 import { LazyPush } from './lazy-push.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/**
- * Selects the members that a node pushes to, by their distance from the node on the hash ring. Each node also receives
- * pushes from one member per distance.
- */
+/** A node offers new items to the members at these distances from itself on the hash ring. */
 const FINGERS = [1, 2, 3, 4, 7, 11, 18, 29, 47, 76, 123, 199, 521, 1364, 3571]
 /** How long new items are batched before their ids are offered to peers. */
 const PUSH_MS = 10
@@ -51,10 +48,7 @@ export class EvidenceGossip extends LazyPush {
     this.#pushSoon()
   }
 
-  /**
-   * Offers item ids to peers. A new member is offered all ids twice, because it may not know this node yet when the
-   * first offer arrives.
-   */
+  /** Offers item ids to peers. A new member gets the offer twice, in case it did not know this node the first time. */
   onTimer(kind: number): void {
     const [all, fresh] = [[...this.#items.held.keys()], this.#fresh.splice(0)]
     const fingers = this.successors(FINGERS)

@@ -6,18 +6,14 @@ import type { Peers } from '../../../core/ports.ts'
 import { LAZY_PUSH_TAGS, type LazyPushEvent, type LazyPushMessage, MAX_IDS, MAX_ITEMS } from './protocol.ts'
 
 /**
- * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. Until a valid copy of an
- * item arrives, a node requests the item from every peer that offers it. A malicious peer therefore cannot block the
- * item.
+ * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. A node asks every peer
+ * that offers an item until a valid copy arrives. One malicious peer therefore cannot withhold the item.
  */
 export abstract class LazyPush implements Layer<LazyPushMessage> {
   protected readonly env: Env<LazyPushMessage, LazyPushEvent>
   protected readonly peers: Peers
   readonly #name: string
-  /**
-   * The members, sorted by the hash of their names. An attacker cannot choose its name, so it cannot choose its
-   * position.
-   */
+  /** The hash ring: the members, sorted by the hash of their names. */
   #ring: readonly { readonly hash: number; readonly peer: PeerId }[] | undefined
 
   constructor(env: Env<LazyPushMessage, LazyPushEvent>, peers: Peers, name: string) {

@@ -15,8 +15,8 @@ export type LazyPushMessage =
   | { readonly tag: 2; readonly items: readonly Uint8Array[] }
 
 /**
- * The events of a lazy push layer. `item` carries an unverified proof or revocation from a member, and `proof` carries
- * a proof that this node's audit has found.
+ * The events of a lazy push layer. `item` carries an unverified proof or revocation from a member. `proof` carries a
+ * proof that this node has found itself.
  */
 export type LazyPushEvent =
   | { readonly type: 'item'; readonly sender: string | undefined; readonly item: Uint8Array }

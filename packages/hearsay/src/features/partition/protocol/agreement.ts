@@ -5,7 +5,7 @@ import type { Configuration, InstanceId, InstanceRecord } from './messages.ts'
 export interface InstanceDirectory {
   record(instanceId: InstanceId): InstanceRecord | undefined
   hasEnded(instanceId: InstanceId): boolean
-  /** Returns whether an instance has ended and announced its own departure. */
+  /** Returns whether an instance has left gracefully. */
   hasLeft(instanceId: InstanceId): boolean
 }
 
@@ -16,15 +16,12 @@ export const MAX_PROPOSED = 8
  * Agrees on the cluster's configuration by dynamic voting (Yeger Lotem, Keidar and Dolev, "Dynamic Voting for
  * Consistent Primary Components", PODC 1997).
  *
- * A new configuration needs the votes of all its members, which must include a majority of the previous configuration.
- * A node that knows of a proposal that may have been adopted elsewhere also needs a majority of that proposal. As a
- * result, two sides of a partition never both have a majority.
+ * A configuration is the list of voting members. All members of a new configuration must vote for it. They must include
+ * a majority of the previous configuration, and of every proposal that may have been adopted elsewhere. As a result,
+ * two sides of a partition never both have a majority.
  */
 export class ConfigurationAgreement {
-  /**
-   * Whether this node may form the cluster's first configuration. False while the node might be partitioned from a
-   * cluster that already has a configuration.
-   */
+  /** Whether this node may form a new cluster. False while it might be cut off from an existing cluster. */
   mayBootstrap = true
   readonly #self: InstanceId
   readonly #expected: number
@@ -40,7 +37,7 @@ export class ConfigurationAgreement {
     this.#instances = instances
   }
 
-  /** The latest configuration known to be adopted. Its number is 0 if there is none. */
+  /** The latest adopted configuration that this node knows. Its `number` is 0 before the first adoption. */
   get agreed(): Configuration {
     return this.#agreed
   }
@@ -72,8 +69,8 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Like {@link isMajority}, but crashed members always count toward the total. A lease that a crashed member granted
-   * may still be valid.
+   * Like {@link isMajority}, but crashed members always count toward the total, because their lease grants may still be
+   * valid.
    */
   isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
@@ -82,7 +79,7 @@ export class ConfigurationAgreement {
     })
   }
 
-  /** Merges configurations received from a peer. Returns whether there was room for all of them. */
+  /** Merges configurations received from a peer. Returns false if `MAX_PROPOSED` caused a proposal to be dropped. */
   learn(agreed: Configuration, proposed: readonly Configuration[]): boolean {
     if (agreed.number > this.#agreed.number) this.#agree(agreed)
     return proposed.filter((proposal) => !this.#addProposal(proposal)).length === 0
@@ -119,7 +116,7 @@ export class ConfigurationAgreement {
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
   }
 
-  /** Records a proposal if it is still open. Returns `false` only if there is no room for an open proposal. */
+  /** Stores a proposal, unless it is outdated or has failed. Returns false only if `MAX_PROPOSED` is reached. */
   #addProposal(proposal: Configuration): boolean {
     if (proposal.number <= this.#agreed.number || this.#hasFailed(proposal)) return true
     if (this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
@@ -157,10 +154,7 @@ export class ConfigurationAgreement {
     return this.#instances.record(instanceId)?.votes.includes(id) === true
   }
 
-  /**
-   * Returns whether a proposal has failed. A proposal fails if one of its members has voted for a different proposal
-   * with an equal or higher number, and not for this proposal.
-   */
+  /** Returns whether a proposal can no longer be adopted, because one of its members skipped it to vote for another. */
   #hasFailed({ id, number, members }: Configuration): boolean {
     return members.some((instanceId) => {
       const { highest, votes, agreed } =
@@ -170,10 +164,9 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether the `present` instances are a majority of a configuration, or include all of its members that are
-   * still running. Members that have left do not count toward the total. Restarted members do count, because they may
-   * have adopted a configuration that this node does not know. If all members have ended, at least `expected` nodes
-   * must be present.
+   * Returns whether `present` holds a majority of a configuration's members, or all of the running ones. The total
+   * excludes members that left gracefully. It includes restarted members, because they may have adopted a newer
+   * configuration.
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))

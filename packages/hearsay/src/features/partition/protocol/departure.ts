@@ -5,18 +5,14 @@ import { LEASE_END_PERIODS } from './leases.ts'
 import { type Configurations, type InstanceId, PARTITION_TAGS } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 
-/**
- * The number of periods that a leaving voter waits for its peers to respond. If few voters would remain, the leaving
- * voter also waits this long for new nodes to join.
- */
+/** The number of periods that a leaving voter waits for peers to respond, or for replacement nodes to join. */
 const RESPONSE_PERIODS = 2
 /** The number of periods after which a voter leaves even if no new configuration has been adopted. */
 const HANDOVER_PERIODS = 5
 
 /**
- * Runs a voter's graceful leave, in two steps. First, the voter proposes the responding instances as the new
- * configuration, so that the remaining nodes keep a majority. Second, the voter repeats its departure announcement
- * until a peer confirms it.
+ * Runs a voter's graceful leave. The voter first proposes a configuration of the running nodes, so that they keep a
+ * majority. It then announces its departure until a peer confirms.
  */
 export class Departure {
   readonly #self: InstanceId
@@ -45,7 +41,7 @@ export class Departure {
     this.#startedAt = now
   }
 
-  /** Returns whether a remaining peer has confirmed the departure, or no confirmation is needed. */
+  /** Returns whether this node can stop announcing its departure. */
   isConfirmed(now: number): boolean {
     if (this.#isConfirmed) return true
     const voters = [...this.#agreement.voters]
@@ -69,7 +65,7 @@ export class Departure {
   }
 
   /**
-   * Proposes a configuration if one is needed. Returns whether the handover is over.
+   * Advances a leaving voter's handover, and returns whether it is over. May propose a new configuration.
    * @param peers - The peers that are being polled.
    */
   handOver(peers: readonly PeerId[], now: number): boolean {

@@ -68,7 +68,7 @@ export interface HealingEvent extends LayerEvent, PhaseProgress {
 export interface HealingReport<P = PeerId> {
   /** The members that were unreachable from this node and have returned. */
   readonly returned: readonly P[]
-  /** The longest time that any of the members was missing, in milliseconds. */
+  /** The longest time that a returned member was unreachable, in milliseconds. */
   readonly missingMs: number
   /** The progress and duration, in milliseconds, of each phase that ran. */
   readonly phases: readonly (PhaseProgress & { readonly ms: number })[]
@@ -82,25 +82,24 @@ export interface HealedEvent extends LayerEvent {
   readonly report: HealingReport
 }
 
-/** Asks the data layer to start a repair round or to continue it. Emitted once per period while work remains. */
+/** Asks the data layer to start or continue its repair after a partition. Repeats every period while work remains. */
 export interface RepairEvent extends LayerEvent {
   readonly type: 'repair'
   readonly isNewRound: boolean
 }
 
-/** Emitted when a peer has confirmed that this node has left, or no peer needs to know. */
+/** Emitted when this node's graceful leave is complete. */
 export interface DepartedEvent extends LayerEvent {
   readonly type: 'departed'
 }
 
-/** Emitted when this node's lease begins or ends, and when the node has learned of all other lease holders. */
+/** Emitted when this node's lease begins or ends. Also emitted once this node knows all other lease holders. */
 export interface LeaseEvent extends LayerEvent {
   readonly type: 'lease'
 }
 
 /**
- * Asks the runtime to try a connection to a missing voter. If the connection is refused, the runtime must call the
- * guard's `onRefused`.
+ * Asks the runtime to connect to a missing voter, and to call `PartitionGuard.onRefused` if the connection is refused.
  */
 export interface VoterMissingEvent extends LayerEvent {
   readonly type: 'voter-missing'

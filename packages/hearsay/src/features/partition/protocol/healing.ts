@@ -25,7 +25,7 @@ export class Healing {
   }
 
   /**
-   * Advances as far as possible, skipping phases that apply to no node. Returns the progress that changed.
+   * Advances healing as far as possible. Returns the progress of each phase that changed.
    * @param round - The current repair round. A node that reports an earlier round has not started its repair yet.
    * @param missing - The instances that are unreachable. If an instance had returned and is unreachable again, healing
    *   waits for it.
@@ -79,8 +79,8 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node does not count as done while its record is from before the
- * repair round, because the node may have opened a store since.
+ * Returns the progress of the membership phase. A node is done once it is in `members` and has caught up with `round`.
+ * A record from an earlier round could omit a newly opened store.
  */
 function membership(
   present: readonly InstanceRecord[],

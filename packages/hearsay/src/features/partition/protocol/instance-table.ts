@@ -27,19 +27,15 @@ export interface ReturnedMember {
 }
 
 /**
- * The latest record of every known instance, whether received directly or relayed. A record can outlive its member, so
- * the table pins the record's peer id. An unpinned id could be reassigned to this node, and the instance would then be
- * wrongly reported as ended.
+ * Stores the latest record of every known instance. The table pins each record's peer id to prevent its reuse. If this
+ * node were assigned that id, it would wrongly report the instance as ended.
  */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
   readonly #entries = new Map<InstanceId, Entry>()
   /** Maps each ended instance to whether it left gracefully. Ended instances are not in `#entries`. */
   readonly #ended: BoundedMap<InstanceId, boolean>
-  /**
-   * The ended instances that some peers may still consider running. Each maps to the last time that a peer sent the
-   * instance's record.
-   */
+  /** The recently ended instances, each with the last time that it was reported as running. */
   readonly #recentlyEnded: BoundedMap<InstanceId, number>
   readonly #pins: PeerPins | undefined
   #inClusterSince = Number.POSITIVE_INFINITY
@@ -52,8 +48,8 @@ export class InstanceTable {
   }
 
   /**
-   * Stores a record if it is newer than the stored record. If the table is full, a new instance is added only if it is
-   * reachable, and a missing instance can be evicted to make room.
+   * Stores a record if it is newer than the stored one. A full table evicts a missing instance to admit a reachable
+   * one.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
@@ -94,10 +90,7 @@ export class InstanceTable {
       if (now - at >= ageMs) this.#recentlyEnded.delete(instanceId)
   }
 
-  /**
-   * Records when this node first knew a configuration. The node is assumed to discover all reachable instances shortly
-   * afterward.
-   */
+  /** Records the time at which this node first became part of a cluster. */
   onInCluster(now: number): void {
     this.#inClusterSince = Math.min(this.#inClusterSince, now)
   }
@@ -108,7 +101,7 @@ export class InstanceTable {
     if (entry !== undefined) entry.lastDirectAt = now
   }
 
-  /** Makes every record `ms` milliseconds older, to account for time that the clock missed. */
+  /** Makes every record `ms` milliseconds older. Used after the process was paused. */
   age(ms: number): void {
     for (const entry of this.#entries.values()) {
       entry.writtenAt -= ms
@@ -190,9 +183,8 @@ export class InstanceTable {
   }
 
   /**
-   * Estimates when a newly discovered instance became unreachable from this node. If the instance and this node have
-   * both long been in a cluster without knowing each other, a partition must have separated them. Returns undefined if
-   * there is no sign of a partition.
+   * Estimates since when a partition has hidden a newly discovered instance. Returns undefined if the instance or this
+   * node is new to the cluster.
    */
   #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)

@@ -9,7 +9,7 @@ import type { PartitionOptions } from './options.ts'
 const LEASE_PERIODS = 2
 const MARGIN_PERIODS = 0.5
 const RENEW_PERIODS = 0.5
-/** The number of periods after a voter's crash by which all of the leases that it granted have ended. */
+/** A lease ends everywhere at most this many periods after it was granted. */
 export const LEASE_END_PERIODS: number = LEASE_PERIODS + MARGIN_PERIODS
 
 /** The node services that {@link Leases} needs. */
@@ -36,27 +36,20 @@ interface Round {
 }
 
 /**
- * Tracks this node's lease and the other nodes' leases (Gray and Cheriton, "Leases", SOSP 1989). Any number of members
- * can hold a lease at the same time. Any two majorities share a voter, so a later holder always learns of an earlier
- * holder. See README.md.
+ * Tracks the leases of all nodes (Gray and Cheriton, "Leases", SOSP 1989). Many members can hold a lease at once. A
+ * majority grants each lease, so a new holder can learn of all earlier holders from its voters. See README.md.
  */
 export class Leases implements QuorumLease {
   readonly #holder: LeaseHolder
   readonly #options: PartitionOptions
-  /**
-   * The latest known lease request of each instance. `endsAt` is the latest time at which the lease can end, including
-   * its safety margin.
-   */
+  /** The latest known lease request of each instance. `endsAt` includes the safety margin. */
   readonly #known = new Map<number, { readonly round: number; readonly endsAt: number }>()
   readonly #pending = new Map<number, Round>()
   /** The latest lease request that a majority has granted. Cleared when the lease expires. */
   #granted: Round | undefined
   #round = 0
   #term = 0
-  /**
-   * The first round that may serve as a census, the round in which this node learns of all other lease holders.
-   * Undefined if no census is needed.
-   */
+  /** This node must rediscover all lease holders, starting with this request number. Undefined if it knows them all. */
   #censusFrom: number | undefined = 0
 
   constructor(holder: LeaseHolder, options: PartitionOptions) {
@@ -101,17 +94,13 @@ export class Leases implements QuorumLease {
     return this.#announce(0)
   }
 
-  /**
-   * Call when a member is no longer listed as live. That member may still hold a lease, so this node must find all
-   * lease holders again.
-   */
+  /** Makes this node rediscover all lease holders, because a member that is gone may still hold a lease. */
   onMemberGone(): void {
     this.#censusFrom = this.#round + 1
   }
 
   /**
-   * Counts a voter's grant. Returns true if this node has just acquired the lease, or has just finished finding all
-   * other lease holders.
+   * Counts a voter's grant. Returns true if this node has just acquired the lease or just learned of all other holders.
    */
   onGrant(voter: InstanceId, number: number, isMajority: (voters: ReadonlySet<InstanceId>) => boolean): boolean {
     const round = this.#pending.get(number)
@@ -129,8 +118,8 @@ export class Leases implements QuorumLease {
   }
 
   /**
-   * Stores the lease records that are newer than the known ones. Returns false if any lease was dropped or shortened
-   * because of a limit. In strict mode, only a record from the holder can shorten a known lease.
+   * Merges received lease records. Returns false if a limit caused a lease to be dropped or shortened. In strict mode,
+   * only a lease's holder can shorten it.
    */
   merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
     const { maxMembers, missingAfterMs } = this.#options
@@ -149,19 +138,13 @@ export class Leases implements QuorumLease {
     return isComplete
   }
 
-  /**
-   * Returns the known leases. Recently ended leases are included, because they may overlap a request that is still in
-   * progress.
-   */
+  /** Returns the known leases, including recently ended ones. */
   records(): LeaseRecord[] {
     const now = this.#holder.elapsed()
     return Array.from(this.#known, ([instance, { round, endsAt }]) => ({ instance, round, remainingMs: endsAt - now }))
   }
 
-  /**
-   * Returns the lease holders that became overdue in the last `sinceMs` milliseconds. A holder is overdue after missing
-   * two renewals.
-   */
+  /** Returns the lease holders that missed their second renewal in a row within the last `sinceMs` milliseconds. */
   overdue(sinceMs: number): number[] {
     const at = this.#holder.elapsed() + (LEASE_END_PERIODS - 2.5 * RENEW_PERIODS) * this.#options.periodMs
     return [...this.#known].flatMap(([instance, { endsAt }]) => (endsAt <= at && endsAt > at - sinceMs ? instance : []))

@@ -12,9 +12,8 @@ export const MAX_LINKS = 8
 const SUSPECT_AFTER = 5
 
 /**
- * Detects a broken link between two nodes that other nodes can still reach. A node flags the link when its requests go
- * unanswered. Both nodes then publish whether they hear from each other, which shows whether the link is broken in one
- * direction or both.
+ * Detects a broken link between two running nodes. When requests go unanswered, each node publishes whether it hears
+ * the other. The two reports show which direction is broken.
  */
 export class LinkMonitor {
   readonly #self: InstanceId
@@ -42,7 +41,7 @@ export class LinkMonitor {
     this.#unanswered.delete(instanceId)
   }
 
-  /** Returns the next peer to retry. It cycles through the peers that have unanswered requests or suspect links. */
+  /** Returns the next peer to retry, rotating through the peers with unanswered requests or suspect links. */
   next(ends: readonly LinkEnd[]): PeerId | undefined {
     const instances = [...new Set([...this.#unanswered.keys(), ...ends.map(({ instanceId }) => instanceId)])]
     const instanceId = instances[this.#turn++ % Math.max(1, instances.length)]

@@ -24,7 +24,7 @@ export interface Configuration {
   readonly members: readonly InstanceId[]
 }
 
-/** One end of a suspect link: whether this node has recently received a direct message from the other end. */
+/** A node's report on a possibly broken link: whether it has recently heard directly from the other end. */
 export interface LinkEnd {
   readonly instanceId: InstanceId
   readonly isReachable: boolean
@@ -32,20 +32,17 @@ export interface LinkEnd {
 
 /** A node's progress in repairing its data in the current repair round. */
 export interface RepairProgress {
-  /** The number of data sets that the node replicates. A node without any skips the data phases. */
+  /** The number of data sets that the node replicates. */
   readonly replicas: number
   /** The number of peer replicas from which the node has not yet fetched missing data. */
   readonly unrepaired: number
-  /** The number of peer replicas not yet confirmed to have all data from before the round began. */
+  /** The number of peer replicas that may still lack data written before the repair began. */
   readonly unverified: number
 }
 
 /** A node's repair progress, and the round that it refers to. */
 export interface DataState extends RepairProgress {
-  /**
-   * The number of the repair round. Whenever any node sees a missing member return, the number increases and all
-   * progress is reset.
-   */
+  /** The number of the repair round. A new round starts whenever a missing member returns. */
   readonly round: number
   /** Whether the node's membership layer lists all reachable instances as members again. */
   readonly isConnected: boolean
@@ -65,7 +62,7 @@ export interface InstanceRecord {
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
-  /** Whether this instance lacks a majority and gets "connection refused" from every missing voter. */
+  /** Whether this instance has no majority, and every missing voter refuses its connections. */
   readonly isRefused: boolean
 }
 
@@ -95,27 +92,21 @@ export interface Renewal extends Message {
   readonly isCensus: boolean
 }
 
-/**
- * A voter's grant of a lease. This message is used only if the requester knows every configuration that the voter has
- * voted for. Otherwise the voter sends the grant in a `configurations` message.
- */
+/** A voter's grant of a lease. A voter sends {@link Configurations} instead if the requester needs more information. */
 export interface Grant extends Message {
   readonly tag: typeof PARTITION_TAGS.grant
   readonly from: InstanceId
   readonly round: number
 }
 
-/**
- * A message with the instance records that the sender knows. A `request` expects a `response`. Records that do not fit
- * follow in `more` messages.
- */
+/** A message with the instance records that the sender knows. Records that do not fit follow in `more` messages. */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
   /**
-   * The leases that the sender knows. They are included if any record contains a vote, because a node that adopts a new
-   * configuration must know the leases granted under the previous configuration.
+   * The leases that the sender knows. They accompany every vote, because a new configuration must respect existing
+   * leases.
    */
   readonly leases?: readonly LeaseRecord[] | undefined
 }
@@ -130,9 +121,8 @@ export interface EndedInstance {
 }
 
 /**
- * A message with the adopted configuration, the open proposals and the ended instances. Sending them together ensures
- * that news of a departure arrives with everything that the departed voter agreed to. A `poll` expects `configurations`
- * in response.
+ * A message with the adopted configuration, the open proposals and the ended instances. They travel together, so that a
+ * node never learns of a voter's departure without learning what that voter agreed to.
  */
 export interface Configurations extends Message {
   readonly tag: typeof PARTITION_TAGS.configurations | typeof PARTITION_TAGS.poll

@@ -24,7 +24,7 @@ export interface PartitionOptions<P = PeerId> {
    * the real cluster size, two groups of nodes could each form a cluster.
    */
   readonly expected: number
-  /** The interval between the exchanges that a node initiates, in milliseconds. Default: 1000. */
+  /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
    * How long a member may stay silent before it counts as missing, in milliseconds. Heartbeats relayed by other members

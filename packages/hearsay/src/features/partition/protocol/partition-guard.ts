@@ -28,7 +28,7 @@ import { type PartitionOptions, partitionOptions, type PartitionSetup } from './
 import { RepairRound } from './repair-round.ts'
 import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
 
-/** The number of periods within which two connected nodes exchange at least one message, even with heavy loss. */
+/** A working link carries at least one message in this many periods, even with heavy packet loss. */
 const LINK_SILENCE_PERIODS = 10
 /** How many times per period a leaving node polls its peers. A lease request is retried at the same rate. */
 const POLLS_PER_PERIOD = 4
@@ -59,17 +59,14 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #leases: Leases
   readonly #holder: LeaseHolder
   /**
-   * The minimum cluster size in strict mode: a quorum must exceed half of this number. It equals `expected`, unless
-   * `removeMissing` has lowered it.
+   * In strict mode, a quorum must exceed half of this number. It starts at `expected`, and `removeMissing` can lower
+   * it.
    */
   #minSize: number
   /** The timer for renewing the lease or noticing its expiry. Set only while this node wants a lease. */
   #leaseTimer: TimerId | undefined
   #reportedTerm = 0
-  /**
-   * The time at which each missing voter's address last refused a connection. The map is filled only when enough new
-   * nodes are present to replace all missing voters.
-   */
+  /** When each missing voter last refused a connection. Used by `#replaceCrashed`. */
   #refusals = new Map<InstanceId, number>()
   #record: InstanceRecord
   #present: readonly InstanceRecord[] = []
@@ -138,7 +135,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return this.#rejected
   }
 
-  /** Whether a remaining peer knows that this node has left, or no confirmation is needed. */
+  /** Whether this node can stop announcing its departure. */
   get isDepartureConfirmed(): boolean {
     return this.#hasLeft && this.#departure?.isConfirmed(this.#env.now()) === true
   }
@@ -157,8 +154,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Starts a graceful leave. It proposes the running instances as the new configuration, and then calls {@link leave}.
-   * Emits `departed` when the node may leave the cluster.
+   * Starts a graceful leave, and emits `departed` when it is complete. Unlike {@link leave}, it first proposes a
+   * configuration of the running nodes.
    */
   handOver(): void {
     this.#startDeparture()
@@ -324,8 +321,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether the number of live members in `instances` exceeds half of `#minSize`. Always true outside strict
-   * mode. The check relies on the member list, because relayed messages could be forged.
+   * Returns whether `instances` has more than `#minSize / 2` live members. Always true outside strict mode. It uses the
+   * member list because relayed messages could be forged.
    */
   #hasMinSize(instances: ReadonlySet<InstanceId>): boolean {
     return !this.#holder.isStrict || 2 * this.#countLive(instances) > this.#minSize
@@ -364,10 +361,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#depart(false)
   }
 
-  /**
-   * Merges an instance's record. If the record belongs to another instance with this node's address, that instance must
-   * have stopped, and is marked as ended.
-   */
+  /** Merges an instance's record. Marks the instance as ended if this node now has its address. */
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
     if (instanceId !== this.#instanceId) {
@@ -384,19 +378,13 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#setPollTimer()
   }
 
-  /**
-   * Sets the poll timer, with jitter. Without jitter, the proposals of nodes that leave at the same time would keep
-   * defeating each other.
-   */
+  /** Sets the poll timer. Jitter keeps nodes that leave together from repeatedly sending competing proposals. */
   #setPollTimer(): void {
     const delayMs = ((0.5 + randomFloat(this.#random)) * this.#options.periodMs) / POLLS_PER_PERIOD
     this.#env.setTimer(delayMs, TIMER.poll, 0)
   }
 
-  /**
-   * Advances the graceful leave, if one is in progress. Peers are polled when a poll is due, and after each vote by
-   * this node.
-   */
+  /** Advances the graceful leave, if one is in progress. */
   #depart(isPollDue: boolean): void {
     const departure = this.#departure
     if (departure === undefined) return
@@ -446,9 +434,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Removes crashed voters without a vote when no majority is left. A voter counts as crashed only if it refuses
-   * connections from every present node, because a firewall can fool a single node. The number of present nodes must be
-   * at least `expected`, and at least the previous cluster size.
+   * Restores a lost majority by removing crashed voters without a vote. Every present node must see the voters refuse
+   * connections, because a firewall can fool a single node. The cluster must also be back at its full size.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -468,9 +455,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether the new members have kept running long enough to be proposed. A member that crashes right after
-   * joining still counts as present for `missingAfterMs`, but cannot vote. A proposal with several crashed members
-   * would leave the cluster without a majority.
+   * Returns whether the new members have run long enough to become voters. Members that crash right after joining would
+   * otherwise become voters, and could cost the cluster its majority.
    */
   #haveNewcomersLasted(present: ReadonlySet<InstanceId>): boolean {
     const members = new Set(this.#agreement.agreed.members).add(this.#instanceId)
@@ -518,8 +504,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether this node may report its first majority without waiting for `settleMs`. To skip the wait, the node
-   * must know every configuration that its peers know.
+   * Returns whether this node has never had a majority, and knows every configuration that its peers know. Such a node
+   * skips the `settleMs` delay.
    */
   #isNewAndInformed(): boolean {
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false

@@ -20,10 +20,7 @@ const ROWS = list(record({ record: ROW, ageMs: FLOAT }), 16)
 const LEASE = record({ instance: UINT, round: UINT, remainingMs: FLOAT })
 const LEASES = optional(list(LEASE, 16_384))
 const SIGHTINGS = record({ from: UINT, sightings: ROWS, leases: LEASES })
-/**
- * The codec for a configuration. The member list takes seven bytes per member, and must fit in one packet on a
- * connection.
- */
+/** The codec for a configuration. Each member takes seven bytes, and the whole list must fit in one packet. */
 const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
 const CONFIGURATIONS = record({
   from: UINT,

@@ -6,16 +6,12 @@ import type { DataState, RepairProgress } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { MAX_COUNTER } from './validate.ts'
 
-/**
- * The number of periods that the data layer gets to discover replicas after a partition heals. Until they have passed,
- * the repair counts as unfinished.
- */
+/** The number of periods that the data layer gets to find its replicas after a partition heals. */
 const DISCOVERY_PERIODS = 2
 
 /**
- * This node's state in the current round of repair after a partition. Data repair starts only when all nodes have
- * readmitted each other. If it started earlier, a node would compare its data only with its own side of the partition,
- * and find nothing to repair.
+ * Tracks this node's data repair after a partition. Repair starts only when all nodes see each other as members again.
+ * Any earlier, a node would compare data only with its own side of the partition.
  */
 export class RepairRound {
   readonly #self: PeerId
@@ -23,7 +19,7 @@ export class RepairRound {
   readonly #sampler: PeerSampler
   readonly #options: PartitionOptions
   #number = 0
-  /** When the data layer was asked to start this round's repair. Undefined until then. */
+  /** When this round's data repair started. Undefined if it has not started yet. */
   #startedAt: number | undefined = Number.NEGATIVE_INFINITY
   #endsAt = Number.NEGATIVE_INFINITY
 
@@ -39,8 +35,8 @@ export class RepairRound {
   }
 
   /**
-   * Returns the repair state to publish. `progress` covers only known peers, so the state is marked unfinished while
-   * peers are still being discovered or a participant is unreachable.
+   * Returns the repair state to publish. The repair counts as unfinished while some peers may be undiscovered or
+   * unreachable.
    */
   state(progress: RepairProgress, now: number): DataState {
     const isConnected = this.#table

@@ -1,8 +1,8 @@
 import { chunkCount, HASH_BYTES, type Manifest, PAGE_CHUNKS, pageCount, partSize, type Sha256 } from './manifest.ts'
 
-/** The hashes of a payload's chunks, fetched page by page and used to verify parts. */
+/** The hashes that verify a payload's chunks. They are downloaded in groups called pages. */
 export class ChunkHashes {
-  /** The concatenated hashes. Only the ranges of received pages are valid. */
+  /** The concatenated chunk hashes. A hash is valid only after its page has been received. */
   readonly all: Uint8Array
   readonly #manifest: Manifest
   readonly #sha256: Sha256
@@ -20,7 +20,7 @@ export class ChunkHashes {
     return this.#missingPages === 0
   }
 
-  /** Returns whether a part matches its hash, or `undefined` if the hash is not known yet or there is no such part. */
+  /** Returns whether a part matches its hash. Returns `undefined` if the hash is unknown. */
   verify(part: number, bytes: Uint8Array): boolean | undefined {
     const chunks = chunkCount(this.#manifest)
     if (part < chunks && !this.isComplete) return undefined

@@ -19,7 +19,7 @@ const VERSION = 1
 export interface Manifest {
   /** The payload size, in bytes. */
   readonly size: number
-  /** The concatenated hashes of the pages. Each page holds the hashes of its chunks. */
+  /** The concatenated hashes of the pages. A page is a list of up to `PAGE_CHUNKS` chunk hashes. */
   readonly pages: Uint8Array
 }
 
@@ -46,7 +46,7 @@ export function pageCount({ pages }: Manifest): number {
 }
 
 /**
- * Returns the number of parts to fetch: the data chunks plus the hash pages. The chunks have the lower part numbers.
+ * Returns the number of parts to fetch. A part is a data chunk or a page of chunk hashes. Chunks are numbered first.
  */
 export function partCount(manifest: Manifest): number {
   return chunkCount(manifest) + pageCount(manifest)
@@ -66,7 +66,7 @@ export function encodeManifest({ size, pages }: Manifest): Uint8Array {
   return bytes
 }
 
-/** Decodes a manifest. Returns `undefined` if it is malformed or does not have exactly one page per 64 MiB. */
+/** Decodes a manifest. Returns `undefined` if it is malformed. */
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const reader = new VarintReader(bytes)
   if (reader.next() !== VERSION) return undefined

@@ -33,10 +33,7 @@ export interface PartsBitfield extends PayloadMessage {
   /** The part number of the first bit, a multiple of 8. */
   readonly first: number
   readonly bits: Uint8Array
-  /**
-   * Whether this message opens an exchange. If so, the receiver forgets what it knew about the sender's parts, and
-   * replies with its own bitfield.
-   */
+  /** Asks the receiver to reply with its own bitfield. The receiver first forgets which parts the sender had. */
   readonly wantsReply: boolean
 }
 
@@ -60,10 +57,7 @@ export interface Part extends PayloadMessage {
   readonly bytes: Uint8Array
 }
 
-/**
- * Ends the exchange of parts between two peers. Sent when the sender has no transfer for the payload, or no longer
- * needs the receiver.
- */
+/** Tells a peer to stop exchanging the parts of a payload with the sender. */
 export interface EndExchange extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.end
 }

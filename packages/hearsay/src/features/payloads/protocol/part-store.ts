@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
 
 /**
- * Reads the chunks of a payload. Callbacks may run synchronously or asynchronously, and each runs as an input to the
- * node's protocol stack.
+ * Reads the chunks of a payload. Callbacks may run synchronously or later, but must run inside the node's protocol
+ * stack.
  */
 export interface PartSource {
   /**

@@ -186,10 +186,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     this.#emit({ type: 'payload-found', key, manifest })
   }
 
-  /**
-   * Returns the transfer state of the peer `from`. If `message` is a `have` that opens an exchange, the peer is added,
-   * unless the peer limit is reached.
-   */
+  /** Returns the transfer state of the peer `from`. Adds the peer if `message` opens an exchange and there is room. */
   #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
     if (message.tag !== PAYLOADS_TAGS.have || !message.wantsReply) return remote

@@ -9,7 +9,7 @@ export class TransferPeer {
   corruptParts = 0
   /** The number of consecutive request timeouts. */
   stalls = 0
-  /** The start of the stall timeout: when the last part arrived, or when requests resumed after an idle period. */
+  /** When the stall timeout last restarted. */
   #since = 0
 
   constructor(parts: number) {

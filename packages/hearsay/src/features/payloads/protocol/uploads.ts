@@ -7,9 +7,7 @@ interface Upload {
   readonly part: number
 }
 
-/**
- * The maximum number of queued requests per peer. Further requests are ignored; a correct peer never sends that many.
- */
+/** The maximum number of queued requests per peer. Further requests are ignored. */
 const MAX_WAITING = 256
 
 /** Per-peer queues of requested parts. Parts are read and sent one at a time, so a slow peer costs little memory. */

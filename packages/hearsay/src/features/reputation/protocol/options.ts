@@ -6,7 +6,9 @@ export interface ReputationOptions {
   readonly toleratedRate: number
   /** The share of rejected messages that the test is tuned to detect. Default: 0.05. */
   readonly faultyRate: number
-  /** The score at which a member is quarantined: the natural logarithm of a likelihood ratio. Default: 28. */
+  /**
+   * The score at which a member is quarantined. A score is the natural logarithm of a likelihood ratio. Default: 28.
+   */
   readonly threshold: number
   /** The time in which a score decays to half. Default: 3600000. */
   readonly halfLifeMs: number

@@ -1,7 +1,7 @@
 import { FLAG, record } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 
-/** Tells the receiver whether the sender has quarantined it. If so, the receiver stops waiting for the sender. */
+/** Tells a member whether the sender has quarantined it. A quarantined member stops waiting for the sender. */
 export interface QuarantineNotice {
   readonly tag: 0
   readonly isQuarantined: boolean

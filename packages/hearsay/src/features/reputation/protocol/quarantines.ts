@@ -10,19 +10,16 @@ import type { Score } from './scores.ts'
 const MAX_RECORDS = 10_000
 const TICK_MS = 1000
 /**
- * The timing of quarantine notices. A notice expires unless it is renewed, in case the message that ends the quarantine
- * is lost.
+ * The timing of the notices sent to quarantined members. Notices expire, so that a lost release message does no lasting
+ * harm.
  */
 const NOTICE = { renewalTicks: 5, lifetimeMs: 15_000 }
 
-/**
- * Tracks the members that this node has quarantined, and the members that have quarantined this node. The timer runs
- * only while there are such members.
- */
+/** Tracks the members that this node has quarantined, and the members that have quarantined this node. */
 export class Quarantines implements Layer<QuarantineNotice> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
   readonly active: Map<string, QuarantineRecord> = new Map()
-  /** The members that have quarantined this node, with the time at which their notice expires. */
+  /** The members that have quarantined this node. Each value is the time at which the entry expires. */
   readonly notices: Map<string, number> = new Map()
   readonly #ended = new BoundedMap<string, QuarantineRecord>(MAX_RECORDS)
   readonly #env: Env<QuarantineNotice, QuarantineLayerEvent>
@@ -37,17 +34,17 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#options = options
   }
 
-  /**
-   * The maximum number of members that may be quarantined for their scores. It is at least 1, unless this node has only
-   * one peer.
-   */
+  /** The maximum number of members that may be quarantined for their scores. */
   get limit(): number {
     const { liveCount } = this.#peers
     const { maxShare } = this.#options
     return liveCount < 3 || maxShare === 0 ? 0 : Math.max(1, Math.floor(maxShare * liveCount))
   }
 
-  /** Quarantines a member whose score has reached the threshold. Returns false if the limit prevents that. */
+  /**
+   * Quarantines a member whose score has reached the threshold. Returns false if too many members are already
+   * quarantined.
+   */
   addForScore(name: string, { scope, accepted, rejected }: Score): boolean {
     let count = 0
     for (const { cause } of this.active.values()) if (cause === 'score') count++
@@ -115,8 +112,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. If the quarantine is based on a proof, no notice is sent,
-   * because notices from every node would cause quadratic traffic.
+   * Tells a member whether this node has quarantined it. Skipped for proven misbehavior, because every node would send
+   * a notice.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

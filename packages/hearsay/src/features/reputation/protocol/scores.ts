@@ -19,16 +19,15 @@ const MAX_SCOPES = 32
 const ALL_SCOPES = '*'
 const FORGERY_SCOPE = 'signatures'
 /**
- * How invalid signatures are scored. Each adds the fraction `share` of the threshold to the score, so five cause a
- * quarantine. Only one signature counts per `intervalMs`, because one flipped bit can invalidate a whole batch.
+ * How invalid signatures are scored. Each adds `share` times the quarantine threshold. At most one counts per
+ * `intervalMs`, because one flipped bit can invalidate many signatures.
  */
 const FORGERY = { share: 0.22, intervalMs: 1000 }
 const LN_2 = ln(2)
 
 /**
- * Keeps a score for each member and scope. A score is a Bernoulli CUSUM (Page, 1954) with exponential decay: the
- * log-likelihood ratio of `faultyRate` to `toleratedRate`. It never falls below zero, so a member cannot build up
- * credit with valid messages.
+ * Scores each member's misbehavior, per scope. Invalid messages raise a score; valid messages and time lower it, but
+ * never below zero. The method is a Bernoulli CUSUM (Page, 1954) with exponential decay.
  */
 export class Scores {
   readonly #options: ReputationOptions

@@ -16,16 +16,18 @@ import {
 const MIN_POLL_MS = 100
 const MAX_POLL_MS = 1000
 /**
- * For this long, a status with an outdated version is assumed to have arrived out of order. Afterward it is accepted,
- * in case the recorded version was wrong.
+ * How long after a peer's version change this node ignores statuses with a lower version. The limit lets the node
+ * recover if it has recorded a wrong version.
  */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
-/** The maximum number of peer changes that the ownership history records while the node waits for confirmations. */
+/** Limits how many peer changes a {@link History} records. */
 const MAX_HISTORY = 1024
 /** With more peers than this, a status exchange starts with datagrams, and uses digests instead of member lists. */
 const MAX_DIRECT_PEERS = 32
-/** A digest exchange that takes longer than this continues with full lists, over a connection. */
+/**
+ * How long two nodes try to exchange statuses by datagram. After that, they send full member lists over a connection.
+ */
 const DIGEST_TIMEOUT_MS = 2000
 const DIGEST_RANGE = 0x1_0000_0000_0000
 const NOT_WAITING = { deadline: Number.POSITIVE_INFINITY, isOverdue: false } as const
@@ -59,28 +61,22 @@ class Peer {
   version = 0
   versionAt = 0
   seen = 0
-  /** The member versions that appear in the peer's status, but that this node has not received yet. */
+  /** The members for which the peer knows a newer version than this node does. */
   missing: readonly MemberVersion[] = []
   /** The shards that the peer has yet to hand over. */
   held: ReadonlySet<number> = new Set()
-  /**
-   * The time at which this node reports the peer as overdue, while continuing to wait for it. Infinity if the node is
-   * not waiting for the peer.
-   */
+  /** When to report the peer as overdue. Infinity if this node is not waiting for the peer. */
   deadline = Number.POSITIVE_INFINITY
   isOverdue = false
   /** When to request the peer's status next. Infinite if no request is needed. */
   pollAt = 0
   pollMs = MIN_POLL_MS
   isReplyDue = false
-  /** The number of held shards in the last status that was sent to the peer. */
+  /** The length of `held` in the last status sent to the peer. */
   sentHeld = 0
   /** The digest in the peer's last status. */
   digest = 0
-  /**
-   * Whether the last status sent to the peer left out this node's confirmation, because the two nodes' member digests
-   * differed.
-   */
+  /** Whether this node is delaying its confirmation to the peer until their member digests match. */
   isWithheld = false
   /** When the first and the last status of the latest exchange were sent. */
   firstSentAt = 0
@@ -93,19 +89,16 @@ class Peer {
 }
 
 /**
- * The ownership changes since all peers last confirmed. They show whether this node has owned a shard without
- * interruption.
+ * The changes to the ring since all peers last confirmed this node's status. While new confirmations are pending, the
+ * node serves only the shards that it has owned throughout these changes.
  */
 interface History {
-  /**
-   * Every version of this node's candidate since all peers last confirmed. `rivals` holds the versions of the peers'
-   * candidates.
-   */
+  /** Each state (weight and claims) that this node has had. `rivals` holds the same for the peers. */
   readonly own: Candidate[]
   readonly rivals: Candidate[]
   /**
-   * The shards that peers had not handed over yet at the last confirmation. A peer may pass these shards to a member
-   * that this node does not know.
+   * The shards that peers still held when this history began. This node must not serve them yet: a peer may hand them
+   * to a member unknown to this node.
    */
   readonly held: readonly ReadonlySet<number>[]
 }
@@ -123,18 +116,18 @@ export class Ownership {
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
   /**
-   * For each peer that left the ring, the members that may have received its keys. These are the members in the peer's
-   * status that this node has not heard from.
+   * Maps each departed peer to the members that may have received its keys. Lists only the members that this node is
+   * still waiting to hear from.
    */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
   /**
-   * This node's version at the last reset. If a peer's "ring is closed" reply answers an older version, it is ignored,
-   * because the peer may have opened the ring since.
+   * This node's version at the last reset. A peer's "ring is closed" reply counts only if it confirms at least this
+   * version. An older reply may be stale: the peer may have opened the ring since.
    */
   #firstVersion: number
-  /** The lease term during which the peers gave their current confirmations. */
+  /** The lease term in which the peers confirmed this node's status. */
   #term = 0
   #placement: Placement | undefined
   #isOpen = true
@@ -147,7 +140,7 @@ export class Ownership {
   #timer: TimerId = 0
   #timerAt = Number.POSITIVE_INFINITY
 
-  /** @param lease - Makes the ownership exclusive: shards are served only under it. */
+  /** @param lease - If set, this node serves shards only while it holds this lease. */
   constructor(
     context: RingContext,
     ring: string,
@@ -183,14 +176,14 @@ export class Ownership {
   }
 
   /**
-   * Whether the ring has so many peers that statuses carry digests instead of member lists. If so, call {@link refresh}
-   * before closing the ring, to make closing far cheaper.
+   * Whether the ring has more than `MAX_DIRECT_PEERS` peers. Closing a large ring is far cheaper if {@link refresh} is
+   * called first.
    */
   get isLarge(): boolean {
     return this.#peers.size > MAX_DIRECT_PEERS
   }
 
-  /** The current term of the lease, or 0 if there is none. It is always 1 in a ring that needs no lease. */
+  /** The number of the current lease term, or 0 while this node holds no lease. Always 1 if the ring needs no lease. */
   get term(): number {
     return this.#lease?.term ?? 1
   }
@@ -203,9 +196,7 @@ export class Ownership {
     return this.#term > 0 && this.#term === this.term
   }
 
-  /**
-   * The peers that this node is waiting for, each with the number of shards that it has yet to hand over to this node.
-   */
+  /** The peers that this node is waiting for. `shards` counts the shards that the peer must still hand to this node. */
   get awaited(): { readonly peer: PeerId; readonly shards: number; readonly isOverdue: boolean }[] {
     return [...this.#peers.values()]
       .filter(({ deadline }) => deadline < Number.POSITIVE_INFINITY)
@@ -247,8 +238,8 @@ export class Ownership {
   }
 
   /**
-   * Records that the node has joined its cluster. Until then, the node sends no confirmations, because it cannot know
-   * the other shard owners.
+   * Records that the node has joined its cluster. Before that, it does not know all members, so it confirms no peer's
+   * status.
    */
   onJoined(): void {
     this.#hasJoined = true
@@ -320,7 +311,7 @@ export class Ownership {
 
   /**
    * Sends this node's status to each peer that needs it.
-   * @param held - The shards that this node does not own in the current placement, but has work or state for.
+   * @param held - The shards that this node no longer owns, but for which it still has work or state.
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
@@ -364,8 +355,8 @@ export class Ownership {
   }
 
   /**
-   * Tells the peers that this node has left the ring. The caller must keep delivering messages and timers until {@link
-   * isFinished} is true. It no longer has to call `flush`.
+   * Tells the peers that this node has left the ring. Keep delivering messages and timers until {@link isFinished} is
+   * true.
    */
   close(): void {
     this.#isOpen = false

@@ -111,8 +111,8 @@ export class Placement {
 }
 
 /**
- * Returns the index of the highest-ranking candidate for a shard. The bound ln(x) ≤ x - 1 rules out most candidates
- * without computing a logarithm.
+ * Returns the index of the highest-ranking candidate for a shard. To save time, it uses ln(x) ≤ x - 1 to skip most
+ * logarithms.
  */
 function indexOfBest(candidates: readonly Candidate[], shard: number): number {
   let index = 0

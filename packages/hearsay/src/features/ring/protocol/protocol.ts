@@ -35,10 +35,7 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /**
-   * The sender confirms that it has seen this version of the receiver. 0 means no confirmation, for example because the
-   * sender has not joined its cluster yet.
-   */
+  /** The version of the receiver's status that the sender confirms. 0 if the sender confirms none. */
   readonly seen: number
   readonly held: readonly number[]
   /**
@@ -47,8 +44,8 @@ export interface RingStatus {
    */
   readonly members: readonly MemberVersion[]
   /**
-   * A digest of `members`. The sender omits `members` if the receiver has sent the same digest. `members` may also be
-   * omitted if `seen` is 0.
+   * A digest of `members`. If both nodes have the same digest, the sender omits `members`. It may also omit `members`
+   * when `seen` is 0.
    */
   readonly digest: number
   /**
@@ -77,8 +74,8 @@ export type RingEvent = { readonly ring: string } /** The set of shards that thi
   /** A live peer has made no progress for the timeout. This node keeps waiting for it. */
   | { readonly type: 'overdue' }
   /**
-   * This node has stopped waiting for a member that it never heard from. It knew of the member only from a peer that
-   * has since left the ring.
+   * This node has stopped waiting for a member that never answered. Only `peer`, which has left the ring, had reported
+   * that member.
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }

@@ -9,8 +9,8 @@ import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protoco
 const MAX_GONE_INSTANCES = 1024
 
 /**
- * Runs one {@link Ownership} per open ring, and keeps it until the peers know that the ring has closed. If a peer asks
- * about an unknown ring, the layer replies that the ring is not open.
+ * Runs one {@link Ownership} per open ring. A closed ring's `Ownership` stays until the peers know that the ring has
+ * closed.
  */
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']

@@ -11,15 +11,14 @@ export interface SyncHost {
   /** The unreachable members that the first sync waits for. */
   readonly missing: readonly string[]
   /**
-   * Advances the search for peers. Returns the search if it has finished, meaning that no more replicas are expected
-   * among the live members.
+   * Advances the search for peers that have the store open. Returns the search once it has finished, or else undefined.
    */
   finishSearch(): PeerSearch | undefined
 }
 
-/** How many ticks a replica waits for a peer to return after the peer failed during a sync (30 seconds). */
+/** How long to wait for a peer to come back after it fails during a sync (30 seconds). */
 const MAX_WAITING_TICKS = 120
-/** While members are missing, the replica syncs with the reachable peers at this interval: 10 seconds. */
+/** How often to sync again with the reachable peers while waiting for unreachable members (10 seconds). */
 const RESYNC_TICKS = 40
 
 /**
@@ -86,9 +85,8 @@ export class CatchUp {
   }
 
   /**
-   * Fetches a peer's records, and then asks the peer to fetch this replica's records. If the peer refuses, the sync is
-   * retried after the other peers. If it refuses again, the sync counts as done, because the peer may never accept the
-   * records.
+   * Fetches a peer's records, and then asks the peer to fetch this replica's records. If the peer refuses twice, the
+   * sync counts as done, so that the catch-up can finish.
    */
   #sync(peer: PeerId, isEnough: boolean): void {
     const { replica, peers } = this.#host

@@ -7,12 +7,15 @@ const TICKS_PER_PEER = 4
 /** The maximum number of peers that fetch from a leaving replica at once. */
 const MAX_ASKED = 3
 
-/** How a handover has ended. `'in-memory'` means that the replica is durable, but only an in-memory peer has confirmed. */
+/**
+ * The result of a handover. `'in-memory'` means that this replica is on disk, but only an in-memory peer has confirmed
+ * a copy.
+ */
 export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
 
 /**
- * A handover is `'copying'` until a peer confirms. It is `'seeking-disk'` if the replica is durable, but only an
- * in-memory peer has confirmed so far.
+ * `'copying'`: no peer has confirmed yet. `'seeking-disk'`: an in-memory peer has confirmed, and the handover is still
+ * looking for a durable peer.
  */
 type State = 'copying' | 'seeking-disk' | 'done'
 

@@ -2,10 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { StoreMessage } from './replica/messages.ts'
 
-/**
- * The tags of the store multiplexer's messages. They are numbered after the replica's tags, because both kinds of
- * messages share one protocol.
- */
+/** The tags of the store multiplexer's messages. They must not overlap with the replica's message tags. */
 export const STORES_TAGS = {
   hello: 10,
   closed: 11,
@@ -20,8 +17,8 @@ export const REPLICA_STATUS = {
   /** The replica is on disk. */
   durable: 4,
   /**
-   * The replica's storage has failed. The replica still accepts pushes and serves a first sync, but cannot confirm that
-   * records are stored.
+   * The replica's storage has failed, so it cannot confirm writes. It still accepts pushes, and new replicas can still
+   * sync from it.
    */
   failed: 8,
 } as const

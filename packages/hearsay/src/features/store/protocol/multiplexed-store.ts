@@ -36,7 +36,7 @@ export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'
   readonly codec?: string | undefined
 }
 
-/** The timer kind used for ticks. The replica uses the lower kinds. */
+/** The timer kind for ticks. Lower numbers are reserved for the replica's timers. */
 const TICK_TIMER = 16
 /** The interval at which a catch-up or handover is retried. */
 const TICK_MS = 250
@@ -70,11 +70,10 @@ export class MultiplexedStore {
   /** The peer search. Undefined until the node has joined its cluster. */
   #search: PeerSearch | undefined
   /**
-   * The members that the peer search cannot query, because they speak a different version of the search protocol. They
-   * are sent hellos instead.
+   * The members that use an incompatible version of the peer search protocol. This node greets them directly instead.
    */
   #unsearchable: PeerId[] = []
-  /** The number of members in `#unsearchable` that the current search has sent a hello to. */
+  /** How many members of `#unsearchable` have been sent a hello during the current search. */
   #greeted = 0
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
@@ -114,22 +113,18 @@ export class MultiplexedStore {
     return (this.#status & REPLICA_STATUS.catchingUp) !== 0
   }
 
-  /** Whether the replica's storage has failed, so that it cannot complete a comparison. */
+  /** Whether the replica's storage has failed. */
   get hasFailed(): boolean {
     return (this.#status & REPLICA_STATUS.failed) !== 0
   }
 
-  /**
-   * The unreachable members that the first sync waits for. A replica that has synced before waits for no unreachable
-   * member.
-   */
+  /** The unreachable members that this replica is waiting for. Empty once the replica has caught up. */
   get missing(): readonly string[] {
     return this.isCatchingUp ? [...(this.#search?.missing ?? []), ...(this.#ports.members.incompatible ?? [])] : []
   }
 
   /**
-   * Advances the search for peers. Returns the search if it has finished, meaning that no more replicas are expected
-   * among the live members.
+   * Advances the search for peers that have the store open. Returns the search once it has finished, or else undefined.
    */
   finishSearch(): PeerSearch | undefined {
     this.#search?.poll()
@@ -150,8 +145,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Syncs with a peer. `callback` is called when the sync is done, or when no peer has the store open. `wasInterrupted`
-   * is true if the only peer that had the missing records failed during the sync.
+   * Syncs with a peer, and then calls `callback`. Also calls it if no peer has the store open. `wasInterrupted` is true
+   * if records are still missing because a peer failed during the sync.
    */
   catchUp(callback: (wasInterrupted: boolean) => void): void {
     if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
@@ -218,8 +213,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Handles a member that has joined. If the member is a known peer, its status is reset, because it has restarted or
-   * was partitioned.
+   * Handles a member that has joined. If it was already a peer, its old status is discarded, because it may have
+   * restarted.
    */
   onMemberJoined(id: PeerId): void {
     if (this.#ports.members.includes(id) && !this.#ports.rendezvous.includes(id)) {
@@ -239,7 +234,7 @@ export class MultiplexedStore {
     this.#advance()
   }
 
-  /** Greets the peer again, because a hello that announced a new status may have been lost with the connection. */
+  /** Sends the peer a new hello, because the last one may have been lost with the connection. */
   onConnectionLost(id: PeerId): void {
     const peer = this.peers.get(id)
     if (peer !== undefined) peer.status = undefined
@@ -279,8 +274,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Finds replicas among the members that use another version of the search protocol. Unless one of them is already a
-   * peer, sends a hello to a random one, which introduces this replica to the rest.
+   * Sends a hello to a random member of `#unsearchable`, unless one of them is already a peer. The reply lists further
+   * replicas.
    */
   #bridgeVersions(): void {
     const { members, rendezvous } = this.#ports

@@ -25,8 +25,7 @@ export class StoreEnv extends WrappedEnv {
   recordsSent = 0
   readonly #address: StoreAddress
   /**
-   * The last message sent, both without and with its header. The cache ensures that a message is encoded only once,
-   * even if it goes to many peers.
+   * Caches the last message and its copy with the store's header. A message to many peers is then encoded only once.
    */
   #last: readonly [message: Message, addressed: Message] | undefined
 

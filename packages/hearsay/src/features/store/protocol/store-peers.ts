@@ -27,10 +27,7 @@ export interface StorePeer {
   mismatch: string | undefined
 }
 
-/**
- * The maximum number of peers tracked in this node's region. This many keep the replicas connected, and each further
- * peer would cost another connection.
- */
+/** The maximum number of peers tracked in this node's region. Each peer costs a connection. */
 const MAX_LOCAL_PEERS = 64
 const MAX_REMOTE_PEERS = 16
 const MAX_PEERS = 512
@@ -97,10 +94,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     return this.#current.isCoordinator && !this.#local.isCatchingUp()
   }
 
-  /**
-   * Returns whether this node ranks first among itself and `peers`, ignoring peers in other regions. All nodes use the
-   * same ranking.
-   */
+  /** Returns whether this node ranks before all `peers` in its region. Every node computes the same ranking. */
   isFirstInRegion(peers: readonly StorePeer[]): boolean {
     return peers.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
   }
@@ -131,7 +125,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * Adds a live member as a peer. If the member's region has too many peers, a failed peer is evicted.
+   * Adds a live member as a peer. If the member's region has too many peers, evicts a failed peer first.
    * @param mayEvict - Whether to evict a live peer if there is no failed peer.
    */
   add(id: PeerId, mayEvict: boolean): StorePeer | undefined {
@@ -191,8 +185,8 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * Returns a score for choosing a peer as a region's gateway; lower is better. Peers that have caught up and are not
-   * leaving are preferred. A hash breaks ties, so that different writers choose different gateways.
+   * Scores a peer as a gateway to its region; lower is better. A hash breaks ties, so that different writers choose
+   * different gateways.
    */
   #gatewayCost(peer: StorePeer): number {
     return (Math.imul(this.#rankOf(peer) ^ this.#local.instance, 0x9e3779b1) >>> 1) + (isSteady(peer) ? 0 : 0x80000000)

@@ -4,8 +4,8 @@ import type { StreamInfo } from './events.ts'
 import type { Batch } from './messages.ts'
 
 /**
- * The flow control window, as measured by {@link costOf}. A publisher waits while a subscriber has this much
- * unacknowledged.
+ * The flow control window, as measured by {@link costOf}. A publisher waits while a subscriber's unacknowledged batches
+ * exceed it.
  */
 export const WINDOW: number = 1024 * 1024
 /**
@@ -30,8 +30,8 @@ export function lastOf({ first, count }: Batch): number {
 }
 
 /**
- * Returns the messages of `batch` that follow `sequence`, as a new, unsigned batch. `batch` must be well-formed, and at
- * least one message must follow.
+ * Returns an unsigned batch with only the messages after `sequence`. `batch` must be well-formed and contain at least
+ * one such message.
  */
 export function tailOf(batch: Batch, sequence: number): Batch {
   const { first, count, after, payloads, traces } = batch

@@ -17,8 +17,8 @@ export interface StreamInfo {
 }
 
 /**
- * A batch is ready for the application. A batch that arrives out of order causes two events: one with `isNew`, and later
- * one with `isInOrder`.
+ * A batch is ready for the application. An out-of-order batch is emitted twice: on arrival with `isNew`, and later with
+ * `isInOrder`.
  */
 export interface BatchEvent {
   readonly type: 'batch'
@@ -26,9 +26,7 @@ export interface BatchEvent {
   readonly batch: Batch
   /** The number of network hops: 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /**
-   * The latest time at which the batch can have been published, on `TopicNode.clock`. Undefined means the current time.
-   */
+  /** An upper bound on the batch's publication time, on `TopicNode.clock`. Undefined means now. */
   readonly at: number | undefined
   readonly isNew: boolean
   /** Whether every message that must precede the batch has been emitted or reported as a gap. */

@@ -20,8 +20,8 @@ export const MAX_TOPIC_BYTES = 128
 /** The maximum number of topics that one node can subscribe to. */
 export const MAX_SUBSCRIPTIONS = 100_000
 /**
- * The highest sequence number that a subscriber accepts. It is well below the codec's limit, so that the next number
- * can still be encoded.
+ * The highest sequence number that a subscriber accepts. It leaves room below the codec's limit for encoding the next
+ * number.
  */
 export const MAX_SEQUENCE = 0x10_0000_0000_0000
 /** The maximum number of causal dependencies of one batch. */
@@ -44,17 +44,11 @@ export type TopicFilter = readonly number[] | undefined
 export interface Dependency {
   readonly publisher: number
   readonly sequence: number
-  /**
-   * When the batch's publisher received the message that this dependency names, by that publisher's clock. Set only in
-   * strict mode.
-   */
+  /** When the batch's publisher received this dependency, on its own clock. Set only in strict mode. */
   readonly receivedAt?: number | undefined
 }
 
-/**
- * Tells the receiver that the sender is a publisher. It also reports which version of the receiver's subscriptions the
- * sender knows.
- */
+/** Announces that the sender is a publisher. The receiver responds with its subscriptions. */
 export interface Hello {
   readonly tag: typeof TOPIC_TAGS.hello
   readonly publisher: number
@@ -102,8 +96,8 @@ export interface Batch {
   /** In strict mode, the publisher's signature. */
   readonly signature?: Uint8Array | undefined
   /**
-   * The trace contexts of the traced messages. The signature excludes them, because members on protocol version 1 do
-   * not receive them.
+   * The trace contexts of the batch's messages. They are not signed, because members on protocol version 1 receive the
+   * batch without them.
    */
   readonly traces?: readonly MessageTrace[] | undefined
 }
@@ -146,9 +140,9 @@ export interface Status {
   readonly topic: string
   /** The last sequence number. */
   readonly head: number
-  /** The first sequence number that the sender still retains, or `head + 1`. */
+  /** The first sequence number that the sender still retains, or `head + 1` if it retains nothing. */
   readonly first: number
-  /** The sender's current clock time. The receiver uses it to express `since` in a request. */
+  /** The sender's current clock time. The receiver needs it to compute {@link Request.since}. */
   readonly clock: number
   /** Whether this ends the response to a request for messages. */
   readonly isResponse: boolean
@@ -157,7 +151,7 @@ export interface Status {
    * it.
    */
   readonly start?: number | undefined
-  /** Whether `start` is unknown, because the sender has dropped the messages from around the request's `since` time. */
+  /** Whether the sender has dropped the messages that it would need to determine `start`. */
   readonly isStartLost: boolean
   /**
    * True if the sender subscribed too late to receive the messages before `first`. Other nodes may still retain those
@@ -165,8 +159,8 @@ export interface Status {
    */
   readonly isPartial: boolean
   /**
-   * A sequence number that the receiver has acknowledged or requested, but that was never published. Only the publisher
-   * sets it.
+   * Set by the publisher if the receiver acknowledged or requested a message that was never published. Holds that
+   * sequence number.
    */
   readonly rejected?: number | undefined
 }
@@ -179,8 +173,8 @@ export interface Request {
   readonly tag: typeof TOPIC_TAGS.request
   readonly publisher: number
   /**
-   * The topic. If it is omitted, the response depends on the receiver. The publisher responds with a hello. A
-   * subscriber responds with one status for each stream that it retains from that publisher.
+   * The topic. If it is omitted, the publisher responds with a hello. A subscriber responds instead with the status of
+   * each stream that it retains from the publisher.
    */
   readonly topic?: string | undefined
   readonly range?: { readonly first: number; readonly last: number } | undefined
@@ -209,7 +203,10 @@ export interface Departure {
   readonly isFinal: boolean
 }
 
-/** Gossips departed publishers, so that a subscriber learns of publishers that joined and left while it was away. */
+/**
+ * Gossip about departed publishers. It lets a subscriber learn of publishers that joined and left while the subscriber
+ * was offline.
+ */
 export interface Departures {
   readonly tag: typeof TOPIC_TAGS.departures
   /** The departures, newest first. */
@@ -238,7 +235,7 @@ export function directOf(message: DirectMessage | TracedData): DirectMessage {
 /** A message that travels through a third member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
-  /** The destination if the message is on its way to the relaying member, and the source after it has been relayed. */
+  /** On the first hop, the message's destination. On the second hop, its original sender. */
   readonly peer: PeerId
   readonly isSecondHop: boolean
   /** How long the destination should keep sending its responses through the relaying member, in milliseconds. */

@@ -57,8 +57,8 @@ const SIGNATURE = optional(BYTES)
 const TRACES = list(record<MessageTrace>({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES)
 
 /**
- * Returns the codec for batches. Unlike the other codecs, it is written by hand, so that all batch objects have the
- * same shape. V8 reads such objects faster.
+ * Returns the codec for batches. It is handwritten so that all decoded batches share one object shape, which V8 reads
+ * faster.
  */
 function dataCodec<M extends Data | TracedData>(tag: M['tag']): Field<Omit<M, 'tag'>> {
   const isTraced = tag === TOPIC_TAGS.tracedData

@@ -12,15 +12,12 @@ import {
 } from './messages.ts'
 import { hashTopic } from './protocol.ts'
 
-/**
- * The number of departed publishers that are remembered indefinitely. Above this number, the oldest are forgotten,
- * unless they departed recently.
- */
+/** The number of departed publishers to remember. Recent departures may exceed this limit. */
 const MAX_DEPARTED = 256
 const MAX_PUBLISHERS = 20_000
 /**
- * If another member reports a later departure time than the known one, the difference must be at least this large to
- * count. Network delay makes reported times seem later than they are.
+ * A reported departure time replaces the known time only if it is this much later. Smaller differences may be just
+ * network delay.
  */
 const TOLERANCE_MS = 1000
 /** The number of observation ids that are remembered per departed publisher, to recognize repeated reports. */
@@ -29,7 +26,7 @@ const MAX_OBSERVATIONS = 32
  * How a new departure is gossiped: it is sent to `fanout` random members, and repeated with backoff for `ticks` ticks.
  */
 const RUMOR = { fanout: 2, ticks: 8 }
-/** The maximum idle time on the wire (thousands of years), which bounds forged values. */
+/** The maximum `idleMs` that a departure report carries (thousands of years). It caps forged values. */
 const MAX_IDLE_MS = 1e14
 /** The maximum number of members that are asked for departures at one time. */
 const MAX_PULLS = 3
@@ -43,8 +40,8 @@ export interface RemotePublisher {
   peer: PeerId | undefined
   topics: TopicFilter
   /**
-   * The publisher's clock minus this node's clock, as estimated from the last hello. The hello's network delay makes
-   * the estimate too low. Undefined before the first hello.
+   * The publisher's clock minus this node's clock, estimated from the last hello. Network delay makes the estimate too
+   * low. Undefined before the first hello.
    */
   clockOffset?: number
   /**
@@ -55,8 +52,8 @@ export interface RemotePublisher {
   /** The id of the observation that `endedAt` is based on. */
   observation: number
   /**
-   * The ids of the departure reports that this node has seen. A repeated report is ignored, because each hop or pause
-   * makes the departure seem later.
+   * The ids of the departure reports seen so far. Repeats must be ignored, because network delay would keep moving
+   * `endedAt` later.
    */
   readonly observations: number[]
   isExact: boolean
@@ -64,8 +61,8 @@ export interface RemotePublisher {
   /** In strict mode: whether another member has reported that this publisher will not return. */
   isRumoredFinal?: boolean
   /**
-   * Whether another instance already had this publisher's name when this node first heard of the publisher. If so, a
-   * member that later joins with that name is no proof that this publisher is gone for good.
+   * Whether another instance held this publisher's name when this node first heard of the publisher. If so, a member
+   * that joins under that name does not prove that the publisher restarted.
    */
   wasReplaced?: boolean
 }
@@ -76,16 +73,13 @@ export interface PublisherListener {
   onDeparted(publisher: RemotePublisher): void
   onReturned(publisher: RemotePublisher): void
   onEvicted(publisher: RemotePublisher): void
-  /**
-   * Called when this node may have missed some publishers entirely: they may have joined and left before the time
-   * `before`.
-   */
+  /** Called when publishers may have joined and left unnoticed, earlier than the time `before`. */
   onUnknownDepartures(before: number): void
 }
 
 /**
- * The publishers that a node knows of. A departed publisher stays in the table as a tombstone, which spreads by gossip.
- * Tombstones let subscribers detect lost messages when no live node can report them.
+ * The publishers that a node knows of, including departed ones. Departures spread by gossip, so that subscribers can
+ * report a gap even when the publisher is gone.
  */
 export class PublisherTable {
   readonly #context: TopicContext
@@ -93,13 +87,12 @@ export class PublisherTable {
   readonly #all = new Map<number, RemotePublisher>()
   readonly #live = new Map<PeerId, RemotePublisher>()
   /**
-   * The departed publishers, each with the time of its last change and its last address. The least recently changed
-   * publisher comes first.
+   * The departed publishers, least recently updated first. Each maps to the time of that update and its last peer id.
    */
   readonly #departed = new Map<RemotePublisher, { readonly at: number; readonly peer: PeerId | undefined }>()
   /** The departures that are being gossiped, each with the number of ticks since its gossip started. */
   readonly #rumors = new Map<RemotePublisher, number>()
-  /** The members that were asked for the departures they know, each with the number of ticks without a response. */
+  /** The members that this node is asking for departures. Each maps to the number of ticks without a response. */
   readonly #pulls = new Map<PeerId, number>()
   /** Whether older departures have been evicted from the table. */
   #isTruncated = false
@@ -113,7 +106,9 @@ export class PublisherTable {
     return this.#all.get(instance)
   }
 
-  /** Returns a publisher, adding it if necessary. It is live if a live member has that name and instance id. */
+  /**
+   * Returns a publisher, adding it if necessary. A new publisher counts as departed unless it matches a live member.
+   */
   ensure(instance: number, name: string | undefined): RemotePublisher {
     let publisher = this.#all.get(instance)
     if (publisher === undefined) {
@@ -218,10 +213,7 @@ export class PublisherTable {
     return this.#pulls.size + this.#rumors.size > 0
   }
 
-  /**
-   * Asks a member which publishers have departed. A member from the other side of a partition may know of departures
-   * that this node missed.
-   */
+  /** Schedules a request that asks a member which publishers have departed. */
   #pull(peer: PeerId): void {
     if (!this.#pulls.has(peer)) this.#pulls.set(peer, 0)
     if (this.#pulls.size > MAX_PULLS) this.#pulls.delete(this.#pulls.keys().next().value as PeerId)
@@ -287,8 +279,8 @@ export class PublisherTable {
   }
 
   /**
-   * Marks a publisher as departed. Its entry stays as a tombstone. The entry is also needed to filter duplicates, as
-   * long as peers may retransmit the publisher's messages.
+   * Marks a publisher as departed. Its entry stays for a while, so that retransmissions of its messages are recognized
+   * as duplicates.
    */
   #markDeparted(publisher: RemotePublisher, peer: PeerId | undefined): void {
     const { clock, options } = this.#context
@@ -314,8 +306,8 @@ export class PublisherTable {
   }
 
   /**
-   * Builds a `Departures` datagram from as many of `publishers` as fit, but at least one. Removes those publishers from
-   * the front of the list.
+   * Removes as many publishers from the front of `publishers` as fit in one datagram, but at least one. Returns a
+   * `Departures` message for them.
    */
   #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
     const { env, clock } = this.#context

@@ -30,15 +30,15 @@ const BATCH_BYTES = 32 * 1024
 /** A subscriber that has acknowledged nothing for this many ticks is sent the stream's status. */
 const PROBE_TICKS = 4
 /**
- * If a subscriber has acknowledged nothing for this many ticks, the publisher stops waiting for it and stops using it
- * as a forwarder.
+ * After this many ticks without an acknowledgment, a subscriber counts as stalled. The publisher no longer waits for it
+ * or uses it as a forwarder.
  */
 const STALL_TICKS = 5
 /** If a hello or a probe gets no response for this many ticks, the path to the member is assumed to be broken. */
 const REROUTE_TICKS = { hello: 4, probe: 6 }
 /**
- * A new publisher keeps its first messages for this many ticks, because some members may not have reported their
- * subscriptions yet.
+ * How many ticks a new publisher waits for the members' subscriptions. It keeps its first messages meanwhile, to send
+ * to subscribers that answer late.
  */
 const DISCOVERY_TICKS = 4
 /**
@@ -47,13 +47,13 @@ const DISCOVERY_TICKS = 4
  */
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /**
- * If a subscriber has to request a batch that is at least `lateMs` old, the members that should have forwarded the
- * batch are bypassed for `forMs`.
+ * A batch counts as late if a subscriber still has to request it after `lateMs`. The publisher then avoids that batch's
+ * forwarders for `forMs`.
  */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
 /**
- * A stream without subscribers is evicted after it has been idle for `IDLE_MS`. With more than `KEPT_STREAMS` streams,
- * it is evicted as soon as its messages have expired. With more than `MAX_STREAMS`, it is evicted at once.
+ * How long a stream without subscribers may stay idle before it is evicted. Eviction comes sooner if there are more
+ * than `KEPT_STREAMS` streams, and at once above `MAX_STREAMS`.
  */
 const IDLE_MS = 86_400_000
 const KEPT_STREAMS = 256
@@ -92,9 +92,7 @@ interface Cursor {
   received: number
   /** The head of the stream when the subscription arrived. */
   readonly begin: number
-  /**
-   * The number of ticks since the subscriber last acknowledged anything. Only ticks during which it is behind count.
-   */
+  /** The number of ticks for which the subscriber has been behind without acknowledging anything. */
   ticks: number
 }
 
@@ -120,7 +118,7 @@ interface Targets {
   readonly isFirst: boolean
 }
 
-/** Messages that have not been sent yet, and the numbering of their stream. */
+/** A stream's unsent messages and its last sequence number. */
 interface Outbox extends StreamInfo {
   readonly stream: Stream
   readonly isBestEffort: boolean
@@ -138,7 +136,10 @@ class Stream {
   readonly log: BatchLog
   reliable: Outbox | undefined
   bestEffort: Outbox | undefined
-  /** When the total cost of the stream's messages reaches this value, the flow control window is checked again. */
+  /**
+   * The total message cost at which the flow control window ends. The window is recomputed when the stream passes this
+   * value.
+   */
   windowEnd = 0
   /** The cached recipients. The cache is cleared when a subscriber is added, is removed, stalls or resumes. */
   targets: Targets | undefined
@@ -147,13 +148,13 @@ class Stream {
    * subscriber before delivery.
    */
   isStranded = false
-  /** The subscribers that are suspected of not forwarding a batch, each with the time until which it is bypassed. */
+  /** The subscribers suspected of not forwarding a batch. Each maps to the time when it may forward again. */
   bypassed: Map<PeerId, number> | undefined
   stalls: StallBudget | undefined
   published = 0
   /**
-   * When the stream last sent a batch. If a subscriber fails, this is moved into the future, to the latest time at
-   * which the subscriber is expected to return.
+   * When the stream last sent a batch. A subscriber's failure sets this to a future time, so that the stream is not
+   * evicted before the subscriber returns.
    */
   usedAt: number
 
@@ -176,8 +177,8 @@ export class Publisher {
   readonly #subscribers = new Map<string, Set<Cursor>>()
   readonly #streams = new Map<string, Stream>()
   /**
-   * Summaries of the evicted streams, one per hash bucket of topics. Each holds the bucket's highest sequence number
-   * and latest time. Allocated at the first eviction.
+   * The highest sequence number and latest publication time of the evicted streams, indexed by topic hash. Allocated at
+   * the first eviction.
    */
   #summaries: { readonly heads: Float64Array; readonly times: Float64Array } | undefined
   readonly #unsent = new Set<Outbox>()
@@ -185,14 +186,19 @@ export class Publisher {
   readonly #unacked = new Set<Stream>()
   /** The members that have not acknowledged the current hello. */
   readonly #ungreeted = new Set<Member>()
-  /** The members that disappeared while this node was leaving, each with the topics on which the member was behind. */
+  /**
+   * The members that disappeared while this node was leaving. Each maps to the topics on which it may lack messages.
+   */
   readonly #abandoned = new Map<PeerId, string[]>()
-  /** The batches sent so far, kept while the members' subscriptions are first being collected. */
+  /**
+   * The batches sent while this node is first collecting subscriptions. They are sent again to subscribers that answer
+   * late.
+   */
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
   #evictAt = MAX_STREAMS
   /**
-   * The highest best-effort sequence number among the evicted streams. New streams continue above this number, because
-   * signing two messages with the same number would count as misbehavior.
+   * The highest best-effort sequence number among the evicted streams. New streams start above it. A reused number
+   * would make peers accuse this node of signing conflicting messages.
    */
   #evictedSequence = 0
   #ticks = 0
@@ -241,10 +247,7 @@ export class Publisher {
     return new Map([...this.#abandoned, ...live])
   }
 
-  /**
-   * The topics whose last messages may have reached no other member, because this node lost contact with the other
-   * members.
-   */
+  /** The topics whose last messages may exist only on this node. */
   get stranded(): string[] {
     return [...this.#streams.values()].filter(({ isStranded }) => isStranded).map(({ log }) => log.topic)
   }
@@ -316,8 +319,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether publishing on a topic must wait, because a subscriber is a full flow control window behind. The
-   * publisher also waits for subscribers that it has yet to discover, but not for stalled subscribers.
+   * Returns whether publishing on a topic must wait for a slow subscriber, or for the members to report their
+   * subscriptions. Stalled subscribers are ignored.
    */
   isCongested(topic: string): boolean {
     if (this.#discovery !== undefined && this.#discovery.cost > WINDOW) return true
@@ -483,8 +486,8 @@ export class Publisher {
   }
 
   /**
-   * Creates a topic's stream. If the topic may have been evicted earlier, the numbering continues from the eviction
-   * summary. Topics with subscribers are never evicted.
+   * Creates a topic's stream. If an earlier stream of the topic may have been evicted, the new stream continues above
+   * its sequence numbers.
    */
   #fromSummary(topic: string): Stream {
     return new Stream(this.#context, topic, this.#subscribers.has(topic) ? undefined : this.#summaryOf(topic))
@@ -582,8 +585,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether to send a batch through a hub, which is the topic's first subscriber. If many nodes publish small
-   * batches at once, the hub can forward them all in fewer writes.
+   * Returns whether to send a batch to just one subscriber, the hub, which forwards it to the rest. This saves socket
+   * writes when many nodes publish small batches at once.
    */
   #usesHub({ active, isFirst }: Targets, { topic, payloads }: Data): boolean {
     if (isFirst || active.length < HUB.minSubscribers || active.length > MAX_FORWARD) return false
@@ -601,8 +604,8 @@ export class Publisher {
   }
 
   /**
-   * Stops using the members that should have forwarded a batch to `subscriber`. They get no other penalty, because the
-   * subscriber may be lying or the network may be at fault.
+   * Temporarily stops forwarding through the members that should have passed a batch to `subscriber`. They are not
+   * penalized, because the subscriber may be lying or the network may be at fault.
    */
   #bypassForwarders(stream: Stream, subscriber: PeerId, sequence: number): void {
     const [batch, now] = [stream.log.find(sequence), this.#context.clock()]
@@ -646,8 +649,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the topics on which a member may be behind. A member that has not sent its subscriptions may subscribe to
-   * any topic.
+   * Returns the topics on which a member may lack messages. If its subscriptions are unknown, all topics are
+   * considered.
    */
   #topicsBehind({ known, cursors }: Member): string[] {
     const isBehind = (topic: string): boolean =>
@@ -656,8 +659,8 @@ export class Publisher {
   }
 
   /**
-   * Sends the stream's status to a subscriber whose acknowledgment is overdue. If the subscriber stays silent, the
-   * status is also sent through a relay. `rerouted` limits this to one relayed status per member.
+   * Sends the stream's status to a subscriber whose acknowledgment is overdue. `rerouted` holds the members that were
+   * already tried through a relay in this tick.
    */
   #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
     const { member, acked, begin } = cursor
@@ -672,10 +675,7 @@ export class Publisher {
       this.#probe(stream, member.peer)
   }
 
-  /**
-   * Returns whether a forwarded batch should have reached a subscriber by now. If its forwarder is slow, the subscriber
-   * cannot detect the delay itself.
-   */
+  /** Returns whether a forwarded batch is overdue at a subscriber. */
   #isTrailing({ log }: Stream, { received, begin }: Cursor): boolean {
     const next = this.#ticks % PROBE_TICKS === 0 ? log.find(Math.max(received, begin) + 1) : undefined
     return next?.tree !== undefined && this.#context.clock() - next.at > PROBE_TICKS * TICK_MS

@@ -8,14 +8,14 @@ import type { Tree } from './router.ts'
 const BATCH_OVERHEAD = 256
 const DEPENDENCY_BYTES = 48
 /**
- * Eviction reduces memory to this fraction of the budget. It frees more than necessary because each eviction has to
- * compare all topics.
+ * Eviction reduces memory use to this fraction of the budget. The headroom keeps evictions rare, because each one scans
+ * all topics.
  */
 const EVICTION_TARGET = 15 / 16
 
 /**
- * The size limits of a buffer that several batches share: `bytes`, and the fraction `share` of the log's size. The
- * limits keep the buffer's unused space small.
+ * The maximum size of a buffer that small batches share. It is `bytes` or the fraction `share` of the log's size,
+ * whichever is less.
  */
 const SHARED = { bytes: 65_536, share: 1 / 8 }
 const NO_BYTES = new Uint8Array(0)
@@ -40,8 +40,8 @@ export interface StreamSummary {
 }
 
 /**
- * The most recent batches of one stream, without holes. The log remembers enough about dropped batches to report their
- * loss.
+ * The most recent consecutive batches of one stream. The log also summarizes the dropped batches, so that their loss
+ * can be reported.
  */
 export class BatchLog {
   readonly topic: string
@@ -53,7 +53,7 @@ export class BatchLog {
   head: number
   /** An upper bound on the time at which the last message was published. */
   at: number
-  /** The last response to each peer. A response is not sent again while it may still be in flight. */
+  /** The last response sent to each peer. It is tracked to avoid resending batches that are still in flight. */
   responses: Map<PeerId, { readonly first: number; readonly until: number }> | undefined
   #batches: (RetainedBatch | undefined)[] = []
   /** The index of the oldest batch. */
@@ -66,7 +66,10 @@ export class BatchLog {
   /** The time of the stream's first message, if the log has seen it. */
   #startedAt = Number.NEGATIVE_INFINITY
 
-  /** @param before - The part of the stream that precedes the log. */
+  /**
+   * @param before - Summarizes the messages that were published before the log starts.
+   * @param before - The part of the stream that precedes the log.
+   */
   constructor(topic: string, before: StreamSummary = { head: 0, at: Number.NEGATIVE_INFINITY }) {
     this.topic = topic
     this.#dropped = before
@@ -78,7 +81,7 @@ export class BatchLog {
     return this.#batches[this.#oldest]
   }
 
-  /** The first sequence number that is retained, or `head + 1`. */
+  /** The first retained sequence number, or `head + 1` if the log is empty. */
   get first(): number {
     return this.#dropped.head + 1
   }
@@ -183,10 +186,7 @@ export class Retention {
     return this.#bytes
   }
 
-  /**
-   * Appends the next batch to a log. The log retains the `payloads` argument, without copying it, in place of
-   * `batch.payloads`.
-   */
+  /** Appends the next batch to a log. The log keeps a reference to `payloads`, so the caller must not modify them. */
   append(log: BatchLog, batch: Batch, at: number, tree?: Tree, payloads: Uint8Array = batch.payloads): void {
     if (log.bytes === 0) this.#logs.add(log)
     this.#bytes += log.append(batch, payloads, at, tree)

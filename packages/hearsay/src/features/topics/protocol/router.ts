@@ -16,8 +16,8 @@ import {
  */
 export const FANOUT = 24
 /**
- * The publisher sends at most `fanout` copies of a batch above `bytes`, to limit its bandwidth. The other subscribers
- * get forwarded copies.
+ * For a batch larger than `bytes`, the publisher sends at most `fanout` copies. The recipients forward it to the other
+ * subscribers.
  */
 const LARGE = { bytes: 1024 * 1024, fanout: 4 }
 /** The hop limit of a batch. No legitimate forwarding tree is this deep. */
@@ -27,13 +27,13 @@ const MAX_HOPS = 16
  * relay is used for `repeated` milliseconds.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/**
- * A node adopts a peer's relay route only if the route has at least this long left. Both nodes then return to the
- * direct path at the same time.
- */
+/** A node replies through a peer's relay only if the peer will use that relay for at least this much longer. */
 const MIN_ROUTE_MS = 1000
 
-/** The subscribers that forward a batch to each other. With a hub, the publisher sends only to the first subscriber. */
+/**
+ * The subscribers that forward a batch to each other. If `hasHub` is set, the publisher sends only to the first of
+ * them.
+ */
 export interface Tree {
   readonly subscribers: readonly PeerId[]
   readonly hasHub: boolean
@@ -75,8 +75,8 @@ export class Router {
   }
 
   /**
-   * Resends an unanswered message, both directly and through a random member. The peer responds over the path that
-   * worked, and both nodes then use that path.
+   * Resends an unanswered message directly. For a peer on protocol version 1, also sends it through a random member if
+   * relays are enabled.
    */
   retry(to: PeerId, message: DirectMessage): void {
     const now = this.#env.now()
@@ -104,7 +104,7 @@ export class Router {
       this.send(peer as PeerId, forward.length > 0 ? { ...data, forward } : data, 'connection')
   }
 
-  /** Forwards a relayed message, or returns its source if the message is addressed to this node. */
+  /** Forwards a relayed message. If this node is the destination, returns the original sender instead. */
   onRelay(from: PeerId, relay: Relay): PeerId | undefined {
     const [{ peer }, message] = [relay, directOf(relay.message)]
     if (!this.#hasDetours || !this.#peers.includes(peer)) return undefined

@@ -22,11 +22,11 @@ import { BatchLog } from './retention.ts'
 import { statementOf } from './signing.ts'
 import { SubscriptionAnnouncer } from './subscriptions.ts'
 
-/** The limits on batches that wait for earlier messages or for the application, as measured by `costOf`. */
+/** The size limits for buffered batches, as measured by `costOf`. */
 const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
 /** A batch is discarded if its sequence number is more than this far ahead of the stream's last known message. */
 const MAX_STEP = 0x100_0000
-/** A stream may start up to this many milliseconds before the time of the subscription. */
+/** How many milliseconds before the subscription a stream may start. This margin allows for network delay. */
 const MAX_EARLY_MS = 500
 /**
  * Without signatures, a batch's publication time may be at most this far ahead of the publisher's estimated clock.
@@ -34,19 +34,19 @@ const MAX_EARLY_MS = 500
  */
 const MAX_FUTURE_MS = 1000
 /**
- * An acknowledgment is delayed by at most `maxMs`. Once `minMs` has passed, it is sent along with the next batch that
- * this node publishes.
+ * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it may go out early with a batch that this node
+ * publishes.
  */
 const ACK_DELAY = { minMs: 350, maxMs: 500 }
 /** After this many ticks without progress, missing messages are requested from other members too. */
 const REROUTE_TICKS = 4
-/** The search for a departed publisher's messages: its duration in ticks, and the number of members asked at a time. */
+/** How long to search for a departed publisher's messages, and how many members to ask at a time. */
 const SEARCH = { ticks: 6, members: 12 }
-/** How long to wait for a publisher that is known only from a causal dependency to appear as a member. */
+/** A causal dependency can name an unknown publisher. This is how many ticks to wait for that publisher to join. */
 const UNKNOWN_PUBLISHER_TICKS = 40
 /**
- * If this node notices, within this time after startup, that a publisher with its own name has departed, it treats that
- * publisher as its own earlier instance.
+ * For this long after startup, a departed publisher with this node's name is assumed to be this node before its
+ * restart.
  */
 const PREDECESSOR_MS = 15_000
 
@@ -61,12 +61,12 @@ interface Subscription {
   readonly streams: Map<RemotePublisher, Stream>
   /** The streams whose next batch waits for a causal dependency. */
   readonly blocked: Set<Stream>
-  /** When a batch was last released without its dependencies, because they had not arrived in time. */
+  /** When a batch last timed out waiting for its causal dependencies. */
   timedOutAt: number
   bestEffort?: WeakMap<RemotePublisher, { readonly stream: StreamInfo; readonly window: ReplayWindow }>
 }
 
-/** A batch that has arrived, but has not been released in order. */
+/** A batch that has arrived, but has not yet been delivered in order. */
 interface PendingBatch extends Batch {
   readonly at: number
   readonly hops: number | undefined
@@ -80,18 +80,17 @@ class Stream implements StreamInfo {
   readonly id: number
   readonly idPrefix: string
   /**
-   * The stream's log, whose head is the last message that was released or reported lost. Undefined until the stream's
-   * start is known.
+   * The messages released to the application. `log.head` also advances past lost messages. Undefined until this node
+   * knows where the stream starts.
    */
   log: BatchLog | undefined
   /**
-   * The last message that is known, from another subscriber, to precede the subscription. Used only until the stream's
-   * start is known.
+   * The messages up to this sequence number are not waited for. Used only until this node knows where the stream
+   * starts.
    */
   floor: number | undefined
   /**
-   * The last request for the stream's start: the peer that was asked, and the subscription time converted to that
-   * peer's clock.
+   * The last request that asked a peer where the stream starts. `since` is the subscription time on that peer's clock.
    */
   asked: { readonly peer: PeerId; readonly since: number } | undefined
   /** In strict mode, whether a batch has come over the publisher's own connection since the last acknowledgment. */
@@ -104,8 +103,8 @@ class Stream implements StreamInfo {
   readonly pending = new Map<number, PendingBatch>()
   pendingCost = 0
   /**
-   * The cost of the batches that were released but not yet consumed. `unackedCost` is the cost of the batches that were
-   * consumed but not yet acknowledged.
+   * The cost of the batches that wait for the application to read them. `unackedCost` covers the batches that are read
+   * but not yet acknowledged.
    */
   unconsumedCost = 0
   unackedCost = 0
@@ -115,7 +114,7 @@ class Stream implements StreamInfo {
   witness: PeerId | undefined
   /** Whether another member has said that it no longer has the missing messages. */
   isExpired = false
-  /** Whether the log has skipped to a position that the publisher has yet to confirm. */
+  /** Whether the log has skipped ahead without the publisher's confirmation. */
   isUnverified = false
   /** The sequence number of the last message that was released to the application. */
   released = 0
@@ -182,14 +181,11 @@ class Stream implements StreamInfo {
 interface Source {
   readonly streams: Set<Stream>
   /**
-   * The version of this node's subscriptions that the publisher's final hello confirmed. Every subscription made up to
-   * that version has received all of the publisher's messages.
+   * The version of this node's subscriptions that the publisher confirmed when it left. Subscriptions up to this
+   * version have all of its messages.
    */
   confirmedVersion: number
-  /**
-   * The last gap report for the publisher's departure: its time, and the publisher's topics that were known at that
-   * time.
-   */
+  /** When this node last reported gaps for the publisher's departure, and for which topics. */
   reported: { readonly at: number; readonly topics: TopicFilter } | undefined
 }
 
@@ -210,13 +206,11 @@ export class Subscriber implements PublisherListener {
    * of its departure.
    */
   readonly #departures = new Map<RemotePublisher, number>()
-  /** This node's last pause. Batches that are read after the pause may have been published at any time since `from`. */
+  /** The start and end of the last time that this node's process was paused. */
   #pause: { readonly from: number; readonly to: number } | undefined
   readonly #startedAt: number
   #buffered = 0
-  /**
-   * The part of `#buffered` that is waiting for earlier messages. A publisher could withhold those messages forever.
-   */
+  /** The cost of the buffered batches that wait for earlier messages. It is included in `#buffered`. */
   #pendingCost = 0
   #ticks = 0
   /** The timer that sends the acknowledgments, and when it was set. */
@@ -408,8 +402,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Called when a batch is about to go to `recipients`. Sends them any acknowledgments that are nearly due, so that
-   * both share one write.
+   * Called just before a batch goes to `recipients`. Sends nearly due acknowledgments now, so that they can share a
+   * socket write with the batch.
    */
   onSending(recipients: readonly PeerId[]): void {
     const { env } = this.#context
@@ -494,7 +488,10 @@ export class Subscriber implements PublisherListener {
       set?.delete(stream)
   }
 
-  /** Checks a batch's signature in strict mode. Duplicates are checked too, because they may prove an equivocation. */
+  /**
+   * Checks a batch's signature in strict mode. Duplicates must be checked too: they may reveal that a publisher signed
+   * two conflicting batches.
+   */
   #isAuthentic(from: PeerId, data: Data, publisher: RemotePublisher | undefined): boolean {
     const { signatures, peers } = this.#context
     if (signatures === undefined) return true
@@ -509,7 +506,7 @@ export class Subscriber implements PublisherListener {
     return isTrusted
   }
 
-  /** Returns whether a batch that another member has forwarded may have been published before the subscription. */
+  /** Returns whether a forwarded batch may have been published before this node subscribed. */
   #mayPrecede({ since }: Subscription, { clockOffset }: RemotePublisher, { sentAt, hops }: Data): boolean {
     const isStrict = this.#context.signatures !== undefined
     if (sentAt === undefined || clockOffset === undefined) return isStrict
@@ -586,8 +583,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Handles a status from another subscriber. If that subscriber lacks messages too, they are not reported as lost yet,
-   * because the publisher may still have them.
+   * Handles a status from another subscriber. It does not report a loss, because the publisher may still have the
+   * missing messages.
    */
   #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost, isPartial }: Status): void {
     // a peer that has nothing newer may be behind, and so cannot determine where the subscription starts
@@ -627,8 +624,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Handles a publisher's report that it never sent the message numbered `rejected`. Discards that message and all
-   * later ones as forged. An ordinary status would not prove a forgery, because real batches can overtake it.
+   * Handles a publisher's report that it never sent the message `rejected`, and discards the forged messages. Only this
+   * report proves a forgery: an ordinary status may just be older than a real batch.
    */
   #onRejected(stream: Stream, rejected: number, head: number): void {
     for (const first of stream.pending.keys()) {
@@ -701,7 +698,7 @@ export class Subscriber implements PublisherListener {
     this.#emit(stream, batch, true)
   }
 
-  /** Updates whether a stream is scheduled for repair. It stays scheduled while it is waiting for anything. */
+  /** Schedules a stream for repair if it is waiting for anything, and unschedules it otherwise. */
   #track(stream: Stream): void {
     const { log, pending } = stream
     if (stream.needsRequest || (log !== undefined && pending.size > 0 && pending.has(log.head + 1))) {
@@ -813,8 +810,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Asks other members for a departed publisher's last messages, and then reports a possible gap. A publisher that
-   * failed may still return, so its gap is reported only after its messages have expired.
+   * Asks other members for a departed publisher's last messages, and then reports a possible gap. If the publisher may
+   * still return, the report waits until its messages have expired.
    */
   #followDeparture(publisher: RemotePublisher, ticks: number): void {
     const { router, peers, clock, options } = this.#context
@@ -834,9 +831,7 @@ export class Subscriber implements PublisherListener {
     this.#source(publisher).reported = { at: this.#context.clock(), topics: publisher.topics }
   }
 
-  /**
-   * Returns the subscriptions that may lack messages of a departed publisher, and have not yet reported a gap for them.
-   */
+  /** Returns the subscriptions that still need a gap report for a departed publisher. */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
     const { name, topics, endedAt } = publisher
     // this node's predecessor is declared gone only after the restart, but had stopped before it

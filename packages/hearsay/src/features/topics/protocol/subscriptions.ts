@@ -22,10 +22,7 @@ export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
-  /**
-   * The members that were asked whether they publish, each with the ticks since it was asked. `#answered` holds the
-   * members that have answered.
-   */
+  /** The members that have yet to answer whether they publish. Each maps to the number of ticks since it was asked. */
   readonly #asked = new Map<PeerId, number>()
   readonly #answered = new Set<PeerId>()
   /** The topics of the most recent subscription changes, oldest first. The last change produced the current version. */
@@ -40,8 +37,8 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Asks members whether they publish, skipping those that have sent a hello. Returns a function that lists the members
-   * still to wait for: they may publish, but do not know this node's current subscriptions yet.
+   * Asks members whether they publish, unless they have already answered. Returns a function that lists the members
+   * that have not answered or lack this node's current subscriptions.
    */
   survey(): () => PeerId[] {
     const version = this.#version
@@ -81,10 +78,7 @@ export class SubscriptionAnnouncer {
     if (known !== this.#version) this.#context.wake()
   }
 
-  /**
-   * Resumes the updates to a publisher that this node had considered failed. The publisher may never have noticed the
-   * outage.
-   */
+  /** Resumes sending subscription updates to a publisher that is back after a suspected failure. */
   onReturned(peer: PeerId, publisher: number): void {
     if (this.#recipients.has(peer)) return
     this.#recipients.set(peer, { publisher, hello: 0, known: 0, ticks: 0 })

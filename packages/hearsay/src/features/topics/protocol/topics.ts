@@ -16,13 +16,12 @@ import { Subscriber } from './subscriber.ts'
  * freed.
  */
 const EXPIRIES_PER_RETENTION = 8
-/** The shortest pause during which a node can miss the gossip about a departed publisher. */
+/** After a process pause of at least this length, the node asks peers for the publisher departures that it missed. */
 const MIN_PAUSE_MS = 1000
 
 /**
- * The pub/sub layer, which sends messages only to a topic's subscribers. Each message that is published after a node
- * has subscribed is either delivered once and in order, or reported as a gap. The feature's README describes the
- * protocol.
+ * The pub/sub layer, which sends messages only to a topic's subscribers. A subscriber gets each message once and in
+ * order, or a gap report. The feature's README describes the protocol.
  */
 export class Topics implements Layer<TopicProtocolMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

@@ -22,19 +22,15 @@ const OPTIONS: OptionTable<AdaptiveThresholdOptions> = {
   step: [0.5, numbers(1e-6, 1000)],
 }
 
-/**
- * How much a confirmed failure lowers the threshold, as a fraction of `step`. The fraction is small, so that false
- * alarms have more effect than failures.
- */
+/** How much a confirmed failure lowers the threshold, as a fraction of `step`. */
 const FAILURE_STEPS = 0.25
 
 /**
  * A φ threshold that adapts to reach a target false alarm rate.
  *
- * Each false alarm raises the threshold by one step, and each target interval of observation lowers it by one step. The
- * threshold is therefore stable at the target rate while failures are rare, for any arrival distribution (Robbins and Monro, "A
- * stochastic approximation method", 1951). The class has no clock: the caller reports observation time, summed over all
- * peers.
+ * Each false alarm raises the threshold by one step. Each `targetIntervalMs` of monitoring lowers it by one step. The
+ * two effects cancel out at the target rate, as long as real failures are rare (Robbins and Monro, "A stochastic
+ * approximation method", 1951). The class has no clock: report monitoring time with `observe()`.
  *
  * @example
  * const threshold = new AdaptiveThreshold({ targetIntervalMs: 600_000 })

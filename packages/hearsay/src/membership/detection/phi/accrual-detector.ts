@@ -2,9 +2,8 @@
  * A φ accrual failure detector for one stream of heartbeats (Hayashibara, Défago, Yared and Katayama, "The φ accrual
  * failure detector", SRDS 2004).
  *
- * The suspicion level φ means that the next heartbeat is merely late with probability 10^-φ, assuming the detector's
- * model of arrivals is correct. The application decides which φ to act on. Times are in milliseconds, from any
- * monotonic clock.
+ * φ is the level of suspicion. By the detector's model, a live peer stays silent this long with probability 10^-φ. The
+ * application decides which φ to act on. Times are in milliseconds, from any monotonic clock.
  */
 export interface AccrualDetector {
   /** Whether a heartbeat has arrived. Until then, φ is 0. */

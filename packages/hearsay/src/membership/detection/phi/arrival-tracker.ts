@@ -26,7 +26,7 @@ export class ArrivalTracker {
   }
 
   /**
-   * Restarts the silence after a local pause.
+   * Measures the peer's silence from `now`. Call it after this process was paused.
    * @throws {RangeError} If `now` is not finite.
    */
   resume(now: number): void {

@@ -1,15 +1,11 @@
 import { Column } from 'hearsay-common'
 
-/**
- * The running sum of squares is recomputed when it falls below this fraction of its peak. Such a small sum is mostly
- * rounding error.
- */
+/** When the sum of squares falls below this fraction of its peak, it is mostly rounding error and is recomputed. */
 const RECOMPUTE_RATIO = 1e-6
 
 /**
- * A sliding window of inter-arrival times. Their mean and variance are updated in O(1) with Welford's algorithm. To
- * keep rounding errors from accumulating, both are recomputed after each full pass through the window, and whenever a
- * large interval drops out.
+ * A sliding window of inter-arrival times, with a running mean and variance (Welford's algorithm). Both values are
+ * recomputed from time to time, so that rounding errors do not accumulate.
  */
 export class ArrivalWindow {
   readonly #intervals: Column<Float64Array>

@@ -20,8 +20,8 @@ export interface CassandraPhiOptions {
    */
   readonly maxIntervalMs: number
   /**
-   * If two `isAvailable()` calls are more than this many milliseconds apart, the detector assumes that the local
-   * process was paused (`MAX_LOCAL_PAUSE`). It then reports no failure for the same number of milliseconds. 0 or
+   * The longest normal gap between two `isAvailable()` calls, in milliseconds (`MAX_LOCAL_PAUSE`). After a longer gap,
+   * the detector assumes that the local process was paused. It then reports no failure for `maxLocalPauseMs`. 0 or
    * `Infinity` disables pause detection. Default: 5000.
    */
   readonly maxLocalPauseMs: number
@@ -85,8 +85,8 @@ export class CassandraPhiAccrual implements AccrualDetector {
   }
 
   /**
-   * Returns the time since the last heartbeat, divided by the mean interval. Current Cassandra calls this ratio φ, and
-   * multiplies it by `PHI_FACTOR` only to compare it with the threshold.
+   * Returns the time since the last heartbeat, divided by the mean interval. Current versions of Cassandra call this
+   * ratio φ.
    */
   ratio(now: number): number {
     return this.#arrivals.silence(now) / Math.max(MIN_MEAN_MS, this.#window.mean)
@@ -119,7 +119,7 @@ class LocalPauseGuard {
     this.#maxPauseMs = maxPauseMs
   }
 
-  /** Returns whether to withhold verdicts, because this process resumed from a pause less than `maxPauseMs` ago. */
+  /** Returns whether to suppress failure reports, because this process resumed less than `maxPauseMs` ago. */
   shouldSuppress(now: number): boolean {
     const gap = now - this.#checkedAt
     this.#checkedAt = now

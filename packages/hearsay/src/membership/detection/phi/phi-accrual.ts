@@ -15,8 +15,8 @@ export interface PhiAccrualOptions {
    */
   readonly minDeviationMs: number
   /**
-   * The initial estimate of the interval, in milliseconds, so that a peer that fails after one heartbeat is detected.
-   * Default: 1000, as in Akka.
+   * The initial estimate of the interval, in milliseconds. It applies before any interval has been measured. Default:
+   * 1000, as in Akka.
    */
   readonly firstIntervalMs: number
   /** The longest interval that is sampled, in milliseconds. Default: `Infinity`, as in the paper. */

@@ -33,7 +33,7 @@ export interface RendezvousQuery extends Message {
   readonly interest: Uint8Array
   readonly search: number
   readonly round: number
-  /** Whether the query was sent as a datagram. If so, the answer is also a datagram, unless it contains names. */
+  /** Whether the query was sent as a datagram. If so, an answer with empty `names` is also sent as a datagram. */
   readonly isDatagram: boolean
 }
 

@@ -2,11 +2,14 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 
 /** Options for the rendezvous layer. The defaults are not from a paper. */
 export interface RendezvousOptions {
-  /** The number of trackers per interest. A peer list is lost only if all of its trackers fail at once. Default 3. */
+  /**
+   * How many members (trackers) store the peer list of each interest. The list is lost only if they all fail at once.
+   * Default 3.
+   */
   readonly trackers: number
   /**
-   * Sets how often a node renews its registrations, in case a tracker has restarted. Each is renewed within 2 ×
-   * `renewMs` milliseconds. Default 30000.
+   * How often a node renews its registrations, in milliseconds. A renewal can take up to twice this long. Default
+   * 30000.
    */
   readonly renewMs: number
   /** The maximum number of interests that one tracker stores. The oldest is evicted. Default 4096. */

@@ -2,10 +2,7 @@ import type { Channel, PeerId } from '../../../core/env.ts'
 import type { Peers, PeerSearch } from '../../../core/ports.ts'
 import type { RendezvousAnswer } from './messages.ts'
 
-/**
- * The size of a search's first batch of queries. Each further batch is twice as large, so a search that soon finds a
- * replica costs little.
- */
+/** How many members a search queries in its first batch. Each further batch is twice as large. */
 const FIRST_BATCH = 4
 const MAX_BATCH = 128
 /** How long to wait for a batch of queries before sending the next batch. */
@@ -14,7 +11,7 @@ const BATCH_TIMEOUT_MS = 250
 const RETRY_MS = 500
 const MAX_RETRY_MS = 4000
 /**
- * The cluster size above which a search first sends its queries as datagrams, so that no node opens a connection to
+ * In a cluster larger than this, a search first sends its queries as datagrams. This avoids opening a connection to
  * every member.
  */
 export const MAX_CONNECTED = 32
@@ -33,9 +30,8 @@ export interface SearchHost {
 }
 
 /**
- * Searches for the peers that have an interest by asking every live member, including this node. Each member also names
- * other members that it knows to have the interest. Trackers find a replica faster, but only asking all members proves
- * that no replica exists.
+ * Finds the peers that have an interest by asking every live member, including this node. This is slower than a tracker
+ * lookup, but can prove that no such peer exists.
  */
 export class MemberSweep implements PeerSearch {
   readonly #host: SearchHost
@@ -44,7 +40,7 @@ export class MemberSweep implements PeerSearch {
   readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
   readonly #answered = new Set<PeerId>()
   readonly #holders = new Set<PeerId>()
-  /** For each member that has answered, the members that it named and that this node cannot query. */
+  /** The unreachable members that each answer named, keyed by the member that answered. */
   readonly #witnesses = new Map<PeerId, readonly string[]>()
   readonly #batch = new Set<PeerId>()
   #batchSize = FIRST_BATCH
@@ -102,8 +98,8 @@ export class MemberSweep implements PeerSearch {
   }
 
   /**
-   * Restarts the search if a member that may have held state has gone. That member may have handed its state to another
-   * member, or may now count as missing.
+   * Updates the search after a membership change. Restarts the search if a member that may have held state is gone,
+   * because the state may have moved.
    */
   #refresh(): void {
     const { self, members } = this.#host

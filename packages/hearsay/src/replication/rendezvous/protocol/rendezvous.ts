@@ -36,14 +36,12 @@ interface Registration {
   readonly searches: BoundedMap<number, MemberSweep>
 }
 
-/**
- * The maximum number of concurrent searches for one interest: one for a catch-up, one for a handover, and two spare.
- */
+/** The maximum number of concurrent searches for one interest. */
 const MAX_SEARCHES = 4
 
 /**
- * Peer discovery for interests that only a few members share. Each interest is hashed to a few members, its trackers,
- * which store the list of interested peers. A lookup involves only the asking member and the trackers.
+ * Finds the peers that share an interest, such as a store. Each interest is hashed to a few members, called its
+ * trackers. They store the list of interested peers, and answer lookups.
  */
 export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -159,10 +157,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     this.#env.send(from, result, this.#isLarge ? 'datagram' : 'connection')
   }
 
-  /**
-   * Renews the next registration, in round-robin order. A large cluster renews by datagram, so that a tracker need not
-   * stay connected to every peer.
-   */
+  /** Renews the next registration, in round-robin order. */
   onTimer(): void {
     this.#isRenewing = false
     for (const [key, registration] of this.#registrations) {
@@ -239,8 +234,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Builds the answer to a query. The answer includes each missing member that was registered when it went missing,
-   * even if its registration has since expired.
+   * Builds the answer to a query. The answer also names suspected and failed members, even if their registrations
+   * expired after they went missing.
    */
   #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
     const registration = this.#registrations.get(toHex(interest))

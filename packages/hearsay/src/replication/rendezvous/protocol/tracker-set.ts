@@ -2,9 +2,8 @@ import { encodeUtf8, SipHash } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
 /**
- * Selects the trackers of an interest: the members with the lowest hash of name and interest. Nodes with the same
- * member list select the same trackers without coordination. When a member leaves, only the peer lists that it stored
- * move to another tracker.
+ * Selects the trackers of an interest, which are the members that store its peer list. Each member's name is hashed
+ * with the interest, and the lowest hashes win. Nodes with the same member list therefore select the same trackers.
  *
  * This is rendezvous hashing (Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", IEEE/ACM
  * Transactions on Networking 6(1), 1998).

@@ -14,8 +14,8 @@ export interface MissingMembers {
   /** Returns the missing members, in the order in which they went missing. */
   list(): readonly MissingMember[]
   /**
-   * Returns the missing members that were present when this node joined, and have never answered this node since. The
-   * list is empty as long as any member that was present at the join is still alive.
+   * Returns the missing members that were alive when this node joined, but have never answered it. Returns an empty
+   * list while any member from the time of the join is still alive.
    */
   unheard(): readonly MissingMember[]
   /**
@@ -25,17 +25,13 @@ export interface MissingMembers {
   check(name: string): void
 }
 
-/**
- * If members go missing within this time of each other, a single partition may have cut them all off. Other members may
- * not have had time to replace them as trackers.
- */
+/** Members that go missing within this time of each other are assumed to be cut off by the same partition. */
 const PARTITION_WINDOW_MS = 60_000
 /** A member may have been unreachable for this long before it is suspected. */
 const DETECTION_MS = 10_000
 
 /**
- * If a single partition may have cut off all trackers of an interest, returns those trackers. Otherwise returns an
- * empty list. Once the trackers are lost, no live member can tell which missing members have the interest.
+ * Returns the trackers of an interest if one partition may have cut off all of them. Otherwise returns an empty list.
  *
  * @param liveBefore - Returns the live members that joined before the given time. Members that joined later may have
  *   received no registrations.

@@ -4,8 +4,8 @@ import { exactly } from './figures.ts'
 const BLOCKS = 100
 
 /**
- * Checks the statement that spreading a large message to n members takes at least n/B time. The statement is false,
- * because a tree that pipelines the message's blocks is faster.
+ * Checks the statement that a large message needs at least n/B time to reach n members. A pipelined tree is faster, so
+ * the statement is false.
  */
 export const largeMessageRun: LedgerCheck = {
   description:

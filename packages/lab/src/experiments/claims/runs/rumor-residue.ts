@@ -44,8 +44,8 @@ function residue(k: number, seed: number): Measurement {
 }
 
 /**
- * Spreads one rumor and returns the share of nodes that it never reaches (Demers et al. 1987, section 1.4: feedback,
- * counter, synchronous cycles).
+ * Spreads one rumor and returns the share of nodes that it never reaches. Follows the feedback and counter variant of
+ * Demers et al. 1987, section 1.4, in synchronous cycles.
  */
 function spreadRumor(k: number, seed: number): number {
   const rng = new Rng(seed)

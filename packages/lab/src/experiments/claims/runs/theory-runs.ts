@@ -72,7 +72,7 @@ export const doublingRun: LedgerCheck = {
   },
 }
 
-/** Checks that pull takes logarithmic rounds, with the constant that theory predicts. */
+/** Checks that pull gossip takes a logarithmic number of rounds, with the constant factor that theory predicts. */
 export const pullRoundsRun: LedgerCheck = {
   description: 'pull among 1000 nodes: rounds to inform every node, compared with log2 n + log2 ln n + 1',
   run: (seed) => {

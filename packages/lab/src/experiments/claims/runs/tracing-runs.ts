@@ -7,9 +7,7 @@ import { exactly } from './figures.ts'
 const [URBAN, RURAL] = [483, 897]
 const USERS = 230
 
-/**
- * Checks whether the number of users in the research notes is enough for the population coverage that the notes claim.
- */
+/** Checks whether the user count in the research notes can cover the claimed share of the population. */
 export const coverageRun: LedgerCheck = {
   description:
     '85% of the urban and 60% of the rural population of India, compared with the users that the notes state',

@@ -10,19 +10,13 @@ export const PART_KEYS = { notifications: 'nfl', silences: 'sil' } as const
 
 const PART = { key: 1, data: 2 } as const
 const STATE = { parts: 1 } as const
-/**
- * Limits on the number of parts in a state and entries in a part. Alertmanager has no such limits. A push-pull exchange
- * is also limited to 20 MiB.
- */
+/** Limits on the number of parts in a state, and of entries in a part. Alertmanager itself has no such limits. */
 const MAX_PARTS = 1024
 const MAX_ENTRIES = 262_144
 
 type EntryReader = (wire: Uint8Array) => StateEntry
 
-/**
- * The entry reader for each state key. A reader extracts an entry's id and timestamps, which decide the winner of a
- * merge.
- */
+/** For each state key, the function that extracts an entry's id and timestamps. */
 const ENTRY_READERS: ReadonlyMap<string, EntryReader> = new Map<string, EntryReader>([
   [
     PART_KEYS.notifications,

@@ -13,7 +13,7 @@ export function validateAmount(owner: string, amount: number): number {
 /**
  * Runs `update`, which adds `amount`, after checking that this replica's additions stay within 2^53 - 1. Other
  * replicas' additions do not count, so a faulty member cannot use up the limit.
- * @param held - The amount that the replica still holds, for types in which a replica can give away what it has added.
+ * @param held - The amount that the replica still holds. Units that it has given away do not count toward the limit.
  * @throws {HearsayError} `ERR_TOO_LARGE` if this replica's additions would exceed 2^53 - 1.
  */
 export function addWithinLimit(
@@ -32,10 +32,7 @@ export function addWithinLimit(
   ADDED.set(state, added)
 }
 
-/**
- * Returns the id under which to add `amount`. This is normally the writer id. If the writer id's count would exceed the
- * largest safe integer, the result is an id private to this replica.
- */
+/** Returns the id under which to add `amount`: the writer id, or a fallback id if the writer's count would overflow. */
 export function writerWithRoom(
   context: ReplicaContext<object>,
   amount: number,

@@ -10,13 +10,14 @@ export interface CrdtState<Self> {
   /** Merges `other` into this state without modifying `other`. Returns whether this state changed. */
   merge(other: Self): boolean
   /**
-   * Writes a summary from which a peer can compute the delta that this state lacks. If there is no shorter form, write
-   * the whole state. Two states must produce the same bytes if and only if they are equal.
+   * Writes a summary of this state. A peer uses the summary to compute the updates that this state lacks. If there is
+   * no shorter form, write the whole state. Equal states must produce the same bytes, and different states different
+   * bytes.
    */
   writeSummary(into: ByteWriter): void
   /**
-   * Returns the delta for the replica that wrote the summary. Merging the delta into that replica has the same effect
-   * as merging this whole state.
+   * Returns the updates that a peer lacks, given the peer's summary. For that peer, merging the result must have the
+   * same effect as merging this whole state.
    * @throws {DecodeError} If the summary is malformed.
    */
   since(summary: ByteReader): Self
@@ -40,18 +41,18 @@ export interface CrdtState<Self> {
    */
   writtenIds?(): Iterable<string>
   /**
-   * Returns, for each id, the number of the latest update that this delta makes or refers to. In strict mode, a peer's
-   * delta is accepted only once the owner of each id has signed updates up to that number.
+   * Returns the highest update number that this delta contains or refers to, for each id. In strict mode, a peer's
+   * delta is accepted only after each id's owner has signed its updates up to that number.
    */
   positions?(): Iterable<readonly [id: string, position: number]>
   /**
-   * Compacts this node's updates in strict mode. `own` is the merge of this node's deltas. Returns a state that
-   * includes `own`, without the content that has since been removed. May modify `own`.
+   * Compacts this node's updates in strict mode. `own` holds all of this node's deltas, merged. The result must include
+   * `own`, but leaves out content that was removed later. May modify `own`.
    */
   compact?(own: Self): Self
   /**
    * Returns whether merging `other` would change nothing. Only strict mode uses this method. Implement it only if the
-   * return value of `merge` does not answer that question.
+   * return value of `merge` does not reliably tell whether the state changed.
    */
   includes?(other: Self): boolean
 }
@@ -71,7 +72,7 @@ export interface ReplicaContext<S> {
    */
   readonly replica: string
   /**
-   * The id under which to record the next update. It may be a closed replica's id. Read it for every update, because it
+   * The id under which to record the next update. It may be reused from a closed replica. Do not cache it, because it
    * may change after the first update.
    */
   readonly writer: string
@@ -80,8 +81,8 @@ export interface ReplicaContext<S> {
   /** False until the first sync has finished. Until then, the state may lack most of the value. */
   readonly isSynced: boolean
   /**
-   * Throws if the replica cannot be updated. `apply` makes the same check. Call this method in an update method that
-   * may skip `apply`, so that the update method fails consistently.
+   * Throws if the replica cannot be updated, as `apply` does. Call it in update methods that sometimes skip `apply`, so
+   * that they throw in either case.
    * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
    */
   assertWritable(): void
@@ -90,9 +91,7 @@ export interface ReplicaContext<S> {
    * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
    */
   apply(delta: S): void
-  /**
-   * Stops waiting for a reusable writer id. The updates made so far get their final `writer` id and are sent to peers.
-   */
+  /** Sends the updates that are waiting for a reusable writer id. Their `writer` id becomes final. */
   publish(): void
 }
 
@@ -103,25 +102,25 @@ export interface CrdtHooks<S> {
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
   /**
-   * Returns the ids of the replicas in the state. After a sync, `onReplicaGone` is called for each id that does not
-   * belong to a member.
+   * Returns the ids of the replicas in the state. After a sync, `onReplicaGone` is called for each replica whose node
+   * is not a member.
    */
   knownReplicas?(): readonly string[]
   /**
-   * Called when this replica begins to close, and again whenever the list of successors changes. While the replica
-   * closes, only hooks can update it, and `onRemoteDelta` is still called. The replica finishes closing once
-   * `unconfirmed` returns nothing and a successor has confirmed all local updates, or when the time is up.
+   * Called when this replica begins to close, and again whenever `successors` changes. While the replica closes, only
+   * hooks can update it, and `onRemoteDelta` is still called. Closing ends once `unconfirmed` returns nothing and a
+   * successor has confirmed all local updates. It also ends on a timeout.
    *
-   * @param successors - The ids of the replicas that have responded since the closing began, and were not closing
-   *   themselves. Replicas in this node's region come first. The list is empty in the first call. A successor can begin
-   *   to close or crash at any time, and any successor may be the one that confirms.
+   * @param successors - The ids of the replicas that can take over. Each has responded since the closing began, and was
+   *   not closing itself. Replicas in this node's region come first. The list is empty in the first call. A successor
+   *   can close or crash at any time. Any successor may confirm the updates.
    */
   onClose?(successors: readonly string[]): void
   /**
-   * Lets a closing replica finish a protocol of several steps. This hook is called after `onClose`, after each message,
-   * and four times a second. While the hook returns a description, the replica stays open and exchanges updates with
-   * all peers, including closing peers. If the time runs out or no successor exists, the description is reported to the
-   * application.
+   * Keeps a closing replica open until the type's own handover protocol has finished. While this hook returns a
+   * description, the replica exchanges updates with all peers, including closing peers. The hook is called after
+   * `onClose`, after each message, and four times a second. If closing times out or no peer can take over, the
+   * description is reported to the application.
    *
    * @returns What has not been handed over yet, such as `'the rights to 40 units'`, or `undefined`.
    */
@@ -159,7 +158,7 @@ export function encodeSummary<S extends CrdtState<S>>(state: S): Uint8Array {
 
 /**
  * Decodes a state. Memory use is proportional to the input size, whatever lengths the input claims.
- * @param maxTimestampMs - The latest timestamp that is accepted. A higher timestamp might be impossible to overwrite.
+ * @param maxTimestampMs - The latest timestamp that is accepted, so that no write is too far ahead to overwrite.
  * @throws {DecodeError}
  */
 export function decodeState<S extends CrdtState<S>>(

@@ -7,16 +7,13 @@ import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
 const MAX_PATH_LENGTH = 64
-/**
- * The highest dot number that a replica uses for its own updates: 2^52. No replica makes this many updates, and the
- * number is well below the decoding limit of 2^53 - 1.
- */
+/** The highest update number that a replica uses under one id: 2^52, well below the decoding limit of 2^53 - 1. */
 const MAX_OWN_DOT = 0x10000000000000
 
 /**
- * The state shared by all observed-remove CRDTs: live entries, each tagged with the dot of the update that created it,
- * and a causal context of all observed dots. A dot that is in the context but has no entry was removed, so no
- * tombstones are needed.
+ * The state of all observed-remove CRDTs. Each entry is tagged with a dot: the id of the update that created it. The
+ * causal context lists all dots seen so far. A dot in the context without an entry was removed, so no tombstones are
+ * needed.
  *
  * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
  * flattened here into one store with paths.
@@ -52,10 +49,7 @@ export class DotStore implements WriterState<DotStore> {
     return dotsOfEntries(this.#tree.under(path))
   }
 
-  /**
-   * Returns the value of the counter at `path`: the sum of each writer's newest total. If a delta was lost, the store
-   * may also hold an outdated total until the next anti-entropy round.
-   */
+  /** Returns the value of the counter at `path`: the sum of each writer's newest total. */
   sumAt(path: Path): number {
     return sumOf(Array.from(newestOf(this.at(path)).values(), amountOf))
   }
@@ -116,8 +110,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Applies the known removals to `own`, and returns `own`. For each writer, only the dots up to that writer's latest
-   * dot in `own` are considered. This also fills the gaps in the causal context of `own`.
+   * Drops the entries of `own` that this store has since removed, and returns `own`. Also fills the gaps in the causal
+   * context of `own`.
    */
   compact(own: DotStore): DotStore {
     const span = new CausalContext()
@@ -193,10 +187,7 @@ export class DotStore implements WriterState<DotStore> {
     return sizeOfEntries(entries)
   }
 
-  /**
-   * Returns the id under which to record an update by `writer`. This is `writer` itself, unless a peer's delta has used
-   * up all sequence numbers of `writer`.
-   */
+  /** Returns `writer`, or a fallback id if a faulty peer has used up the writer's update numbers. */
   #usableId(writer: string): string {
     let id = writer
     while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
@@ -235,8 +226,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Yields the local entries that `other` has removed. If a dot has different entries in the two stores, its writer was
-   * faulty. The entry then counts as removed, so that replicas converge.
+   * Yields the local entries that `other` has removed. An entry also counts as removed if `other` has different content
+   * for the same dot. Only a faulty writer can cause that.
    */
   *#removedBy(other: DotStore): Generator<Entry> {
     for (const dot of other.context.size < this.#size ? other.context.dots() : this.entries()) {

@@ -1,6 +1,9 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
 
-/** Everything that one replica of an escrow counter publishes. Only that replica writes it, and always as a whole. */
+/**
+ * The published state of one replica of an escrow counter. Only that replica writes the account, and each write
+ * replaces all of it.
+ */
 export interface Account {
   /**
    * The account's version, which increases with every write. The id of a transfer, request or reserve is the version at
@@ -16,7 +19,7 @@ export interface Account {
   readonly isLeaving: boolean
   /** The units that the replica may spend now. */
   readonly balance: number
-  /** The unmet demand: the largest amount that the replica could not spend, minus the units that it has spent since. */
+  /** The largest amount that the replica has failed to spend. Later spending reduces it. */
   readonly demand: number
   /** Transfers that are not known to be complete, by recipient. */
   readonly sent: ReadonlyMap<string, Transfer>
@@ -31,15 +34,15 @@ export interface Account {
   readonly votes: ReadonlyMap<string, Vote>
 }
 
-/** A number of units that move between two replicas. For a given id, the amount only increases. */
+/** A transfer of units between two replicas. The amount may grow under the same id, but never shrinks. */
 export interface Transfer {
   readonly id: number
   readonly amount: number
 }
 
 /**
- * The part of a `Stock` replica's units that the replica may spend only if its witnesses consent. The totals in a
- * reserve never decrease.
+ * The units that a `Stock` replica may spend only if other replicas (its witnesses) consent. The totals in a reserve
+ * never decrease.
  */
 export interface Reserve {
   readonly id: number
@@ -62,8 +65,8 @@ export interface Vote {
 }
 
 /**
- * The special withdrawal limit that lets a reserve's owner withdraw everything. Once this limit is granted, no
- * successor can inherit the reserve.
+ * A withdrawal limit that lets the owner empty its reserve. Once the witnesses grant it, no other replica can inherit
+ * the reserve.
  */
 export const UNLIMITED: number = Number.MAX_SAFE_INTEGER
 
@@ -95,7 +98,7 @@ export function nextVersion({ version }: Account): number {
   return plus(version, 1)
 }
 
-/** Returns a copy of `map` in which `key` has the given value, or is absent if that is undefined. */
+/** Returns a copy of `map` with `key` set to `value`. An undefined value deletes the key. */
 export function withEntry<V>(map: ReadonlyMap<string, V>, key: string, value: V | undefined): ReadonlyMap<string, V> {
   const copy = new Map(map)
   if (value === undefined) copy.delete(key)
@@ -127,8 +130,8 @@ export function writeAccount(into: ByteWriter, account: Account): void {
 }
 
 /**
- * Reads a version or an incarnation. The largest accepted value grows by 32 per millisecond, so a replica can always
- * overtake a forged value (see docs/decisions/0015).
+ * Reads a version or an incarnation. The upper limit rises with the clock, so a replica can always write a higher
+ * number than a forged one (see docs/decisions/0015).
  */
 export function readCounter(from: ByteReader, label: string, min = 0): number {
   return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))

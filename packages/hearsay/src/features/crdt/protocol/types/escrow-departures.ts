@@ -7,14 +7,14 @@ import { withdraw } from './stock-reserve.ts'
 import { castVotes, isVoteNeeded } from './stock-votes.ts'
 
 /**
- * The amount added to an account's version when the account is reclaimed. The large step makes the new version win over
- * any unpublished writes by the stopped replica.
+ * The amount added to an account's version when the account is reclaimed. It is large, so that the result beats any
+ * unseen version from the stopped replica.
  */
 const RECLAIM_VERSION_STEP = 0x1_0000_0000
 
 /**
- * Records in `account` an offer to take the units of each leaving replica. A leaving replica sends its units only to a
- * replica that has offered, because the other replicas may have crashed.
+ * Records in `account` an offer to take the units of each leaving replica. The offer shows the leaving replica that the
+ * recipient has not crashed.
  */
 export function volunteer(ledger: EscrowLedger, account: Account): Account {
   const volunteersFor: string[] = []

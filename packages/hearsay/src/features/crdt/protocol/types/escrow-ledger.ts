@@ -14,12 +14,12 @@ import { ownerOf } from './ownership.ts'
 const HASH = new SipHash(new Uint8Array(16))
 const MAX_HASH = 0xffff_ffff_ffff
 
-/** The account that stands in for a removed replica. It is empty and cannot be replaced. */
+/** The placeholder account of a removed replica. It is empty, and no later version can replace it. */
 const REMOVED_ACCOUNT: Account = { ...NEW_ACCOUNT, version: Number.MAX_SAFE_INTEGER, isLeaving: true }
 
 /**
- * The state of the escrow counters: one account per replica. Merging keeps the later version of each account. The
- * account of a replica that has left is replaced by a tombstone, which is a 48-bit hash of the replica id.
+ * The state of the escrow counters: one account per replica. Merging keeps the later version of each account. After a
+ * replica has left, a tombstone (a 48-bit hash of its id) replaces its account.
  */
 export class EscrowLedger implements CrdtState<EscrowLedger> {
   readonly #accounts = new Map<string, Account>()
@@ -88,8 +88,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns, for each replica, one more than the highest incarnation in its account or in a suspicion. Strict mode uses
-   * these numbers to reject a suspicion whose incarnation is too high to refute.
+   * Returns the highest known incarnation of each replica, plus one. Strict mode uses it to reject a forged suspicion
+   * with an incarnation too high to refute.
    */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()
@@ -143,10 +143,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return ledger
   }
 
-  /**
-   * Returns whether `account` should replace the stored account. If the versions are equal, the encodings break the
-   * tie. A tie occurs only with a forged or reclaimed account.
-   */
+  /** Returns whether `account` should replace the stored account. Equal versions are ordered by their encoded bytes. */
   #lacks(replica: string, account: Account): boolean {
     const known = this.#accounts.get(replica)
     if (known === undefined) return !this.#isRemoved(replica)

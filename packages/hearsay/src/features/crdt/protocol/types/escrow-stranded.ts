@@ -13,11 +13,7 @@ export function stoppedReplicas(ledger: EscrowLedger, self: string): string[] {
   )
 }
 
-/**
- * Returns the number of units that cannot be sold because of each stopped replica. The number counts the replica's own
- * units and the units in transit to it. If a reserve is locked because its witnesses have stopped, the reserve's units
- * are divided among those witnesses.
- */
+/** Returns how many units each stopped replica blocks from being sold. See `Escrow.stranded` for what counts. */
 export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, number> {
   const stopped = new Set(stoppedReplicas(ledger, self))
   const units = new Map<string, number>()

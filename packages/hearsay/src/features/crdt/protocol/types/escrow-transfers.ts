@@ -45,14 +45,14 @@ export function completeTransfers(ledger: EscrowLedger, self: string, before: Ac
   return account
 }
 
-/** Returns the units that `sender` has sent and that are not known to be accepted yet. */
+/** Returns how many units `sender` has sent without seeing a receipt yet. */
 export function inTransit(ledger: EscrowLedger, sender: string): number {
   let sum = 0
   for (const to of ledger.get(sender).sent.keys()) sum += inTransitTo(ledger, sender, to)
   return sum
 }
 
-/** Returns the units that `sender` has sent to the replica `to` and that are not known to be accepted. */
+/** Returns how many units `sender` has sent to the replica `to` without seeing a receipt yet. */
 export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
   const transfer = ledger.get(sender).sent.get(to)
   return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))

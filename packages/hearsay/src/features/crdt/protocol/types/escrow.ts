@@ -51,9 +51,9 @@ interface Totals {
 /**
  * Base class of the escrow counters, which never drop below zero although replicas decrement them without coordination.
  *
- * Adding units gives a replica the right to spend that many units. A replica that runs short requests rights from the
- * largest holder, which transfers half the difference between their balances, or the shortfall if that is larger. A
- * replica that closes hands its rights over to a replica that stays open.
+ * Adding units gives a replica the right to spend that many units. When a replica runs short, it requests rights from
+ * the largest holder. The holder transfers half the difference between their balances, or the missing amount if that is
+ * larger. A closing replica hands its rights to an open replica.
  */
 export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   protected readonly context: ReplicaContext<EscrowLedger>
@@ -71,8 +71,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * The total remaining across all replicas, according to the local state. While rights move between other replicas,
-   * the total may briefly count those rights twice or omit them.
+   * The units left across all replicas, as far as this replica knows. While other replicas transfer units, the total
+   * may briefly count those units twice or omit them.
    */
   get value(): number {
     return this.#totals.value
@@ -85,8 +85,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * The replicas that appear to have stopped without completing a handover, leaving units that cannot be sold. They may
-   * only be partitioned. The counter's `value` still includes the stranded units; see {@link reclaim}.
+   * The replicas that seem to have stopped without handing over their units. These units cannot be sold, but still
+   * count in `value`; see {@link reclaim}. A listed replica may only be partitioned.
    *
    * `rights` counts a replica's own units and the units in transit to it. If a `Stock` reserve is locked because too
    * many witnesses have stopped, its units are divided among those witnesses.
@@ -111,9 +111,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Spends `amount` units. If too few are available, spends nothing and requests more rights from this replica's
-   * witnesses or from another replica. The `reason` of a rejection says whether to retry. The handle's `take()` waits
-   * and retries for you.
+   * Spends `amount` units. If too few are available, it spends nothing and requests more from other replicas. The
+   * `reason` of a rejection says whether to retry. `ReplicatedValue.take()` waits and retries for you.
    * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
@@ -140,8 +139,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Takes over the rights of replicas that have stopped for good, and removes their accounts. If `replicas` lists every
-   * replica in {@link stranded}, the accounts of stopped replicas without rights are removed too.
+   * Takes over the rights of replicas that have stopped for good, and removes their accounts. If you pass every replica
+   * in {@link stranded}, it also removes the empty accounts of other stopped replicas.
    *
    * **This is the only operation that can oversell.** Units are sold twice in three cases. First, a reclaimed replica
    * is still running. Second, this replica lacks some of a reclaimed replica's sales, for example after a restore from
@@ -287,7 +286,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     this.context.apply(delta)
   }
 
-  /** Performs all pending protocol steps in one write. The first write announces this replica to the others. */
+  /** Performs all pending steps of the escrow protocol in one write to this replica's account. */
   #respond(current = this.#account): void {
     const { state, replica: self } = this.context
     const incarnation = plus(state.suspectedIncarnation(self), 1)

@@ -12,7 +12,7 @@ const HASH = new SipHash(encodeUtf8('hearsay.distinct'))
 const RANK_BITS = 52
 
 /**
- * Estimates the number of distinct values added across all replicas in 4 KiB, with a standard error of 1.04/√4096 =
+ * Estimates how many distinct values all replicas have added. It uses 4 KiB, and its standard error is 1.04/√4096 =
  * 1.6%.
  *
  * Sources: Flajolet, Fusy, Gandouet, Meunier, "HyperLogLog", AofA 2007, with 64-bit hashes; Ertl, "New cardinality

@@ -8,7 +8,8 @@ import type { Entry } from './path-tree.ts'
 export type StampedValue = readonly [wallMs: number, logical: number, node: number, value?: PlainValue]
 
 /**
- * The state of an `LwwMap`: a dot store with a {@link StampedValue} for each write that no later write has observed.
+ * The state of an `LwwMap`: a dot store with one {@link StampedValue} per write. Concurrent writes to a key are all
+ * kept.
  */
 export class LwwMapState extends DotStore {
   /** The latest timestamp in the state. Set only if the state was decoded from bytes. */
@@ -37,8 +38,8 @@ export class LwwMapState extends DotStore {
 }
 
 /**
- * Returns the winning write to a key. The latest write wins; on a tie, a value wins over a deletion, and then the
- * larger value wins.
+ * Returns the latest write to a key. If timestamps tie, a value beats a deletion, and a larger value beats a smaller
+ * value.
  */
 export function winnerOf(state: DotStore, key: string): StampedValue | undefined {
   const writes = state.at([key]).map(({ value }) => value as StampedValue)

@@ -5,8 +5,8 @@ import { LwwMapState, stampOf, winnerOf } from './lww-map-state.ts'
 import { checkKey } from './names.ts'
 
 /**
- * The total size of the newest tombstones that a sweep keeps, in bytes. A sweep runs each time this many bytes of new
- * tombstones have been written.
+ * How many bytes of the newest tombstones are kept. A replica sweeps the rest whenever it has written this many bytes
+ * of tombstones.
  */
 const KEPT_TOMBSTONE_BYTES = 131_072
 /** The size of a tombstone, without its key. */
@@ -16,8 +16,8 @@ const UNSWEPT_BYTES = new WeakMap<DotStore, number>()
 
 /**
  * A last-writer-wins map, ordered by hybrid logical clocks. A deleted value never reappears, and eventually takes no
- * space. The latest few thousand deletions keep a tombstone, so they also win over concurrent writes with older
- * timestamps.
+ * space. A recent deletion also beats concurrent writes with older timestamps. This holds for the latest few thousand
+ * deletions, which keep a tombstone.
  *
  * @example
  * const flags = node.crdt('flags', LwwMap).value
@@ -76,8 +76,8 @@ export class LwwMap {
   }
 
   /**
-   * Removes the oldest tombstones, and the writes that they override. The resulting delta also repeats all earlier
-   * removals, so that an old value cannot reappear on a replica that missed a removal.
+   * Removes the oldest tombstones. The delta also repeats all earlier removals. Otherwise, a replica that missed a
+   * removal would show the old value once the tombstone is gone.
    */
   #sweep(): void {
     const { state } = this.#context

@@ -36,9 +36,9 @@ export class MvRegister {
   }
 
   /**
-   * The causal context of `values`, to pass to {@link set}. For a standalone register, the context covers the whole
-   * history. For a register inside a map, the context covers only the current values, because the map's history
-   * includes other keys.
+   * Identifies the writes that this replica has seen (the causal context). Pass it to {@link set} to replace those
+   * writes. For a standalone register, it covers all past writes. For a register inside a map, it covers only the
+   * current values.
    */
   get seen(): CausalContext {
     this.#context.publish() // the caller keeps the dots, so they must be final

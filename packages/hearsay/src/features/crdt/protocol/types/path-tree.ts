@@ -8,10 +8,7 @@ export type Path = readonly PlainValue[]
 export interface Entry extends Dot {
   readonly path: Path
   readonly value: PlainValue
-  /**
-   * Marks the entry as a counter's total, for `DotStore.rebase`. The flag is not encoded, because only local entries
-   * are rebased.
-   */
+  /** True if the entry holds a counter's total. Only `DotStore.rebase` reads this flag, and it is not sent to peers. */
   readonly isTotal?: true
 }
 

@@ -44,7 +44,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
    * encode} instead.
    */
   readonly state: S
-  /** Always true, because a standalone replica does not sync. Only the handles from `node.crdt()` track syncing. */
+  /** Always true, because a standalone replica has no first sync to wait for. */
   readonly isSynced = true
   readonly writerIds: WriterIds<S>
   /** The CRDT object that the application reads and updates. */
@@ -112,8 +112,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
 
   /**
    * Merges an encoded delta or full state. Returns whether the state changed.
-   * @param isBestEffort - If true, the costly exact size check is skipped, so a delta may be refused when the state is
-   *   near its size limit.
+   * @param isBestEffort - If true, the size is only estimated. Near the size limit, a delta that fits may be refused.
    * @throws {DecodeError}
    * @throws {HearsayError} `ERR_TOO_LARGE` if the merged state would exceed 32 MiB.
    */
@@ -133,7 +132,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     return true
   }
 
-  /** Returns the summary from which a peer computes the delta that this replica lacks. */
+  /** Returns a summary of the state. A peer uses it to compute the updates that this replica lacks. */
   summary(): Uint8Array {
     return encodeSummary(this.writerIds.shared)
   }

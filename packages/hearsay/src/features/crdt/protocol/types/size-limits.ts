@@ -4,13 +4,13 @@ import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from 
 /** The content size limit for local updates, in bytes. */
 const MAX_CONTENT_BYTES = 8 * 1024 * 1024
 /**
- * The limit on a state's encoded size when peers' updates are merged, in bytes. It is higher than the limit for local
- * updates, because concurrent updates add up.
+ * The maximum encoded size of a state after merging a peer's updates, in bytes. It exceeds the limit for local updates,
+ * because concurrent updates add up.
  */
 export const MAX_STATE_BYTES: number = 4 * MAX_CONTENT_BYTES
 /**
- * How many bytes of deltas must arrive before a state near {@link MAX_STATE_BYTES} is measured again. Measuring encodes
- * the whole state.
+ * Near {@link MAX_STATE_BYTES}, the state's size is measured only once per this many bytes of deltas. Measuring is
+ * expensive.
  */
 const MEASURE_INTERVAL_BYTES = 1024 * 1024
 
@@ -93,10 +93,7 @@ export class SizeLimits<S extends CrdtState<S>> {
     this.#hasShrunk = false
   }
 
-  /**
-   * Returns the larger of two sizes after a merge of `delta`: the encoded state's size and its summary's size. The
-   * state and the summary must each fit in a message.
-   */
+  /** Returns the size that the encoded state or its summary would have after merging `delta`, whichever is larger. */
   #mergedBytes(delta: S): number {
     const copy = new this.#State()
     copy.merge(this.#state)

@@ -2,10 +2,10 @@ import { type Account, MAX_WITNESSES, nextVersion, plus, type Reserve, UNLIMITED
 import type { EscrowLedger } from './escrow-ledger.ts'
 import { Tally } from './stock-votes.ts'
 
-/** The fraction of a replica's stock that is ready to sell. A crash can lose only this part; the rest is reserved. */
+/** The fraction of a replica's units that it can sell at once. The rest is in its reserve, which survives a crash. */
 const BALANCE_FRACTION = 1 / 4
 
-/** Returns the units in a replica's reserve that no successor has taken. */
+/** Returns the units left in a replica's reserve. Units that another replica has inherited do not count. */
 export function reserved(ledger: EscrowLedger, owner: string): number {
   const { reserve } = ledger.get(owner)
   return reserve === undefined ? 0 : remainder(reserve, new Tally(ledger, owner, reserve).inherited)
@@ -51,8 +51,8 @@ export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Ac
 }
 
 /**
- * Returns whether the reserve's witnesses should be replaced. Replacing them requires dissolving the reserve. If too
- * few witnesses are reachable for that, returns false, because a failed attempt would waste their votes.
+ * Returns whether to replace the reserve's witnesses. Returns false if too few witnesses can vote to dissolve the
+ * reserve, because trying would waste their votes.
  */
 function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
   const { witnesses } = reserve
@@ -76,7 +76,7 @@ function deposit(ledger: EscrowLedger, owner: string, account: Account, excess: 
   return { ...account, balance: account.balance - (deposited - reserve.deposited), reserve: { ...reserve, deposited } }
 }
 
-/** Picks the active replicas that follow `owner` on the ring of ids, which spreads the load evenly. */
+/** Picks the witnesses for a reserve: the active replicas that follow `owner` in id order, wrapping around. */
 function chooseWitnesses(ledger: EscrowLedger, owner: string): string[] {
   return [...ledger.accounts.keys()]
     .filter((replica) => replica !== owner && ledger.isActive(replica))

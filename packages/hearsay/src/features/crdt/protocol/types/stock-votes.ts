@@ -20,7 +20,7 @@ export class Tally {
     return grants[(witnesses.length - 1) >> 1] as number
   }
 
-  /** The units that a successor has taken, or undefined if none has. */
+  /** The units that a successor has inherited from the reserve. Undefined if the reserve has not been inherited. */
   get inherited(): number | undefined {
     return this.#reserve.witnesses.map((witness) => this.voteOf(witness)?.inherited).find((n) => n !== undefined)
   }
@@ -35,7 +35,7 @@ export class Tally {
     return vote?.reserve === this.#reserve.id ? vote : undefined
   }
 
-  /** Returns whether a witness is active, and has neither voted for a successor nor granted everything. */
+  /** Returns whether a witness can still vote for a successor to the reserve's owner. */
   canVote(witness: string): boolean {
     const { granted, successor } = this.voteOf(witness) ?? {}
     return this.#ledger.isActive(witness) && granted !== UNLIMITED && successor === undefined
@@ -50,10 +50,7 @@ export class Tally {
     return limit === undefined ? undefined : Math.max(0, deposited - limit)
   }
 
-  /**
-   * Returns the total that `witness` allows the owner to withdraw. The total is unlimited if the witness's vote can no
-   * longer elect a successor.
-   */
+  /** Returns the total that `witness` allows the owner to withdraw from the reserve. */
   grantOf(witness: string): number {
     const choice = this.#choiceOf(witness)
     const { successor, granted } = this.voteOf(choice) ?? {}
@@ -62,8 +59,8 @@ export class Tally {
   }
 
   /**
-   * Returns the candidate that a witness's vote counts for. If a candidate has withdrawn in favor of another candidate,
-   * the vote passes on to that candidate. Returns `witness` if the witness has not voted.
+   * Returns the candidate that gets a witness's vote. A candidate that votes for another candidate passes its votes on.
+   * Returns `witness` if the witness has not voted.
    */
   #choiceOf(witness: string): string {
     let choice = witness
@@ -72,7 +69,10 @@ export class Tally {
   }
 }
 
-/** Acts as a witness: grants withdrawals, votes for the successor of a stopped replica, and inherits if elected. */
+/**
+ * Updates this replica's votes on other replicas' reserves. If it is elected successor of a stopped replica, it
+ * inherits that replica's reserve.
+ */
 export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [owner, vote] of account.votes) {

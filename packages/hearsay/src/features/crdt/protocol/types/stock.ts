@@ -9,9 +9,9 @@ import { castVotes } from './stock-votes.ts'
  * An escrow counter that is never oversold and recovers most of a crashed replica's rights.
  *
  * A replica keeps at most a quarter of its rights available. The rest is a reserve, guarded by two to five other
- * replicas (witnesses). A withdrawal needs grants from at least half of the witnesses. When the replica stops, a
- * majority of the witnesses elect a successor, which inherits the part of the reserve that they have not granted. With
- * fewer than two other replicas there is no reserve, and a `Stock` behaves like a `BoundedCounter`.
+ * replicas (witnesses). At least half of the witnesses must approve each withdrawal. When the replica stops, a majority
+ * of the witnesses elect a successor. The successor inherits the reserve, minus the approved withdrawals. With fewer
+ * than two other replicas there is no reserve, and a `Stock` behaves like a `BoundedCounter`.
  *
  * @example
  * const tickets = node.crdt('tickets', Stock).value

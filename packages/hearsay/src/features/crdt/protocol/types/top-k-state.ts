@@ -129,10 +129,7 @@ export function sumCounters(all: Iterable<ItemCounters>): (CountEstimate & { rea
     .sort((a, b) => b.count - a.count || (a.item < b.item ? -1 : 1))
 }
 
-/**
- * Returns the count estimate for an item that has no counter. If some counters are unused, the item's count is zero.
- * Otherwise it is at most the count of the rarest listed item.
- */
+/** Returns the count estimate for an item that has no counter. The estimate is zero unless all counters are in use. */
 export function unlistedEstimate(items: ReadonlyMap<string, CountEstimate>): CountEstimate {
   if (items.size < CAPACITY) return { count: 0, error: 0 }
   const count = items.get(rarestOf(items))?.count ?? 0

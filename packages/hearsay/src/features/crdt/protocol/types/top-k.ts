@@ -57,10 +57,7 @@ export class TopK {
   }
 }
 
-/**
- * Counts an item with the Space-Saving algorithm. If all counters are in use, a new item replaces the rarest item,
- * whose count becomes the new item's error.
- */
+/** Counts an item with the Space-Saving algorithm. If all counters are in use, a new item replaces the rarest item. */
 function addToCounters({ total, items }: ItemCounters, item: string, times: number): ItemCounters {
   const counts = new Map(items)
   const known = counts.get(item) ?? unlistedEstimate(items)

@@ -2,8 +2,8 @@ import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
 /**
- * The maximum number of earlier replica ids of this node that are remembered. They are needed because a writer id may
- * still be in transit to an earlier replica.
+ * How many of this node's earlier replica ids are remembered. A peer may still transfer a writer id to one of those
+ * replicas.
  */
 const MAX_PREDECESSORS = 64
 
@@ -35,8 +35,8 @@ interface Draft<S> {
  * Lets a replica continue under the writer id of a closed replica, so that the state does not grow with restarts.
  *
  * An id has one holder at a time, and only the holder transfers it. Until a replica has an id, its updates form a local
- * draft that no peer can see. The draft is then either rebased onto a reused id, or published under a new id. The
- * README in this folder explains why this is exact.
+ * draft that no peer can see. The draft is then sent under a reused id or a new id. The README in this folder explains
+ * why no update is lost or counted twice.
  */
 export class WriterIds<S extends CrdtState<S>> {
   readonly #owner: WriterIdsOwner<S>
@@ -44,10 +44,7 @@ export class WriterIds<S extends CrdtState<S>> {
   readonly #state: WriterState<S> | undefined
   /** The writer id that this replica creates if it cannot reuse an id. The draft is written under this id. */
   #newId: string
-  /**
-   * This replica's id, and the ids of the replicas that it replaced. This replica may use any spare writer id that they
-   * hold.
-   */
+  /** This replica's id and the ids of its predecessors on this node. This replica may use their spare writer ids. */
   #holders: readonly string[]
   #id: string | undefined
   #draft: Draft<S> | undefined
@@ -163,8 +160,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Takes over the writer ids and unsent updates of `previous`, which must not be updated again. Call it after merging
-   * the state of `previous`, and before this replica's first update.
+   * Takes over the writer ids and unsent updates of `previous`. Merge the state of `previous` first, and call this
+   * before the first local update. Never update `previous` afterward.
    */
   inherit(previous: WriterIds<S>): void {
     const [id, draft] = [previous.#id, previous.#draft]
@@ -183,18 +180,15 @@ export class WriterIds<S extends CrdtState<S>> {
     return !transfers.merge(delta)
   }
 
-  /**
-   * Returns whether a delta needs a writer id. A removal does not need an id, nor does a type that writes under its
-   * replica id.
-   */
+  /** Returns whether a delta must wait for a writer id. Removals never have to wait. */
   #needsId(delta: S): boolean {
     if (this.#state === undefined || this.#id !== undefined) return false
     return isWriterState(delta) && delta.progressOf(this.#newId) > 0
   }
 
   /**
-   * Moves the waiting updates to one of this replica's spare writer ids. A spare id is usable only once the replica has
-   * received all earlier updates made under that id.
+   * Moves the unsent updates to a spare writer id. The replica must first have received all earlier updates made under
+   * that id.
    */
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]
@@ -221,7 +215,9 @@ export class WriterIds<S extends CrdtState<S>> {
     this.#owner.onDelta?.(delta)
   }
 
-  /** Returns the spare writer ids held by `holders`. Skips any id whose generation was forged too high to increment. */
+  /**
+   * Returns the spare writer ids of the replicas in `holders`. Skips an id if its generation is too high to increment.
+   */
   #spares(holders = this.#holders): (readonly [id: string, transfer: WriterTransfer])[] {
     return [...(this.#state?.writers.entries() ?? [])].filter(
       ([, { holder, generation }]) => holders.includes(holder) && generation < Number.MAX_SAFE_INTEGER,

@@ -5,12 +5,9 @@ import type { CrdtState } from './crdt.ts'
 export interface WriterTransfer {
   /** The number of times that the id has been transferred. Only the current holder may increment it. */
   readonly generation: number
-  /** The replica that holds the id as a spare, or the empty string if the id is in use. */
+  /** The replica that may reuse this writer id. Empty while a replica is writing under the id. */
   readonly holder: string
-  /**
-   * The progress that a replica's state must reach before the replica may write under this id. See {@link
-   * WriterState.progressOf}.
-   */
+  /** A replica may reuse this writer id only once {@link WriterState.progressOf} has reached this number. */
   readonly progress: number
 }
 
@@ -18,13 +15,13 @@ export interface WriterTransfer {
 export interface WriterState<Self> extends CrdtState<Self> {
   readonly writers: WriterTable
   /**
-   * Returns a number that grows with each update by `writer`. If a state lacks any of the writer's updates, its number
-   * is lower than that of a complete state.
+   * Returns a number that grows with each update by `writer`. The number must be lower if any of those updates is
+   * missing.
    */
   progressOf(writer: string): number
   /**
-   * Returns a delta that repeats the updates of writer `from` as new updates of writer `to`, or undefined if they do
-   * not fit.
+   * Returns a delta that repeats the updates of writer `from` under writer `to`. Returns undefined if a count of `to`
+   * would overflow.
    */
   rebase(from: string, to: string): Self | undefined
   /**

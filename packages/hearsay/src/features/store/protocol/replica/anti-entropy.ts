@@ -16,29 +16,30 @@ import type { RemoteRegions } from './regions.ts'
  */
 const SUMMARY_TIMEOUT_MS = 4000
 const PAGE_TIMEOUT_MS = 60_000
-/** If the running comparisons have had no response for this long, the next comparison starts in parallel. */
+/** How long the running comparisons may go without a response before another comparison starts in parallel. */
 const STALLED_MS = 1500
-/** A comparison that takes longer than this is assumed to be working on a backlog. */
+/** If a comparison takes longer than this, the replica is assumed to be far behind its peer. */
 const BACKLOG_MS = 5000
 /** How often this node requests a peer's deletion history and clock. */
 const HISTORY_INTERVAL_MS = 30_000
-/** A region's coordinator runs one comparison with another region in this many anti-entropy periods. */
+/** How often a region's coordinator compares with another region, in anti-entropy periods. */
 const COORDINATOR_PERIODS = 3
 /**
- * In case the coordinator fails, the other nodes of a region also compare with other regions. Together, they average
- * one comparison in this many anti-entropy periods.
+ * The interval between fallback comparisons with other regions, in anti-entropy periods. The ordinary nodes of a region
+ * take turns at random, in case the coordinator has failed.
  */
 const BACKUP_PERIODS = 30
 /** The maximum number of callbacks that wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
 /**
- * After this replica has rejected a peer's records, it waits this long before comparing with that peer again. Each
- * comparison would refetch the rejected records.
+ * How long to avoid comparing with a peer after rejecting its records. Each comparison would fetch the same records
+ * again.
  */
 const REJECTION_BACKOFF_MS = 15_000
 /**
- * A page is merged in steps of this many records. Small steps let the next garbage collection free the decoded records.
+ * How many records are merged at a time. Small batches keep the decoded records short-lived, which helps the garbage
+ * collector.
  */
 const MERGE_RECORDS = 256
 
@@ -129,11 +130,7 @@ export class StoreAntiEntropy {
     return this.#fetched
   }
 
-  /**
-   * Returns whether this replica may lack records that a peer had before `time`. The result is true until a comparison
-   * has both started after `time` and completed. It is also true while a backlog is being fetched, and after records
-   * were rejected.
-   */
+  /** Returns whether this replica may lack records that a peer had before `time`. */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
     if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true
@@ -144,8 +141,8 @@ export class StoreAntiEntropy {
   }
 
   /**
-   * Starts a comparison with a peer. If one is already running, the new comparison follows it, because the running one
-   * may miss recent writes.
+   * Starts a comparison with a peer. A running comparison may miss recent writes, so it is not reused: the new
+   * comparison starts after it.
    */
   compareWith(peer: PeerId, callback: OnCompared, listsKeys = false): void {
     const requests = this.#queued.get(peer) ?? { callbacks: [], listsKeys }
@@ -258,9 +255,7 @@ export class StoreAntiEntropy {
     this.#continue(running)
   }
 
-  /**
-   * Handles a page of records. It requests the next page before merging, so that the peer reads while this node writes.
-   */
+  /** Merges a page of records. It requests the next page first, so that the peer and this node work in parallel. */
   #onPage(running: Running, { records }: RecordPage): void {
     const { exchange } = running
     let isMerged = false

@@ -4,7 +4,10 @@ import type { StoreMessage } from './messages.ts'
 import type { StoreOptions } from './options.ts'
 import type { RemoteRegions } from './regions.ts'
 
-/** The minimum token bucket level that each kind of traffic needs. A lower minimum means a higher priority. */
+/**
+ * The bandwidth budget that must be left for each kind of traffic to be sent, in seconds of bandwidth. A lower value
+ * means a higher priority.
+ */
 export const MIN_LEVELS = { urgentPush: -1, repair: 0, push: 0.25 } as const
 
 /** The largest page of records. It takes about 20 ms to merge. */
@@ -43,7 +46,7 @@ export class Bandwidth {
     return Math.min(MAX_PAGE_BYTES, Math.min(perSecond, this.#total.perSecond) / 4)
   }
 
-  /** Sends a message whatever the budget, and returns its size in bytes. */
+  /** Sends a message even if the bandwidth budget is used up. Returns the message's size in bytes. */
   send(to: PeerId, message: StoreMessage, size: number = this.#env.sizeOf(message)): number {
     const now = this.#env.now()
     this.#total.take(size, now)

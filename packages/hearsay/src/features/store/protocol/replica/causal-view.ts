@@ -23,10 +23,7 @@ export interface CausalViewOptions {
   readonly wallMs: () => number
   /** Dependencies older than this many milliseconds count as satisfied. */
   readonly causalMs: number
-  /**
-   * If a dependency's timestamp is more than this far in the future, the dependency counts as satisfied. Waiting for it
-   * to expire would take too long.
-   */
+  /** A dependency counts as satisfied if its timestamp is more than this many milliseconds in the future. */
   readonly maxClockSkewMs: number
 }
 
@@ -41,7 +38,7 @@ export class CausalView {
   readonly #hidden = new Map<string, HiddenRecord>()
   /** Maps the key of a missing dependency to the keys of the hidden records that wait for it. */
   readonly #waiting = new Map<string, Set<string>>()
-  /** The latest write known to be visible, per key and clock. A dependency that was satisfied once stays satisfied. */
+  /** A cache of satisfied dependencies: the latest write known to be visible, per key and clock. */
   readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
   /** The keys of loaded records whose dependencies have not been checked yet. Undefined once loading has finished. */
   #unchecked: Set<string> | undefined = new Set()
@@ -97,10 +94,9 @@ export class CausalView {
   }
 
   /**
-   * Returns the dependencies that a new write must list in order to depend on the given version. If that version
-   * expires within `causalMs`, the result also includes the version's own dependencies.
-   * @param keepsAll - Whether the key keeps all concurrent values, in which case a later write cannot stand in for this
-   *   write.
+   * Returns the dependencies that make a new write depend on the given version. If the version expires within
+   * `causalMs`, its own dependencies are included.
+   * @param keepsAll - Whether the key keeps all concurrent values. If so, the dependency is exact (see `isExact`).
    */
   dependenciesOn(
     key: string,

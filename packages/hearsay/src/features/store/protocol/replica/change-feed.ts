@@ -8,7 +8,7 @@ interface Watcher {
   readonly onChange: OnKeyChange
 }
 
-/** The number of versions available to one process. The higher bits of a version hold a random per-process prefix. */
+/** The size of the range of version numbers that one process uses. Each process picks its range at random. */
 const MAX_CHANGES = 0x1000000000
 /** The number of recent changes that are remembered, so that a watcher can resume. */
 const LOG_SIZE = 16_384
@@ -21,7 +21,7 @@ export class ChangeFeed {
   readonly #first: number
   #count = 0
 
-  /** @param random - Picks this process's version prefix, which tells its versions from those of other processes. */
+  /** @param random - Picks this process's range of version numbers, so that foreign versions can be detected. */
   constructor(random: () => number) {
     this.#first = (1 + randomInt(random, 0x1fff0)) * MAX_CHANGES
   }

@@ -1,6 +1,6 @@
 import { ByteReader, type ByteWriter, DecodeError, murmur3, wordAt } from 'hearsay-common'
 
-/** Every row that a store writes ends with a checksum of this size. */
+/** The size of the checksum at the end of every stored value. */
 export const CHECKSUM_BYTES = 8
 
 const hash = new Int32Array(2)

@@ -24,15 +24,9 @@ export interface StoreComparison {
   readonly missingRemotely: number
 }
 
-/**
- * The latest comparison with a peer whose replica keeps differing. Every comparison since `sinceMs` has found
- * differences.
- */
+/** The latest comparison with a peer whose replica has differed in every comparison since `sinceMs`. */
 export interface Divergence extends StoreComparison {
-  /**
-   * Every comparison since this time has found differences. It is the start of the first such comparison, in
-   * milliseconds since the Unix epoch.
-   */
+  /** When the current run of differing comparisons started, in milliseconds since the Unix epoch. */
   readonly sinceMs: number
 }
 

@@ -34,7 +34,9 @@ class ClockVector {
     return true
   }
 
-  /** Returns this vector's earliest time, considering only the clocks on which it is behind `other`. */
+  /**
+   * Finds the clocks for which this vector is behind `other`, and returns the earliest of this vector's times for them.
+   */
   earliestBehind(other: ClockVector): number {
     let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
     for (const [clock, timeMs] of other.#times)
@@ -78,10 +80,7 @@ class ClockVector {
   }
 }
 
-/**
- * One of the parts of the deletion history, settled or recent, as it is stored and sent. It consists of a clock vector
- * and a time.
- */
+/** A set of entries in the deletion history. See `#settled` and `#recent` in {@link DeletionHistory}. */
 interface HistoryPart {
   readonly replaced: ClockVector
   timeMs: number
@@ -101,19 +100,18 @@ export interface EncodedHistory {
  * record for an unknown key, the record counts as possibly deleted if two conditions hold: the history covers it, and a
  * newer tombstone has been purged.
  *
- * A replica that is catching up may learn that a write was replaced before it has received older writes that are still
- * valid. New entries therefore take effect only after {@link settle} has been called twice. Until then, their
- * tombstones are not purged.
+ * An entry also covers all earlier writes of its clock. A replica that is still fetching those writes would reject them
+ * as deleted. New entries therefore take effect only after two calls of {@link settle}.
  */
 export class DeletionHistory {
   readonly #tombstoneMs: number
   /** Whether the store is in strict mode. The history is then disabled, because a peer's entries cannot be verified. */
   readonly #isStrict: boolean
-  /** The entries that have taken effect. Their `timeMs` is just after the timestamp of the latest purged tombstone. */
+  /** The history entries that are in effect. `timeMs` is 1 ms after the timestamp of the newest purged tombstone. */
   readonly #settled: HistoryPart
   /**
-   * The entries that have not taken effect yet, in two generations, oldest first. A generation's `timeMs` is the time
-   * of its earliest overwrite or deletion.
+   * The history entries that are not in effect yet, as two batches, oldest first. `timeMs` is the time of a batch's
+   * earliest overwrite or deletion.
    */
   #recent: readonly [HistoryPart, HistoryPart]
   #isSettledDirty = false
@@ -132,8 +130,7 @@ export class DeletionHistory {
   }
 
   /**
-   * Adds to the history the values of `loser` that `winner` has replaced. A value is skipped if it expires before its
-   * tombstone would be purged.
+   * Records the values of `loser` that `winner` has replaced. Values with a TTL of at most `tombstoneMs` are skipped.
    */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {
     const newest = this.#recent[1]
@@ -149,16 +146,14 @@ export class DeletionHistory {
   }
 
   /**
-   * Returns whether a tombstone may be purged. The settled history must first cover every write that the tombstone
-   * replaced.
+   * Returns whether a tombstone may be purged. It must stay until the history entries for its deletion have taken
+   * effect.
    */
   mayPurge(tombstone: StoreRecord): boolean {
     return latestStamp(tombstone).wallMs < Math.min(this.#recent[0].timeMs, this.#recent[1].timeMs)
   }
 
-  /**
-   * Records that a tombstone was purged, although another replica may still hold a value that the tombstone replaced.
-   */
+  /** Records that a tombstone was purged. */
   onPurged(tombstone: StoreRecord): void {
     const { wallMs } = latestStamp(tombstone)
     if (wallMs < this.#settled.timeMs) return
@@ -167,10 +162,10 @@ export class DeletionHistory {
   }
 
   /**
-   * Returns whether `version`, which this replica lacks, may have been deleted by a tombstone that has since been
-   * purged.
-   * @param hasKey - Whether this replica has a record of the key. If not, the result is also true when the history
-   *   covers the write that created the key.
+   * Returns whether a version may have been deleted by a tombstone that is now purged. Call it only for versions that
+   * this replica lacks.
+   * @param hasKey - Whether this replica has a record of the key. If false, the write that created the key is
+   *   checked too.
    */
   mayBeDeleted(version: Version, hasKey = false): boolean {
     const { stamp, origin } = version
@@ -206,7 +201,7 @@ export class DeletionHistory {
     return theirs !== undefined
   }
 
-  /** Adds a peer's settled entries. Call it only once this replica has every record that the peer had. */
+  /** Adds the history entries that are in effect on a peer. Call it only after fetching all of the peer's records. */
   mergeSettled({ settled }: EncodedHistory): boolean {
     if (this.#isStrict) return true
     const theirs = decodePart(settled)

@@ -9,20 +9,20 @@ import {
 /** Maximum number of dependencies in a record or token, about 30 KB. Most have one to three. */
 export const MAX_DEPENDENCIES = 1000
 
-/** A causal dependency: a write that a session had read or made before its next write. */
+/** A write that must be visible before another write becomes visible. It is identified by its key and timestamp. */
 export interface CausalDependency {
   readonly key: string
   readonly stamp: HybridTimestamp
   /** When the dependency expires, in milliseconds since the Unix epoch, or Infinity. */
   readonly untilMs: number
   /**
-   * Whether the dependency needs a record that has observed this exact write. If false, any later write to the key
-   * satisfies the dependency, which is safe when this write has no dependencies of its own.
+   * If true, the key's record must contain this write, or a write made with knowledge of it. If false, any later write
+   * to the key also satisfies the dependency.
    */
   readonly isExact: boolean
 }
 
-/** Sorts and deduplicates dependencies. For each key and clock, the latest write implies all earlier ones. */
+/** Sorts dependencies, and keeps only the latest one for each key and clock. */
 export function distinctDependencies(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
   const latest = new Map<string, CausalDependency>()
   for (const dependency of dependencies) {

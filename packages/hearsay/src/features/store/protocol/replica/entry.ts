@@ -40,7 +40,7 @@ export interface WriteCallbacks {
   readonly replication?: Replication | undefined
 }
 
-/** The settings for waiting until peers have durably stored a write. A newer version of the same keys also counts. */
+/** The settings for waiting until peers have durably stored a write, or a newer write to the same keys. */
 export interface Replication {
   /** The number of peers that must store the write. */
   readonly others: number

@@ -1,10 +1,7 @@
 import type { PeerId } from '../../../../core/env.ts'
 import type { LayerEvent } from '../../../../core/event.ts'
 
-/**
- * Emitted when the replica rejects a message, a received record or a stored record. A valid copy of the record is
- * fetched if a peer has one.
- */
+/** Emitted when the replica rejects a message or a record. The record may come from a peer or from local storage. */
 export interface StoreRejectedEvent extends LayerEvent {
   readonly type: 'store-rejected'
   /** The sender, or this node if its own storage is corrupt. */

@@ -39,10 +39,9 @@ export interface ExchangeOptions {
 }
 
 /**
- * The initiating side of one comparison with a peer. It fetches the records that this replica lacks, by range-based set
- * reconciliation (Meyer, "Range-Based Set Reconciliation", SRDS 2023). If the two replicas have different fingerprints
- * for a key range, the range is divided until each part has few local records. This replica then sends the ids of those
- * records, and the peer replies with every record that is not listed, page by page.
+ * The initiating side of one comparison with a peer. It fetches the records that this replica lacks. Key ranges whose
+ * fingerprints differ are split until they are small. This replica then lists its record ids in those ranges, and the
+ * peer sends all other records. See Meyer, "Range-Based Set Reconciliation", SRDS 2023.
  */
 export class Exchange {
   readonly options: ExchangeOptions
@@ -56,9 +55,7 @@ export class Exchange {
   isComplete = true
   hasExpiredEarly = false
   readonly #records: RecordTable
-  /**
-   * The ranges that remain to be compared. Undefined until the fingerprints of the whole key space are found to differ.
-   */
+  /** The ranges that remain to be compared. Undefined until the two replicas are found to differ. */
   #queue: RangeQueue | undefined
   #isStarted = false
   /** The priority level that the outstanding request belongs to. */

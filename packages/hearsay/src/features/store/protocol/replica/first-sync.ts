@@ -4,14 +4,13 @@ import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**
- * Remembers, across restarts, that a replica has received only a part of a peer's records. Until the rest arrives, new
- * entries of the deletion history must not take effect. Otherwise, old records that are still missing would be mistaken
- * for deleted records.
+ * Remembers, across restarts, that a replica's first sync is incomplete. During that time, new entries in the deletion
+ * history must not take effect. Otherwise, the replica would reject the remaining old records as deleted.
  */
 export class FirstSync {
   readonly #tombstoneMs: number
   #partialUntilMs: number
-  /** Whether this replica has completed a sync with a complete replica since it was opened. */
+  /** Whether {@link onComplete} has been called since the replica was opened. */
   #isDone = false
   #isDirty = false
 
@@ -22,25 +21,27 @@ export class FirstSync {
   }
 
   /**
-   * The time until which this replica counts as partially synced, or 0. The replica gives up on the missing records
-   * after `tombstoneMs`.
+   * When this replica stops waiting for the rest of its first sync, at most `tombstoneMs` after the wait began. 0 if no
+   * sync is incomplete.
    */
   get partialUntilMs(): number {
     return this.#partialUntilMs
   }
 
-  /** Records that the sync is incomplete: a comparison has more pages, or the peer's own sync is incomplete. */
+  /** Records that the first sync is incomplete: more pages are coming, or the peer itself lacks records. */
   onPartial(nowMs: number, untilMs: number = Number.POSITIVE_INFINITY): void {
     if (!this.#isDone && this.#partialUntilMs <= nowMs) this.#set(Math.min(untilMs, nowMs + this.#tombstoneMs))
   }
 
-  /** Records that this replica has fetched everything from a non-empty peer whose own first sync is complete. */
+  /**
+   * Records that the first sync is complete. Call it after fetching all records from a non-empty, fully synced peer.
+   */
   onComplete(): void {
     this.#isDone = true
     this.#set(0)
   }
 
-  /** Adds the first-sync row to a batch, if the state has changed since the last call. */
+  /** Adds this object's state to a batch of storage writes, if the state has changed since the last call. */
   save(batch: StorageWrite[]): void {
     if (!this.#isDirty) return
     const out = new ByteWriter()

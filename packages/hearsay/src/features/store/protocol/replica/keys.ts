@@ -34,7 +34,7 @@ export function isBelow(key: string, to: string): boolean {
 
 const LONE_SURROGATE = /\p{Surrogate}/u
 
-/** Returns whether a key is within the limits, and well-formed Unicode, so that peers decode it unchanged. */
+/** Returns whether a key is valid: within the limits, and well-formed Unicode. */
 export function isKey(key: string): boolean {
   return (
     key >= FIRST_KEY &&

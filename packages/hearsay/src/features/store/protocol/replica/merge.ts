@@ -6,7 +6,7 @@ import { compareVersions, contextOf, covers, hasSeen, includesWrite, latestByClo
 /**
  * Merges two records of the same key. The result is independent of merge order, so nodes that have received the same
  * writes store the same bytes.
- * @returns One of the arguments itself if it already includes the other.
+ * @returns `ours` or `theirs` itself, if the merged record would be identical to it.
  */
 export function mergeRecords(ours: EncodedRecord, theirs: EncodedRecord): EncodedRecord {
   if (ours.id === theirs.id && sameBytes(ours.bytes, theirs.bytes)) return ours
@@ -110,8 +110,8 @@ export function lastExpiry(versions: readonly Version[]): number {
 }
 
 /**
- * Applies last-writer-wins. If a losing version has dependencies, it is kept as a stub without a value, because records
- * that depend on it must still wait for those dependencies.
+ * Applies last-writer-wins. A losing version with dependencies is kept as a stub without a value. Records that depend
+ * on the losing version must still wait for the stub's dependencies.
  */
 function withStubs([latest, ...others]: readonly Version[]): Version[] {
   const stubs = others.flatMap(({ stamp, dependencies }) =>
@@ -121,8 +121,8 @@ function withStubs([latest, ...others]: readonly Version[]): Version[] {
 }
 
 /**
- * Returns the timestamps of a record's causal context that last-writer-wins must keep. Writes without dependencies are
- * left out.
+ * Returns the timestamps in `seen` that must survive a last-writer-wins merge. Versions without dependencies are left
+ * out.
  */
 function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   if (!hasDependencies({ versions })) return []
@@ -135,10 +135,7 @@ function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version
   return record.versions.filter(({ stamp }) => includesWrite(other.versions, stamp) || !hasSeen(other, stamp))
 }
 
-/**
- * Sorts versions newest first and removes duplicates. Two copies of a version may differ if one has dropped its expired
- * value.
- */
+/** Sorts versions newest first, and keeps one version per timestamp. */
 function distinct(versions: readonly Version[]): Version[] {
   const sorted = [...versions].sort((a, b) => compareVersions(b, a))
   return sorted.filter(({ stamp }, i) => i === 0 || compareTimestamps((sorted[i - 1] as Version).stamp, stamp) !== 0)

@@ -60,10 +60,7 @@ export interface SummaryRequest extends Exchange {
   readonly wantsHistory: boolean
 }
 
-/**
- * A replica's deletion history as sent to a peer, together with the replica's wall-clock time and
- * `FirstSync.partialUntilMs`.
- */
+/** A replica's deletion history, wall-clock time and first-sync state, as sent to a peer. */
 export interface PeerHistory extends EncodedHistory {
   readonly wallMs: number
   readonly partialUntilMs: number
@@ -92,10 +89,7 @@ export interface FetchRequest extends Exchange {
 export interface RecordPage extends Exchange {
   readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /**
-   * The record ids that the request listed, but that the sender of this page does not have. Only the keys before
-   * `endKey` have been checked.
-   */
+  /** The ids from the request for which the responder has no record. Covers only the keys before `endKey`. */
   readonly missingIds: readonly number[]
   /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
   readonly endKey: string
@@ -106,7 +100,7 @@ export interface PullRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.pull
 }
 
-/** Rejects records that may have been deleted long ago. The receiver moves them to its quarantine. */
+/** Tells a peer that some of its records may have been deleted long ago. The peer moves them to its quarantine. */
 export interface ObsoleteNotice extends Message {
   readonly tag: typeof STORE_TAGS.obsolete
   readonly keys: readonly { readonly key: string; readonly id: number }[]

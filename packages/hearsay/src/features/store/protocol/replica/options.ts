@@ -6,8 +6,8 @@ export interface StoreOptions {
   readonly periodMs: number
   /**
    * The number of peers to which a new record is forwarded. If a region has at most 8 × `fanout` replicas, the writer
-   * instead sends the record to all of them. The value 0 disables pushing. Default: 4, with which pushes miss about 2%
-   * of deliveries; anti-entropy repairs those.
+   * sends the record to all of them instead. 0 disables pushing. Default: 4. With the default, pushes miss about 2% of
+   * deliveries, which anti-entropy then repairs.
    */
   readonly fanout: number
   /** Average outbound bandwidth limit in bytes per second. Default: 128 MiB, about a gigabit link. */

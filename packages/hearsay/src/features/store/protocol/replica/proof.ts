@@ -1,10 +1,7 @@
 import { ByteReader, ByteWriter } from 'hearsay-common'
 import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../../replication/clocks/timestamp.ts'
 
-/**
- * The signed proof of one write in strict mode. It lets a version be verified independently of the record's other
- * versions.
- */
+/** The signature data of one write in strict mode. It lets each version of a record be verified on its own. */
 export interface WriteProof {
   readonly writer: string
   /** Whether the write keeps the concurrent versions that it does not replace. */

@@ -26,8 +26,8 @@ export class PullRequests {
   }
 
   /**
-   * Asks a peer to fetch this replica's records. `callback` gets true once the peer has durably stored every write that
-   * was durable here at the time of the call.
+   * Asks a peer to fetch this replica's records. `callback` gets true once the peer has durably stored them. Only the
+   * writes that are already durable on this node are covered.
    */
   request(peer: PeerId, callback: (isStored: boolean) => void): void {
     const requestId = this.#env.random()
@@ -40,10 +40,7 @@ export class PullRequests {
     if (this.#pending.get(requestId)?.peer === from) this.#settle(requestId, isStored)
   }
 
-  /**
-   * Restarts the timeout of the requests to a peer. Call it whenever the peer compares with this node, because that
-   * shows progress.
-   */
+  /** Restarts the timeout of the requests to a peer. Call it whenever the peer sends a comparison request. */
   onActivity(peer: PeerId): void {
     for (const pending of this.#pending.values()) if (pending.peer === peer) pending.activeAt = this.#env.now()
   }

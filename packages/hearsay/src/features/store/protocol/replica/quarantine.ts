@@ -8,9 +8,8 @@ import { decodeRecord, type EncodedRecord } from './record.ts'
 const PREFIX = METADATA_KEYS.quarantine
 
 /**
- * The records that this replica has set aside because they may have been deleted while it was away. They share the
- * storage with the live records, but are neither read nor replicated. The methods of this class do not write: they
- * return the rows that the caller must write.
+ * Holds the records that may have been deleted while this replica was offline. Quarantined records are hidden from
+ * reads and are not replicated. The methods only return storage writes, which the caller must apply.
  */
 export class Quarantine {
   readonly #storage: RecordStorage

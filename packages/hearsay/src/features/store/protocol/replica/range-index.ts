@@ -41,12 +41,12 @@ function addIds(a: number, b: number): number {
   return a + b >= SUM_MODULUS ? a + b - SUM_MODULUS : a + b
 }
 
-/** The totals of a run of consecutive keys, which ends where the next segment starts. */
+/** The totals for a group of consecutive keys. */
 class Segment extends Totals {
   readonly from: string
   /** A lower bound on the time at which a record in this segment expires or is purged. */
   deadline = Number.POSITIVE_INFINITY
-  /** Whether the segment may contain a record that should start a segment of its own. */
+  /** Whether the segment may have to be split, because one of its records may be a segment boundary. */
   needsSplit = false
 
   constructor(from: string) {
@@ -64,16 +64,16 @@ export interface RangeIndexHost {
 
 /** One key in 32 starts a segment. */
 const BOUNDARY_BITS = 5
-/** A record above this size also starts a segment, so that scanning a segment never reads many large records. */
+/** A record above this size starts a new segment, so that no segment holds many large records. */
 const LARGE_RECORD_BYTES = 16_384
 /**
- * A segment that needs a split is split only when it is queried or reaches this many records. Several splits can then
- * share one scan.
+ * A pending split is delayed until the segment is queried or has this many records. One scan can then do several
+ * splits.
  */
 const SPLIT_RECORDS = 128
 /**
- * A segment with this many records is split even if none of its keys hashes to a boundary. Only deliberately chosen
- * keys cause that.
+ * A segment is always split at this many records. This guards against keys that are crafted to avoid segment
+ * boundaries.
  */
 const MAX_SEGMENT_RECORDS = 512
 
@@ -87,7 +87,7 @@ const MAX_SEGMENT_RECORDS = 512
 export class RangeIndex {
   readonly #host: RangeIndexHost
   #segments = [new Segment(FIRST_KEY)]
-  /** The index covers the keys below this key. Empty once the index covers all keys. */
+  /** The first key that has not been indexed yet. Empty once all keys are indexed. */
   #loadedTo = FIRST_KEY
   /** An upper bound on the keys in the index. */
   #lastKey = ''
@@ -102,10 +102,7 @@ export class RangeIndex {
     return this.#loadedTo === ''
   }
 
-  /**
-   * Returns whether `key` is known to sort after all stored keys. This is typical during a first sync, whose keys
-   * arrive in order.
-   */
+  /** Returns true if `key` is known to sort after all stored keys. */
   isPastEnd(key: string): boolean {
     return key > this.#lastKey && this.isLoaded
   }
@@ -204,7 +201,7 @@ export class RangeIndex {
 
   /**
    * Calls `visit` for each range that has a record whose deadline has passed. Stops after about `budget` records.
-   * @param visit - Returns the next deadline in the range, apart from the records that the caller is about to replace.
+   * @param visit - Returns the range's next deadline. It must ignore the records that are about to be replaced.
    */
   visitDue(nowMs: number, budget: number, visit: (range: KeyRange) => number): void {
     let left = budget

@@ -1,12 +1,12 @@
 import { ALL_KEYS, FIRST_KEY, type KeyRange } from './keys.ts'
 import { PrefixMap } from './prefix-map.ts'
 
-/** The ranges of one priority that a comparison has yet to process. Each list is in key order. */
+/** The key ranges that a comparison must still process at one priority. Each list is in key order. */
 export interface RangeLevel {
   readonly priority: number
   /** Ranges whose fingerprints are unknown. */
   toCompare: KeyRange[]
-  /** Ranges that differ, and are small enough for this replica to list its records. */
+  /** The differing ranges that are small enough to fetch without further splitting. */
   toFetch: KeyRange[]
 }
 
@@ -47,8 +47,8 @@ export class RangeQueue {
   }
 
   /**
-   * Compares the finished ranges again if their priority is above `priority`. This keeps new high-priority writes from
-   * waiting behind a long backlog.
+   * Queues all ranges above `priority` for another comparison, so that new high-priority writes do not wait behind a
+   * backlog.
    */
   repeatAbove(priority: number): void {
     if (this.current?.priority !== priority) return

@@ -26,12 +26,12 @@ export interface RangeServerHost {
   readonly onInvalidMessage: (from: PeerId, reason: string) => void
 }
 
-/** A page ends after this many bytes have been scanned, even if the requester already had all of the records. */
+/** The maximum number of bytes to scan for one page, including the records that the requester already has. */
 const MAX_SCANNED_BYTES = 16_777_216
 
 /**
- * Responds to the requests of a peer's comparison, and keeps no state between requests. A response is sent once
- * everything in it is durable. If the bandwidth budget is used up, pages are queued in the order of their requests.
+ * Answers a peer's anti-entropy requests. A response is sent only when its contents are durable. Fetch requests are
+ * queued while the bandwidth budget is used up.
  */
 export class RangeServer {
   readonly #env: Env<StoreMessage>

@@ -34,8 +34,8 @@ export class RecordBuilder {
   readonly #host: RecordBuilderHost
   readonly #clock: WriteClock
   /**
-   * A separate clock for session writes. A write is assumed to have observed all earlier writes of its clock. With a
-   * shared clock, that would be false, because a session does not see hidden records.
+   * The clock for session writes. Merging assumes that a write has seen all earlier writes from the same clock. A
+   * session may not have seen this node's plain writes, so it needs its own clock.
    */
   readonly #sessionClock: WriteClock
 
@@ -186,8 +186,8 @@ export class RecordBuilder {
   }
 
   /**
-   * Returns a write's dependencies. The write inherits the dependencies of the versions that it replaces, because other
-   * records may depend on those versions.
+   * Returns a write's dependencies, including those of the versions that it replaces. Records that depend on a replaced
+   * version must still wait for that version's dependencies.
    */
   #allDependencies(
     before: EncodedRecord | undefined,
@@ -213,9 +213,9 @@ function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefine
 }
 
 /**
- * Issues the timestamps of local writes. The deletion history requires the timestamps of each clock id to increase.
- * This clock therefore takes a new id when the wall clock is set back. It also uses a separate id to overwrite a key
- * whose timestamp is in the future.
+ * Issues the timestamps of local writes. The deletion history requires that timestamps with the same clock id always
+ * increase. A new id is therefore used after the wall clock is set back. Overwrites of future-dated keys get a separate
+ * id.
  */
 class WriteClock {
   readonly #wallMs: () => number

@@ -21,8 +21,8 @@ const MAX_PAGE_BYTES = 16_384
 const MIN_LIVE_SHARE = 0.7
 
 /**
- * Packs records into shared pages in arrival order, because a typed array per record would use more memory than the
- * record itself. A page is freed when its last record is removed. Inserts leave no garbage, whatever their key order.
+ * Packs records into shared pages to avoid the memory overhead of one typed array per record. A page is freed when its
+ * last record is removed.
  */
 export class RecordHeap {
   readonly #pages: (Page | undefined)[] = []

@@ -9,8 +9,8 @@ import type { RemoteRegions } from './regions.ts'
 import type { AckWaiter, ReplicationAcks } from './replication-acks.ts'
 
 /**
- * A writer pushes directly to all peers in its region if there are at most `DIRECT_PUSH_FACTOR * fanout` of them. Each
- * peer then receives a write once instead of `fanout` times ("direct mail": Demers et al. 1987, section 1.2).
+ * In a region with at most `DIRECT_PUSH_FACTOR * fanout` peers, a writer pushes to every peer instead of gossiping
+ * ("direct mail": Demers et al. 1987, section 1.2).
  */
 const DIRECT_PUSH_FACTOR = 8
 /** A batch is sent as soon as it reaches this size. A smaller batch is sent when the current callback returns. */
@@ -45,10 +45,7 @@ interface Window {
   request: { readonly id: number; readonly bytes: number; readonly sentAt: number } | undefined
 }
 
-/**
- * A push message in two variants, with and without an acknowledgment request. Each variant is built once for all
- * recipients.
- */
+/** A push message in two variants: with and without an acknowledgment request. */
 interface Push {
   readonly plain: RecordPush
   readonly withAck: RecordPush
@@ -56,8 +53,8 @@ interface Push {
 }
 
 /**
- * Pushes new records to peers in batches: to every peer in this region, and to one gateway in each other region. A push
- * that exceeds a peer's window or the bandwidth budget is skipped, because anti-entropy repairs the gap.
+ * Pushes new records to peers in batches, both in this region and through one gateway per other region. A push is
+ * skipped if the peer is slow or the bandwidth budget is used up. Anti-entropy delivers the skipped records later.
  */
 export class RecordPusher {
   readonly #env: Env<StoreMessage>
@@ -77,7 +74,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes the records of one local write. If they fit in one batch, acknowledgments of the push count toward `waiter`.
+   * Pushes the records of one local write. `waiter` receives the acknowledgments, unless the write is split across
+   * batches.
    */
   publish(records: readonly EncodedRecord[], waiter?: AckWaiter): void {
     if (this.#host.fanout === 0) return
@@ -144,8 +142,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes records to `peers`, and asks the first `wanted` recipients to acknowledge them. Returns how many
-   * acknowledgments remain to be requested.
+   * Pushes records to `peers`, and asks up to `wanted` of them for an acknowledgment. Returns `wanted` minus the number
+   * asked.
    */
   #sendAll(
     peers: readonly PeerId[],
@@ -178,7 +176,7 @@ export class RecordPusher {
     return { plain, withAck: { ...plain, requestId: id }, bytes: this.#env.sizeOf(plain) }
   }
 
-  /** Sends a push to a peer. Returns false if the peer's window is full. */
+  /** Sends a push to a peer. Returns false if the peer has too many unacknowledged bytes. */
   #send(peer: PeerId, { plain, withAck, bytes }: Push, wantsAck: boolean): boolean {
     const now = this.#env.now()
     let window = this.#windows.get(peer)

@@ -9,8 +9,8 @@ import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } fro
 import { hasSeen } from './version.ts'
 
 /**
- * A replica accepts keys from its peers until it holds this multiple of `maxKeys`. The extra room lets the replicas
- * converge after both sides of a partition have filled the store.
+ * A replica accepts keys from peers up to this multiple of `maxKeys`. During a partition, each side may reach
+ * `maxKeys`, and the two sides must still be able to merge.
  */
 const RECEIVED_KEYS_FACTOR = 4
 
@@ -21,10 +21,7 @@ export interface Reception {
   readonly changes: readonly Change[]
   /** The records that were ignored because they may have been deleted long ago. */
   readonly obsolete: readonly EncodedRecord[]
-  /**
-   * The earliest expiry time among the received values that this node considers already expired. Infinity if no value
-   * has expired.
-   */
+  /** The earliest expiry time among the received values that had already expired on arrival. Infinity if none had. */
   readonly firstExpiryMs: number
   /** The records that were corrupt, invalid or over a limit. */
   readonly rejected: readonly (Rejection & { readonly key: string | undefined })[]
@@ -87,7 +84,7 @@ function merge(
   return table.asOf(merged, nowMs)
 }
 
-/** Returns whether a record contains a value that may have been deleted, by a tombstone that has since been purged. */
+/** Returns whether any of a record's values may have been deleted by a tombstone that is now purged. */
 export function mayBeDeleted(
   table: RecordTable,
   ours: EncodedRecord | undefined,

@@ -52,7 +52,7 @@ const PAGE_RECORDS = 64
 const PAGE_BYTES = 262_144
 /** How many records one call to {@link RecordTable.expire} reads, which takes about 10 ms. */
 const EXPIRY_BUDGET = 8192
-/** When to try again to purge a tombstone that the deletion history still needs. */
+/** How long to wait before retrying a tombstone purge that the deletion history has refused. */
 const PURGE_RETRY_MS = 5000
 
 /** This node's records: their storage, their index and their deletion history. */
@@ -185,7 +185,7 @@ export class RecordTable {
     else this.storage.write([], callback)
   }
 
-  /** Returns whether {@link expire} may have work to do. If the clock was set back, postponed purges are due again. */
+  /** Returns whether {@link expire} may have work to do. */
   hasDue(nowMs: number): boolean {
     if (nowMs < this.#retryAtMs - 2 * PURGE_RETRY_MS) {
       this.#retryAtMs = 0
@@ -301,9 +301,7 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
   )
 }
 
-/**
- * Returns the time of a record's next automatic change: the expiry of its next value or, for a tombstone, the purge.
- */
+/** Returns when a record's next value expires or, for a tombstone, when it can be purged. */
 function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
   if (!hasValue(record)) return purgeTime(record, tombstoneMs)
   let first = Number.POSITIVE_INFINITY
@@ -312,8 +310,8 @@ function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
 }
 
 /**
- * Returns when a tombstone can be purged: `tombstoneMs` after its last write. If all the values that it replaced expire
- * before then, returns their last expiry time instead.
+ * Returns when a tombstone can be purged: after `tombstoneMs`, or once all replaced values have expired, whichever
+ * comes first.
  */
 function purgeTime(record: StoreRecord, tombstoneMs: number): number {
   return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)
@@ -326,10 +324,7 @@ function withoutExpired(record: EncodedRecord, nowMs: number): EncodedRecord {
   return encodeRecord({ ...record, versions })
 }
 
-/**
- * Returns when the last version of a record expires, counting replaced versions too. The record has no effect after
- * that time.
- */
+/** Returns the latest expiry time among a record's current and replaced versions. */
 function neededUntil({ versions, replacedUntilMs }: StoreRecord): number {
   return Math.max(replacedUntilMs, lastExpiry(versions))
 }

@@ -25,7 +25,10 @@ export interface StoreRecord {
   readonly key: string
   /** The concurrent versions, newest first. There is at least one. */
   readonly versions: readonly Version[]
-  /** The causal context: the latest observed write of each clock, including replaced writes, sorted by clock id. */
+  /**
+   * The causal context: for each writer's clock, the timestamp of the latest write seen, even if that write was
+   * replaced. Sorted by clock id.
+   */
   readonly seen: readonly HybridTimestamp[]
   /**
    * Whether merging keeps all concurrent versions. The writer sets this flag, so that all replicas merge the record the
@@ -33,8 +36,8 @@ export interface StoreRecord {
    */
   readonly keepsAll: boolean
   /**
-   * When the last replaced version expires. The record must be kept until then, at least as a tombstone, because
-   * another replica may still hold the replaced version. The field is 0 if no replaced version outlives `versions`.
+   * The latest expiry time among the replaced versions, or 0 if none outlives `versions`. The record must be kept until
+   * then. Otherwise, another replica could bring a replaced version back.
    */
   readonly replacedUntilMs: number
 }
@@ -197,10 +200,7 @@ function decodeDependencies(list: Uint8Array | undefined): readonly CausalDepend
   return dependencies
 }
 
-/**
- * Reads a record's key. If `expected` is ASCII and matches the bytes, the function skips UTF-8 decoding, which is most
- * of the cost of a read.
- */
+/** Reads a record's key. As a fast path, it skips UTF-8 decoding if the bytes match an ASCII `expected`. */
 function readKey(bytes: Uint8Array, from: VarintReader, expected: string | undefined): string {
   const length = from.next()
   const start = from.at

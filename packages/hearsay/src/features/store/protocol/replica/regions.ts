@@ -4,9 +4,9 @@ import type { PeerId } from '../../../../core/env.ts'
 export interface RemoteRegions {
   /** All known live replicas in other regions. */
   readonly remotePeers: readonly PeerId[]
-  /** One replica in each other region, which receives this node's writes and distributes them there. */
+  /** One replica per remote region. Each forwards this node's writes within its own region. */
   readonly gateways: readonly PeerId[]
-  /** Whether this node is its region's coordinator, which regularly compares with other regions. */
+  /** Whether this node is its region's coordinator. The coordinator regularly syncs with other regions. */
   readonly isCoordinator: boolean
   /** Returns a peer's region, or undefined if the peer is in this node's region. */
   remoteRegionOf(peer: PeerId): string | undefined

@@ -16,12 +16,12 @@ import type { Version } from './version.ts'
 const PAGE_RECORDS = 1024
 const PAGE_BYTES = 262_144
 
-/** How records are restored: with their timestamps, or as new writes. */
+/** How records are restored: `merge` keeps their timestamps, and `overwrite` stores them as new writes. */
 export type RestoreMode = 'merge' | 'overwrite'
 
 /**
- * The effect that restoring a record has on its key. `rewritten`: the key already has this value, and it is stored
- * again. `superseded`: a later write or deletion in the store wins over the record's different value.
+ * What restoring a record does to its key. `rewritten` means that the same value is stored again. `superseded` means
+ * that the store keeps a later write or deletion instead.
  */
 export type RestoreOutcome = 'added' | 'replaced' | 'rewritten' | 'deleted' | 'quarantined' | 'superseded' | 'skipped'
 
@@ -31,7 +31,7 @@ export interface ReplicaBackupsHost {
   readonly policies: ConflictPolicies
   readonly options: StoreOptions
   readonly wallMs: () => number
-  /** If the store has no room for `keys` more keys, runs the expiry pass now. */
+  /** Removes expired keys now if the store has no room for `keys` more keys. */
   readonly makeRoom: (keys: number) => void
   readonly write: (writes: readonly StoreWrite[], callbacks: WriteCallbacks) => void
   /** Stores changes, and pushes them to peers. */
@@ -41,10 +41,7 @@ export interface ReplicaBackupsHost {
 
 /** Reads a replica's records page by page for a backup, and restores records from a backup. */
 export class ReplicaBackups {
-  /**
-   * The number of `'merge'` restores in progress. While one is running, new entries of the deletion history must not
-   * take effect.
-   */
+  /** The number of `'merge'` restores in progress. */
   merges = 0
   readonly #host: ReplicaBackupsHost
 
@@ -80,8 +77,8 @@ export class ReplicaBackups {
 
   /**
    * Checks that records fit in the store.
-   * @param earlierKeys - The number of keys that earlier, still unwritten records of the same backup would add.
-   * @returns The number of keys that these and the earlier records would add.
+   * @param earlierKeys - The result of the previous call, if a backup is checked page by page.
+   * @returns `earlierKeys` plus the number of keys that `records` would add.
    * @throws {StoreError} `ERR_TOO_LARGE` or `ERR_STORE_FULL`.
    */
   checkLimits(records: readonly EncodedRecord[], mode: RestoreMode, earlierKeys = 0): number {
@@ -144,7 +141,7 @@ export class ReplicaBackups {
   }
 
   /**
-   * Writes records as new writes. Concurrent values stay concurrent, and are written oldest first to keep their order.
+   * Stores records as new writes. A key's concurrent values are written oldest first, and do not replace each other.
    */
   #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const nowMs = this.#host.wallMs()

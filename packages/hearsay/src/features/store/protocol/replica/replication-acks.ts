@@ -26,8 +26,8 @@ const RETRY_MS = 400
 const MAX_PUSHES = 4096
 
 /**
- * Tracks writes that wait for replication. When a write is pushed, some peers are asked to acknowledge it. If too few
- * do, other peers are asked to compare with this node. A completed comparison confirms all earlier writes.
+ * Tracks writes that wait for acknowledgments from peers. If too few peers acknowledge a write in time, more peers are
+ * asked to pull it.
  */
 export class ReplicationAcks {
   readonly #env: Pick<Env, 'now' | 'random' | 'setTimer'>
@@ -54,10 +54,7 @@ export class ReplicationAcks {
     this.#waiting.delete(waiter)
   }
 
-  /**
-   * Records that the push `pushId` carries the writes of `waiters`. Returns the number of acknowledgments that they
-   * need.
-   */
+  /** Records which waiting writes the push `pushId` carries. Returns how many acknowledgments the push needs. */
   expect(pushId: number, waiters: readonly AckWaiter[]): number {
     this.#byPush.set(pushId, waiters)
     return waiters.reduce((max, { others }) => Math.max(max, others), 0)

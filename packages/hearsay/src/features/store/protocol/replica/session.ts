@@ -42,15 +42,11 @@ export interface CausalSessionHost {
 
 /**
  * A causally consistent session for one client, created by `StoreReplica.session`. The session reads its own writes,
- * and its reads are monotonic. Another session that sees one of its writes also sees everything that this session had
- * seen before the write. A client that moves to another node passes its {@link token} along. See README.md for
- * guarantees and limits.
+ * and its reads are monotonic. Its {@link token} resumes it on another node. See README.md for guarantees and limits.
  */
 export class CausalSession {
   readonly #host: CausalSessionHost
-  /**
-   * The session's last write and everything that it has read since. Indirect dependencies are implied, and not listed.
-   */
+  /** The dependencies of the session's next write: its last write, and everything that it has read since. */
   readonly #dependencies = new Map<string, CausalDependency>()
   /** Dependencies from the token that have not reached this node. */
   #awaited: readonly CausalDependency[]
@@ -141,10 +137,7 @@ export class CausalSession {
     return this.#host.entryOf(record)
   }
 
-  /**
-   * Adds the versions that a read observed as dependencies, and drops the existing dependencies that those versions
-   * imply.
-   */
+  /** Adds `versions` to the session's dependencies. Drops any dependency that these versions already imply. */
   #see(key: string, versions: readonly Version[]): void {
     for (const dependency of versions.flatMap(({ dependencies = [] }) => dependencies)) {
       const known = this.#dependencies.get(dependencyKey(dependency))

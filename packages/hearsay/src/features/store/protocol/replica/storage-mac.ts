@@ -1,15 +1,9 @@
 import type { Signatures } from '../../../../core/signatures.ts'
 import { METADATA_KEYS } from './keys.ts'
 
-/**
- * The domain separation bytes that are hashed after the secret. They ensure that the stored MAC reveals nothing about
- * any record's hash.
- */
+/** The domain separation bytes. They keep record hashes and the stored MAC independent of each other. */
 const DOMAINS = { record: 0, sum: 1 } as const
-/**
- * The number of 16-bit words in a hash. Each word position is summed over all records, and the sums are exact for up to
- * 2^37 records.
- */
+/** The number of 16-bit words in a hash. Each word has its own sum, which is exact for up to 2^37 records. */
 const WORDS = 16
 /** The size of the shared hashing buffer. A larger record gets its own buffer. */
 const BUFFER_BYTES = 2048

@@ -72,9 +72,7 @@ export class MemoryStorage implements RecordStorage {
     if (keys.length < MIN_BLOCK_KEYS && this.#blocks.length > 1) this.#rebalance(Math.max(0, number - 1), 2)
   }
 
-  /**
-   * Releases a record's memory. Each call also compacts the next block, so that sparse pages are freed without a pause.
-   */
+  /** Releases a record's memory. Each call also compacts one block, which spreads the cost of compaction. */
   #release(address: number): void {
     this.#heap.release(address)
     this.#compacted = (this.#compacted + 1) % this.#blocks.length

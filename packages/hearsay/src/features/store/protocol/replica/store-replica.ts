@@ -35,14 +35,12 @@ import type { SignedVersion, Version } from './version.ts'
 const TIMER = { period: 0, comparison: 1, server: 2, pull: 3, acks: 4, load: 5, expiry: 6, flush: 7 } as const
 
 /**
- * How many bytes of records are indexed when the store opens, which takes about 100 ms. Each later step indexes
- * `LOAD_BYTES`, in about 10 ms.
+ * How many bytes of records are indexed at once when the store opens (about 100 ms). The rest is indexed in steps of
+ * `LOAD_BYTES` (about 10 ms each).
  */
 const FIRST_LOAD_BYTES = 16_777_216
 const LOAD_BYTES = 1_048_576
-/**
- * The maximum number of records per page in strict mode. Pages are shorter because signed records take longer to merge.
- */
+/** The maximum number of records per page in strict mode, where each record takes longer to merge. */
 const MAX_SIGNED_PAGE_RECORDS = 512
 /** The interval at which the deletion history settles. */
 const SETTLE_MS = 30_000
@@ -53,13 +51,13 @@ export interface StoreReplicaSetup {
   readonly storage?: RecordStorage | undefined
   /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   readonly wallMs: () => number
-  /** Calls `action` once the current callback has returned, to combine writes. By default, a timer is used. */
+  /** Runs `action` after the current callback returns, so that several writes can be combined. Default: a timer. */
   readonly defer?: (action: () => void) => void
   /** Conflict resolution, per key prefix. Should be the same on all nodes. Default: last writer wins. */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
   /** Repair priority, per key prefix. A backlog is fetched in the order of descending priority. Default: 0. */
   readonly priorities?: Readonly<Record<string, number>>
-  /** The replicas in other regions. The sampler holds only the replicas in the local region. Default: none. */
+  /** The replicas in other regions. Default: none. */
   readonly regions?: RemoteRegions
   /** Enables strict mode. The caller must already have verified the storage, if there is one. */
   readonly strict?: ({ readonly signatures: RecordSignatures } & Partial<VerifiedStorage>) | undefined
@@ -78,9 +76,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly backups: ReplicaBackups
   /** Signs and verifies records. Present only in strict mode. */
   readonly signatures: RecordSignatures | undefined
-  /**
-   * Whether the storage is failing. If so, the replica serves records that are not durable, like an in-memory replica.
-   */
+  /** Whether the storage is failing. If so, the replica keeps serving records, although they may not be durable. */
   isStorageFailing = false
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
@@ -297,8 +293,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Returns the keys under `prefix` that have changed since `version`, each with the version of its latest change.
-   * Returns undefined if `version` is too old, or came from another process.
+   * Maps each key under `prefix` that has changed since `version` to the version of its latest change. Returns
+   * undefined if `version` is too old, or came from another process.
    */
   changedSince(prefix: string, version: number): Map<string, number> | undefined {
     return this.#changeFeed.changedSince(prefix, version)
@@ -455,10 +451,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.#isExpiring) this.#env.setTimer(1, TIMER.expiry, 0)
   }
 
-  /**
-   * Runs the expiry pass now if the store is full. That can make room, because expired keys do not count toward the
-   * limit.
-   */
+  /** Removes expired keys now if the store has no room for `keys` more keys. */
   #makeRoom(keys: number): void {
     const records = this.#records
     if (this.size + keys <= this.options.maxKeys) return
@@ -466,10 +459,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     while (this.size + keys > this.options.maxKeys && records.hasDue(nowMs)) this.#commit(records.expire(nowMs))
   }
 
-  /**
-   * Calls `send` once all earlier writes are durable and have been pushed, so that the message is sent after the
-   * pushes.
-   */
+  /** Calls `send` once all earlier writes are durable and have been pushed to peers. */
   #afterPushes(send: () => void): void {
     this.#records.whenFlushed(() => {
       this.#pusher.flush()

@@ -14,8 +14,8 @@ export interface Version {
   /** Undefined for a tombstone, including the tombstone of an expired value. */
   readonly value: Uint8Array | undefined
   /**
-   * The timestamp of the write that created the key. Set only if this version replaced a value. If a replica has seen
-   * that first write but no longer has the key, it knows that the key was deleted.
+   * The timestamp of the write that created the key. Set only if this version replaced a value. Replicas use it to
+   * recognize a key that they have already deleted.
    */
   readonly origin?: HybridTimestamp | undefined
   /** The write's causal dependencies. Present if it was made through a session, or replaced a session's write. */
@@ -32,9 +32,8 @@ export function contextOf({ stamp, proof }: Version): HybridTimestamp[] {
 }
 
 /**
- * Orders two versions of a key deterministically, and returns a positive number if `a` wins. The later timestamp wins.
- * Versions with equal timestamps are copies of one write. Copies can still differ in their signature, or because one
- * has dropped its expired value.
+ * Orders two versions of a key, and returns a positive number if `a` wins. The later timestamp wins. Ties between
+ * copies of one write are broken deterministically.
  */
 export function compareVersions(a: Version, b: Version): number {
   const byStamp = compareTimestamps(a.stamp, b.stamp)
@@ -68,10 +67,7 @@ export function includesWrite(versions: readonly Version[], write: HybridTimesta
   return false
 }
 
-/**
- * Returns whether a record's causal context includes a write. It is faster than {@link covers} on long contexts,
- * because it uses the fact that a record's context is sorted.
- */
+/** Returns whether a record's causal context includes a write. Unlike {@link covers}, it uses a binary search. */
 export function hasSeen({ seen }: { readonly seen: readonly HybridTimestamp[] }, write: HybridTimestamp): boolean {
   let [low, high] = [0, seen.length]
   while (low < high) {

@@ -103,7 +103,7 @@ export class TopicFlowControl implements Layer<Pause> {
     this.#env.emit(event)
   }
 
-  /** If this node has used up its budget of paused time, ends the pauses that other members have requested. */
+  /** Ends the pauses requested by other members, if this node has been paused for too long in total. */
   #limitPauses(): void {
     if (this.#stalls === undefined) return
     const { self } = this.#env

@@ -28,8 +28,8 @@ export interface Arrival {
 /** The capacity of the log, in batches (560 KB when full). */
 export const MAX_ARRIVALS = 10_000
 /**
- * The number of recent entries that are searched for a duplicate. A short search is enough, because duplicates arrive
- * soon after the original. It also keeps a flood of duplicates cheap.
+ * How many recent entries are searched for a duplicate's original. Duplicates arrive soon after the original, so a
+ * short search is enough.
  */
 const MAX_LOOKBACK = 1000
 const REPAIRED = -1

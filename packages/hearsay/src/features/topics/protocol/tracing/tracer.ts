@@ -53,7 +53,10 @@ export class Tracer implements Layer<TraceMessage> {
    */
   #lagMs = 0
 
-  /** @param peers - A sampler whose neighbors are all nodes that may subscribe. */
+  /**
+   * @param peers - Its `neighbors` must include every node that may subscribe.
+   * @param peers - A sampler whose neighbors are all nodes that may subscribe.
+   */
   constructor(env: Env<TraceMessage>, peers: PeerSampler) {
     this.#env = env
     this.#peers = peers

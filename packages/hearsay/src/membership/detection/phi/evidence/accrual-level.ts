@@ -3,7 +3,7 @@ import { NetworkQuality, type ProbeCounters } from '../../adaptive-threshold/net
 import type { AdaptiveLevel } from '../heartbeats/options.ts'
 import { type AccrualOptions, adaptiveSettings } from './options.ts'
 
-/** The fraction of lost probes at which an adaptive threshold is doubled. */
+/** The rate of probe loss that doubles an adaptive threshold. */
 const DOUBLING_LOSS = 0.2
 
 /** The measurements of the membership layer that affect the threshold. */
@@ -13,12 +13,11 @@ export interface ProbeMeasurements {
 }
 
 /**
- * The φ at which a node suspects a member. It is multiplied by 1 + the local health score, just as Lifeguard scales its
- * timeouts (section IV-A): an unhealthy node needs more evidence to suspect others.
+ * The φ threshold at which this node suspects a member. The threshold is multiplied by (1 + local health score), so an
+ * unhealthy node is slower to suspect others (Lifeguard, section IV-A).
  *
- * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}, and is multiplied by up to 2 on a
- * poor network. The network factor is computed afresh each time, so the threshold returns to normal when the network
- * recovers.
+ * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}. It is multiplied by up to 2 while
+ * the network is poor.
  */
 export class AccrualLevel implements AdaptiveLevel {
   /**

@@ -10,8 +10,8 @@ import { MAX_THRESHOLD, MIN_THRESHOLD, POSITIVE_MS, SIZE, THRESHOLD } from '../l
  */
 export interface AccrualOptions {
   /**
-   * The φ at which a member is suspected. It is multiplied by 1 + the local health score, just as Lifeguard scales
-   * timeouts. Default: 8, as in Akka.
+   * The φ at which a member is suspected. The value is multiplied by (1 + local health score), so an unhealthy node is
+   * slower to suspect others. Default: 8, as in Akka.
    */
   readonly threshold: number
   /**
@@ -19,15 +19,15 @@ export interface AccrualOptions {
    */
   readonly intervalMs: number
   /**
-   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. Akka needs 3000
-   * because its detector declares failures, whereas this detector only raises suspicions.
+   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. This is lower than
+   * Akka's 3000, because a late heartbeat here causes only a suspicion, not a failure.
    */
   readonly acceptablePauseMs: number
   /** The minimum standard deviation of the intervals, in milliseconds. Default: 100, as Akka's `min-std-deviation`. */
   readonly minDeviationMs: number
   /**
-   * The number of members that monitor each member. Default: 3, enough for a suspicion and the two confirmations that
-   * Lifeguard expects.
+   * The number of members that monitor each member. Default: 3, so that one can raise a suspicion and two can confirm
+   * it.
    */
   readonly watchers: number
   /**
@@ -53,10 +53,7 @@ export interface AdaptiveAccrualOptions {
   readonly step: number
 }
 
-/**
- * The longest time between two evaluations of φ, in milliseconds. φ is evaluated at least ten times per heartbeat
- * interval.
- */
+/** The longest time between two evaluations of φ, in milliseconds. */
 const MAX_CHECK_MS = 100
 
 /**

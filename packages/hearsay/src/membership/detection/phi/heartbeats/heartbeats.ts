@@ -24,9 +24,9 @@ export interface MemberSource {
 export type PeerSource = MemberSource | readonly PeerId[]
 
 /**
- * A protocol layer for accrual failure detection. It sends a heartbeat every interval, and runs one detector per
- * monitored peer. It emits an event when a peer's φ reaches a threshold, and another when the peer recovers. In a
- * cluster, a few members monitor each member. In a fixed list of peers, all monitor each other.
+ * A protocol layer that sends heartbeats and runs one accrual failure detector per monitored peer. It emits an event
+ * when a peer's φ reaches a threshold, and another when the peer recovers. In a cluster, a few members monitor each
+ * member. In a fixed list of peers, every peer monitors all the others.
  *
  * @example
  * const peers = [0, 1, 2] as PeerId[]
@@ -138,7 +138,7 @@ export class Heartbeats implements Layer<Heartbeat> {
     }
   }
 
-  /** Starts a new detector for a restarted peer. Suspicions of the previous instance do not count as false alarms. */
+  /** Starts a new detector for a restarted peer. */
   #onRestart(peer: PeerId, before: PeerMonitor, message: Heartbeat): void {
     const now = this.#env.now()
     const watch = this.#newWatch(now, before.instanceId)
@@ -196,9 +196,8 @@ export class Heartbeats implements Layer<Heartbeat> {
 }
 
 /**
- * The members that one member monitors, and the members that monitor it. As in Akka, members are placed on a ring by
- * the hash of their names, and each is monitored by the next few members on the ring. Nodes with the same member list
- * compute the same ring.
+ * A member's neighbors on the monitoring ring. As in Akka, members are ordered by the hash of their names, and each is
+ * monitored by the next few members.
  */
 export interface RingNeighbors {
   /** The members that monitor this member and receive its heartbeats. */

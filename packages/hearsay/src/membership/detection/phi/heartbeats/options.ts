@@ -16,7 +16,7 @@ export interface HeartbeatNumericOptions {
    */
   readonly firstHeartbeatWithinMs: number
   /**
-   * The number of members that monitor each member, when peers come from a membership. Default: 9, as Akka's
+   * The number of members that monitor each member. It does not apply to a fixed list of peers. Default: 9, as Akka's
    * `monitored-by-nr-of-members`.
    */
   readonly watchers: number

@@ -2,8 +2,8 @@ import type { AccrualDetector } from '../accrual-detector.ts'
 import type { Heartbeat } from './protocol.ts'
 
 /**
- * If this many heartbeats in a row look outdated, the monitor assumes that it has stored the wrong instance or sequence
- * number for the peer.
+ * The maximum number of outdated heartbeats that are ignored in a row. The next one is accepted, in case the stored
+ * instance id or sequence number is wrong.
  */
 const MAX_IGNORED = 8
 

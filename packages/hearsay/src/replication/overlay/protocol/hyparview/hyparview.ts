@@ -54,9 +54,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   #shuffleTimer: TimerId = 0
   /** The current shuffle interval in milliseconds. It grows while the active view is stable. */
   #intervalMs: number
-  /**
-   * The peers that this node sent in its last shuffle. They are evicted first to make room for the peers in the reply.
-   */
+  /** The peers that this node listed in its last shuffle message. A full passive view evicts these peers first. */
   #offered: readonly PeerId[] = []
   /** Whether a rejoin was attempted recently. */
   #isRejoining = false
@@ -65,8 +63,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   #newMembers: Set<PeerId> | undefined
 
   /**
-   * @param views - Previous views to resume from instead of joining. The neighbors are assumed to be valid; an invalid
-   *   neighbor sends a disconnect when the next random walk reaches it.
+   * @param views - Saved views to start from, instead of joining. Their neighbors are not checked.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -104,8 +101,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Handles a message that only neighbors send, such as a random walk or a tree message. If `from` is not a neighbor,
-   * sends it a disconnect.
+   * Sends a disconnect to `from` unless it is a neighbor. Call this for each message that only a neighbor should send.
    */
   reportActive(from: PeerId): void {
     if (!this.#hasLeft && !this.#active.has(from)) this.#disconnect(from, false)
@@ -205,12 +201,10 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Probes all neighbors when there is evidence of a failure. Either this node has noticed the failure, or a peer is
-   * asking for a new neighbor.
+   * Probes all neighbors after a sign that some node has failed.
    *
-   * Other neighbors may have failed unnoticed because nothing was sent to them. Probing lets the survivors of a mass
-   * failure detect it quickly even when no broadcast gets through. Probing is skipped if a membership layer reports
-   * failures.
+   * After a mass failure, idle neighbors may be dead without this node knowing. Probing is skipped if a membership
+   * layer reports failures.
    */
   #probeNeighbors(): void {
     if (this.#hasProbed || this.#contacts !== undefined) return
@@ -338,8 +332,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
 
   /**
    * Asks one passive peer at a time to become a neighbor while the active view has free slots.
-   * @param isIsolated - Whether this node has few neighbors and its requests since the last shuffle were rejected,
-   *   which suggests a small disconnected component.
+   * @param isIsolated - Whether this node seems to be cut off from most of the overlay. If so, the request is urgent.
    */
   #promote(isIsolated = false): void {
     if (this.#active.isFull || this.#pendingPeer !== undefined) return
@@ -356,18 +349,15 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#requestNeighbor(candidate, isUrgent)
   }
 
-  /**
-   * Ends a rejoin attempt, and looks for a neighbor again if this node still has none. The previous contact may have
-   * been dead.
-   */
+  /** Ends a rejoin attempt. Tries again if this node still has no neighbor. */
   #onRejoinTimeout(): void {
     this.#isRejoining = false
     if (this.#active.size === 0) this.#promote()
   }
 
   /**
-   * Rejoins through a random member when no passive peer is available, in case this node has been partitioned from the
-   * overlay.
+   * Rejoins the overlay through a random cluster member. Used when this node has no neighbor and no passive peer to
+   * ask.
    */
   #rejoin(): void {
     const contact = this.#contacts?.randomLive()
@@ -378,12 +368,11 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Handles a member that has joined, by making it a neighbor with a small probability. This relinks the two halves of
-   * the overlay after a partition, when all views are full. Across the cluster, the member gains about `activeSize`
-   * neighbors, and enters about as many passive views.
+   * Gives a member that has just joined a small chance of becoming a neighbor. After a partition, this reconnects the
+   * two halves of the overlay even if every view is full.
    *
-   * The decision waits until the rest of a merged member list has been reported. Otherwise the first members of a long
-   * list would all be adopted and then evicted, at the cost of a connection each.
+   * The choice is deferred until a whole batch of joins has been reported. The chance depends on the cluster size, so
+   * an earlier choice would open too many connections.
    */
   protected onMember(peer: PeerId): void {
     if (this.#hasLeft || this.#contacts?.includes?.(peer) === false) return
@@ -448,8 +437,5 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 }
 
-/**
- * After this many rejected neighbor requests, a node stops asking until the next shuffle. If all other nodes' views are
- * full, the node may never fill its active view.
- */
+/** After this many rejected neighbor requests, a node stops asking until the next shuffle. */
 const MAX_REJECTIONS = 5

@@ -44,11 +44,11 @@ export interface NeighborReply extends Message {
 /** Removes the sender from the receiver's active view. */
 export interface Disconnect extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.disconnect
-  /** Whether the sender is leaving the overlay and must not be kept in the passive view either. */
+  /** Whether the sender is leaving the overlay. If so, the receiver does not keep the sender as a passive peer. */
   readonly isLeaving: boolean
 }
 
-/** A random walk that offers some known peers. The node at the end of the walk replies with peers of its own. */
+/** A list of peers that is forwarded along a random walk. The last node of the walk replies with its own list. */
 export interface Shuffle extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.shuffle
   /** The node that started the shuffle. The reply is sent directly to it. */

@@ -4,9 +4,8 @@ import { SequenceWindow } from 'hearsay-common'
 const IDS_PER_SOURCE = 0x20000
 
 /**
- * Generates practically unique message ids: a random 36-bit source id followed by a 17-bit counter that starts at 0.
- * Because a source's ids are consecutive, receivers can deduplicate with a few bits per source instead of storing every
- * id.
+ * Generates message ids that are unique in practice: a random 36-bit source id, then a 17-bit counter. The ids are
+ * consecutive, so that receivers can track them compactly.
  */
 export class MessageIds {
   readonly #random: () => number
@@ -37,10 +36,7 @@ interface Source {
 export class ReceivedIds {
   readonly #ttlMs: number
   readonly #maxSources: number
-  /**
-   * The state of each source, least recently active first. The order is approximate: it can be off by an eighth of the
-   * TTL.
-   */
+  /** The state of each message source, in approximate order from least to most recently active. */
   readonly #sources = new Map<number, Source>()
 
   constructor(ttlMs: number, maxSources: number) {

@@ -8,7 +8,9 @@ export const PLUMTREE_TAGS = {
   prune: 3,
 } as const
 
-/** Announces a message by its id. `hops` is the hop count that the message would have if it came from the announcer. */
+/**
+ * Tells a peer that a message exists, without sending the payload. `hops` is the message's hop count via the announcer.
+ */
 export interface Announcement {
   readonly id: number
   readonly hops: number
@@ -26,14 +28,14 @@ export interface IHave extends Message {
   readonly messages: readonly Announcement[]
 }
 
-/** Asks the receiver to add its link with the sender to the tree, and optionally to send a missing message. */
+/** Asks the receiver to add this link to the broadcast tree. It can also request a missing message. */
 export interface Graft extends Message {
   readonly tag: typeof PLUMTREE_TAGS.graft
   /** The id of the requested message. If omitted, the graft only adds the link to the tree. */
   readonly id?: number | undefined
 }
 
-/** Asks the receiver to remove its link with the sender from the tree, because the link delivered a duplicate. */
+/** Asks the receiver to remove this link from the broadcast tree. Sent after the link has delivered a duplicate. */
 export interface Prune extends Message {
   readonly tag: typeof PLUMTREE_TAGS.prune
 }

@@ -4,10 +4,9 @@ import type { Channel } from '../../../../core/env.ts'
 /** Options for Plumtree. Defaults are not from the paper unless stated. */
 export interface PlumtreeOptions {
   /**
-   * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, all nodes
-   * settle on the same message, whose duplicates decide which links are pruned (see {@link PruneScheduler}). With 0,
-   * every duplicate causes a prune at once, as in the paper. That works only for a single sender, or one message at a
-   * time. Default: 200.
+   * How long to wait before pruning the links that delivered duplicates, in milliseconds. The wait lets all nodes prune
+   * for the same message (see {@link PruneScheduler}). With 0, every duplicate causes a prune at once, as in the paper.
+   * Use 0 only with a single sender, or with one message at a time. Default: 200.
    */
   readonly settleMs: number
   /** How long announcements are batched (the paper's lazy push policy), in milliseconds. Default: 50. */
@@ -26,9 +25,9 @@ export interface PlumtreeOptions {
    */
   readonly optimizationThreshold: number
   /**
-   * How long a source's message ids are remembered after its last message, in milliseconds. A duplicate that arrives
-   * after this time is delivered again. If this node has no neighbor yet, its own messages wait at most this long to be
-   * sent. Default: 120000.
+   * How long a sender's message ids are remembered after its last message, in milliseconds. A later duplicate is
+   * delivered again. This also limits how long an outgoing message is queued while the node has no neighbor. Default:
+   * 120000.
    */
   readonly seenTtlMs: number
   /** How long payloads are retained for grafts, in milliseconds. Capped at `seenTtlMs`. Default: 120000. */
@@ -41,23 +40,22 @@ export interface PlumtreeOptions {
   /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
   readonly maxRetainedBytes: number
   /**
-   * The channel for Plumtree's messages. Default: `'datagram'`. The paper uses TCP (`'stream'`), with which a sender
-   * notices a failed neighbor at once.
+   * The channel for Plumtree's messages. Default: `'datagram'`. The paper uses TCP (`'stream'`), which reveals a failed
+   * neighbor at once.
    */
   readonly channel: Channel
   /**
    * Which messages are announced. Default: `'all'`.
    *
    * - `'all'`: every message, to every lazy neighbor, as in the paper.
-   * - `'few'`: a message is announced only once it has been chosen to decide which links are pruned, and only to three
-   *   lazy neighbors. This repairs the tree but does not recover the messages missed while it was broken, so it needs a
-   *   repair layer on top.
+   * - `'few'`: only the messages that {@link PruneScheduler} chooses, and only to three lazy neighbors. This is enough
+   *   to repair a broken tree. Another layer must recover the missed messages.
    */
   readonly announces: 'all' | 'few'
   /**
-   * When to rebuild the tree after new neighbors appear. `'always'` (default) rebuilds even a tree that has carried no
-   * message. `'once-used'` does not, so an unused tree causes no traffic, but the first messages are sent over every
-   * link.
+   * When to rebuild the tree after new neighbors appear. `'always'` (default) rebuilds every time. `'once-used'`
+   * rebuilds only after the tree has carried a message. An unused tree then causes no traffic, but its first messages
+   * flood every link.
    */
   readonly rebuilds: 'always' | 'once-used'
 }

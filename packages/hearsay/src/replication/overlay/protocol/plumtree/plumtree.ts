@@ -19,9 +19,8 @@ const RESET_INTERVALS = 3
 /**
  * Limits how often the tree is rebuilt. The interval between rebuilds grows for as long as links keep changing.
  *
- * Not from the paper. Each rebuild is a broadcast, and in a large cluster some link is almost always changing, so
- * without a backoff each node's traffic would grow with the cluster size. A forming cluster still rebuilds, including
- * once soon after it has formed.
+ * Not from the paper. In a large cluster, some link is almost always changing. Without a backoff, the cluster would
+ * broadcast rebuilds constantly.
  */
 export class RebuildBackoff {
   #since = Number.NEGATIVE_INFINITY
@@ -49,8 +48,8 @@ interface Missing {
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
   /**
-   * Whether an older message from the same source has arrived while this node was waiting for the missing message. If
-   * so, the tree is slow rather than broken.
+   * Whether an older message from the same source arrived during the wait for this one. If so, the tree is only slow,
+   * and needs no repair.
    */
   isBehindBacklog: boolean
 }
@@ -96,12 +95,9 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /** The number of members in the overlay, including this node, if known. */
   readonly #participants: { readonly liveCount: number } | undefined
   readonly #pruneScheduler: PruneScheduler
-  /** The message whose duplicates will decide which links are pruned. A lower-ranked message can still replace it. */
+  /** The message that this node will prune links for. See {@link PruneScheduler}. */
   #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
-  /**
-   * The time at which the newest untested link was added. A link is untested until a message has used it. Undefined if
-   * there is no untested link.
-   */
+  /** When the newest unused link was added. Undefined if every link has carried a message. */
   #untriedSince: number | undefined
   /** Whether a message has taken more hops than necessary since the last rebuild. */
   #hasLongPaths = false
@@ -117,8 +113,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @param participants - The overlay's size. If every member is a neighbor of this node, a tree with long paths is
-   *   rebuilt.
+   * @param participants - Supplies the number of members in the overlay.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
@@ -203,10 +198,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     else this.#removeNeighbor(neighborEvent.peer)
   }
 
-  /**
-   * Adds a new neighbor to the tree. The first neighbor is also sent the messages that this node queued while it had no
-   * neighbor.
-   */
+  /** Adds a new neighbor to the broadcast tree, and sends it any messages that were waiting for a neighbor. */
   #addNeighbor(peer: PeerId): void {
     this.#eager.add(peer)
     for (const id of [...this.#unsent.payloadIds()]) {
@@ -224,9 +216,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Rebuilds the tree by sending an empty message over every link. The links that deliver this message first form a
-   * shallow tree, so application messages need not flood all links. Only one node in the cluster needs to start a
-   * rebuild.
+   * Rebuilds the broadcast tree by flooding an empty message over every link. The links that deliver the message first
+   * become the new tree.
    */
   #rebuild(): void {
     if (this.#untriedSince === undefined && !this.#hasLongPaths) return
@@ -236,8 +227,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Handles a message that took too many hops. Schedules a rebuild if every member is a neighbor of this node, because
-   * two hops should be enough in that case.
+   * Schedules a tree rebuild after a message has taken too many hops. Does nothing unless every member is a neighbor of
+   * this node.
    */
   #onLongPath(): void {
     const neighbors = this.#eager.size + this.#lazy.size
@@ -273,8 +264,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Stops waiting for a message that has now arrived. If a peer had announced a sufficiently shorter route for the
-   * message, returns that peer.
+   * Stops waiting for a message that has arrived. Returns a peer that announced a much shorter route, if there is one.
    */
   #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
@@ -320,8 +310,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Prunes the links that delivered duplicates of `#pruneCandidate`. Also announces that message, in case the tree is
-   * broken.
+   * Prunes the links that delivered duplicates of `#pruneCandidate`. Then announces that message, so that a neighbor
+   * that missed it can repair the tree.
    */
   #pruneDuplicates(): void {
     if (this.#pruneCandidate === undefined) return
@@ -391,8 +381,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Sends a prune to a neighbor, even if this node already treats the link as lazy. The neighbor may still treat the
-   * link as eager.
+   * Asks a neighbor to remove its link from the tree. The request is sent even if this node has already removed the
+   * link, because the neighbor may not have.
    */
   #pruneIfNeighbor(peer: PeerId): void {
     if (this.#isNeighbor(peer)) this.#prune(peer)
@@ -405,10 +395,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#send(peer, { tag: PLUMTREE_TAGS.prune })
   }
 
-  /**
-   * Adds a peer's link to the tree. If `needsGraft` is set, also asks the peer to add the link on its side. This is
-   * needed when the peer has sent a rebuild message, which travels over lazy links too.
-   */
+  /** Adds a peer's link to the tree. If `needsGraft` is set, also asks the peer to add the link on its side. */
   #addToTree(peer: PeerId, needsGraft: boolean): void {
     this.#makeEager(peer)
     if (needsGraft) this.#send(peer, { tag: PLUMTREE_TAGS.graft })
@@ -467,10 +454,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#send(peer, gossip)
   }
 
-  /**
-   * Sends a message to a peer. Announcements use datagrams, because they are redundant and not worth keeping a
-   * connection open.
-   */
+  /** Sends a message to a peer. Announcements always go as datagrams, so that they keep no connection open. */
   #send(peer: PeerId, message: PlumtreeMessage): void {
     const { channel } = this.#options
     if (channel === 'connection' && message.tag === PLUMTREE_TAGS.ihave) {
@@ -483,10 +467,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
-/**
- * Returns a message's rank. Among concurrent messages, the one with the lowest rank decides which links are pruned.
- * Rebuild messages rank lowest.
- */
+/** Returns a message's rank for {@link PruneScheduler}, which chooses the lowest. Rebuild messages rank lowest. */
 function rankOf(id: number, payload: Uint8Array): number {
   return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id
 }

@@ -1,13 +1,12 @@
 import type { PeerId } from '../../../../core/env.ts'
 
 /**
- * Chooses the one message whose duplicates decide which links are pruned next.
+ * Chooses one of several concurrent broadcast messages. Only the links that delivered duplicates of that message are
+ * pruned from the tree.
  *
- * A duplicate reveals a cycle, which must be broken exactly once. Two concurrent messages may be duplicated at
- * different points of the same cycle. Pruning for both would split the tree, and under steady load the tree would never
- * recover. All nodes therefore prune for only one of the concurrent messages: the message with the lowest rank. The
- * choice is final once no lower rank has arrived for `settleMs`. Ranks start with the source id, so the same source
- * keeps determining the tree.
+ * A duplicate reveals a cycle, which must be cut exactly once. Pruning for two messages could cut the same cycle twice,
+ * and split the tree. All nodes therefore choose the same message: the one with the lowest rank. The choice is final
+ * once no lower rank has arrived for `settleMs`.
  */
 export class PruneScheduler {
   readonly #settleMs: number
@@ -22,7 +21,7 @@ export class PruneScheduler {
     this.#settleMs = settleMs
   }
 
-  /** The id of the candidate: the message whose duplicates will decide which links are pruned. */
+  /** The id of the message that is currently chosen for pruning. */
   get id(): number {
     return this.#id
   }
@@ -37,7 +36,7 @@ export class PruneScheduler {
     return this.#from
   }
 
-  /** Records a new message. Returns whether it becomes the candidate for the next prune. */
+  /** Records a new message. Returns whether it is now the message chosen for pruning. */
   add(rank: number, id: number, from: PeerId, now: number): boolean {
     if (rank >= this.#rank) return false
     this.#rank = rank
@@ -58,7 +57,7 @@ export class PruneScheduler {
     return this.#since + this.#settleMs - now
   }
 
-  /** Ends the round and returns the peers that sent duplicates of the candidate. */
+  /** Makes the choice of message final, and returns the peers that sent duplicates of that message. */
   settle(): readonly PeerId[] {
     this.#rank = Number.POSITIVE_INFINITY
     const senders = [...this.#duplicateSenders]
