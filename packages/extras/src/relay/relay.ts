@@ -113,6 +113,7 @@ export class Relay extends ContextEmitter<RelayEvents> {
    *
    * Publishing is rate limited, because an item must stay in memory until members have fetched it. Per second, a node
    * may publish a quarter of `maxRetainedBytes` (4 MiB) and half of `maxAnnounced` (2500 items). Further calls wait.
+   * The rate is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 1 MiB).
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_ABORTED` or `ERR_CLOSED`.
