@@ -162,6 +162,21 @@ describe('a token with rules', () => {
       }
   })
 
+  it.each([
+    'catalog/services?node-meta=rack:',
+    'health/state/any?node-meta=rack:',
+    'sd/prometheus?node-meta=rack:',
+    'sd/prometheus?service=',
+  ])('cannot locate a hidden service on a readable node with %s', async (path) => {
+    const a = await startWithRules(['service:web:read', 'node::read'])
+    const services = [{ name: 'right' }]
+    a.agent.node.catalog.registerNode({ name: 'b', address: '10.0.0.1', meta: { rack: 'right' }, services })
+    for (const guess of ['right', 'wrong']) {
+      const { headers } = await a.call(`GET ${path}${guess}`, undefined, SECRET)
+      expect(headers.get('x-consul-results-filtered-by-acls'), guess).toBe('true')
+    }
+  })
+
   it('cannot spell out hidden keys by listing prefixes', async () => {
     const a = await startWithRules(['kv:app/x/:read'])
     for (const key of ['app/x/1', 'private']) await a.call(`PUT kv/${key}`, 'v')

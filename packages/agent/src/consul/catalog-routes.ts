@@ -56,7 +56,7 @@ export function catalogRoutes(reads: CatalogReads): ConsulRoute[] {
     }),
     route('/v1/health/state/', allChecks, (selection, request) => {
       const state = request.rest.toLowerCase()
-      const checks = selection.nodes().flatMap((node) => checksOn(selection, node))
+      const checks = selection.nodesWithServices().flatMap((node) => checksOn(selection, node))
       const inState = checks.filter(({ Status }) => state === 'any' || Status === state)
       return applyFilter(request, inState, SHAPES.check)
     }),
@@ -64,7 +64,7 @@ export function catalogRoutes(reads: CatalogReads): ConsulRoute[] {
       const wanted = request.query.getAll('service').filter((name) => name !== '')
       const names = wanted.length > 0 ? wanted : [...selection.view.services().keys()]
       const passing = booleanParam(request, 'passing')
-      return [...new Set(names.map((name) => name.toLowerCase()))]
+      return [...new Set(names.filter((name) => selection.mayRead('service', name)).map((name) => name.toLowerCase()))]
         .flatMap((rest) => instancesOf(selection, { ...request, rest }, passing))
         .map(prometheusTargets)
     }),
@@ -119,7 +119,7 @@ async function listServices(selection: CatalogSelection, request: ConsulRequest)
   const { view } = selection
   if (!request.query.has('node-meta') && !request.query.get('filter'))
     return Object.fromEntries([...view.services()].filter(([name]) => selection.mayRead('service', name)))
-  const instances = selection.nodes().flatMap(({ name }) => selection.instances(view.instancesOn(name)))
+  const instances = selection.nodesWithServices().flatMap(({ name }) => selection.instances(view.instancesOn(name)))
   const entries = await applyFilter(request, instances.map(catalogServiceJson), SHAPES.catalogService)
   const tags = new Map<string, Set<string>>()
   for (const { ServiceName, ServiceTags } of entries) {

@@ -37,13 +37,19 @@ export class CatalogSelection {
     return this.mayRead('node', name) ? this.view.node(name) : undefined
   }
 
-  nodes(nodes: readonly CatalogNode[] = this.view.nodes()): CatalogNode[] {
-    const selected = nodes.filter((node) => this.#hasNode(node))
+  nodes(): CatalogNode[] {
+    const selected = this.view.nodes().filter((node) => this.#hasNode(node))
     return this.#sort(selected, ({ name }) => name)
   }
 
+  /** Returns the selected nodes, for a response that also lists their services. */
+  nodesWithServices(): CatalogNode[] {
+    for (const name of this.view.services().keys()) this.mayRead('service', name)
+    return this.nodes()
+  }
+
   instances(instances: readonly ServiceInstance[]): ServiceInstance[] {
-    const selected = instances.filter(({ name, node }) => this.#hasNode(node) && this.mayRead('service', name))
+    const selected = instances.filter(({ name, node }) => this.mayRead('service', name) && this.#hasNode(node))
     return this.#sort(selected, ({ node }) => node.name)
   }
 
