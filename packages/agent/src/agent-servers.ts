@@ -29,7 +29,7 @@ import { servePage } from './ui/page-files.ts'
 export class AgentServers {
   readonly access: AgentAccess
   readonly consul: ConsulApi
-  /** The TLS side of the HTTPS port, if there is one. */
+  /** The TLS handling for the HTTPS port, or undefined if HTTPS is disabled. */
   readonly tls: Https | undefined
   readonly #options: AgentOptions
   readonly #api: HttpServer | undefined

@@ -35,8 +35,8 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 /**
- * The codec of the agent's stores. It passes bytes through unchanged. Keep it an object: with a codec name, peers that
- * use another codec would report a mismatch.
+ * The codec of the agent's stores, which passes bytes through unchanged. It must be an object, not the name `'bytes'`.
+ * Peers compare codec names, and would report a mismatch if theirs differed.
  */
 const ANY_CODEC = resolveCodec('bytes') as Codec<Uint8Array>
 
@@ -75,7 +75,7 @@ export class AgentStores {
     invitationsOf(node).onOffer = (name) => this.use(name, (store) => store.ready())
   }
 
-  /** Marks the stores that only this agent has. They are offered to other agents when this agent leaves. */
+  /** Finds the stores that no other agent has, and registers them for handover when this agent leaves. */
   offerAll(): void {
     for (const [name, { isProvisional }] of this.#opened) if (!isProvisional) invitationsOf(this.#node).offer(name)
   }
@@ -123,7 +123,7 @@ export class AgentStores {
     return opened?.store.isClosed === false ? opened.store : undefined
   }
 
-  /** Runs an action on a store that need not exist yet, such as a write or a watch. @throws {HearsayError} */
+  /** Runs `action` on a store, and creates the store if it does not exist. @throws {HearsayError} */
   use<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
     return this.#use(name ?? this.defaultName, (store) => action(store))
   }
@@ -135,7 +135,7 @@ export class AgentStores {
   }
 
   /**
-   * Runs an action on a store that this agent or another member has.
+   * Runs `action` on a store. The store must already exist, on this agent or on another member.
    * @throws {RequestError} `ERR_NO_SUCH_STORE`, or `ERR_UNAVAILABLE` if the other members could not be asked.
    */
   useExisting<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
@@ -184,8 +184,8 @@ export class AgentStores {
   }
 
   /**
-   * Called when a request has finished with a store. Makes a temporary store permanent if it has records. Otherwise,
-   * the last request to finish removes the temporary store.
+   * Ends a request's use of a store. A temporary store becomes permanent if it has records. An empty temporary store is
+   * removed when its last request ends.
    */
   async #release(slot: Slot, store: ReplicatedStore): Promise<void> {
     const { name } = store
@@ -201,8 +201,8 @@ export class AgentStores {
   }
 
   /**
-   * Closes and removes a store. Records that arrive meanwhile are not acknowledged, so no peer counts them as stored
-   * here.
+   * Closes and deletes a store. Incoming records are no longer acknowledged, so peers do not count this agent as
+   * holding a copy.
    */
   async #remove(store: ReplicatedStore): Promise<void> {
     await store.close({ signal: AbortSignal.abort() })

@@ -288,7 +288,8 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Exports the metrics of `GET /metrics` through OpenTelemetry, under the same names, except for the process metrics.
+   * Exports the metrics of `GET /metrics` through OpenTelemetry, under the same names. The process metrics are not
+   * exported.
    *
    * @param meter - A meter from `@opentelemetry/api`.
    * @returns A function that stops the export.
@@ -304,9 +305,10 @@ export class Agent implements AsyncDisposable {
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
    * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs` instead of being
-   *   removed. If the agent has a snapshot, its next start also rejoins the members that it knew. Add
-   *   `keepServices: false` if the services stop too, as in a reboot.
-   * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
+   *   removed. If the agent has a snapshot, it also rejoins its previous peers when it starts again. Add
+   *   `keepServices: false` if the services stop along with the agent, as in a reboot.
+   * @returns The same result as `node.leave()`: the data that no peer acknowledged within `leaveTimeoutMs`. The result
+   *   is also logged.
    * @example
    * const { unconfirmed } = await agent.leave({ restart: true })
    */
@@ -383,7 +385,10 @@ export class Agent implements AsyncDisposable {
     return this.#leaving
   }
 
-  /** Handles a leave request. Closing is delayed so that the response can be sent first. */
+  /**
+   * Leaves the cluster for an API request. Closes the agent after a short delay, so that the response can be sent
+   * first.
+   */
   async #leaveThenClose(): Promise<LeaveResult> {
     const result = await this.#leave()
     setTimeout(() => void this.close(), RESPONSE_GRACE_MS)

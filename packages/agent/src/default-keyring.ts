@@ -6,8 +6,8 @@ import { fileError } from 'hearsay-common/io'
 import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
- * Returns the path of the keyring file in a data directory. If the configured keys have changed, reuses an existing
- * keyring that has ever held one of them. If there is no such keyring, starts a new one.
+ * Returns the path of the keyring file in a data directory. The file name depends on the configured keys. When those
+ * keys change, an existing keyring is reused if it has ever held one of the new keys.
  */
 export async function defaultKeyring(
   dataDir: string | undefined,

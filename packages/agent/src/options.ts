@@ -33,7 +33,7 @@ type AgentPlugins = readonly ReturnType<
  */
 export type AgentNode = HearsayNode<AgentPlugins> & Partial<AlertmanagerApi>
 
-/** The result of reloading the configuration. It names the settings that changed. */
+/** The result of a configuration reload: the names of the settings that changed. */
 export interface ReloadResult {
   /** Settings that are now in effect. */
   readonly applied: readonly string[]
@@ -41,7 +41,7 @@ export interface ReloadResult {
   readonly needRestart: readonly string[]
 }
 
-/** The settings that the `reload` option can change in a running agent. */
+/** The running agent, as passed to the `reload` callback. The callback uses it to apply new settings. */
 export interface Reconfigurable {
   /**
    * Replaces the agent's reloadable options. An omitted option returns to its default.
@@ -66,12 +66,12 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly insecureRpc?: boolean | undefined
   /**
    * A token that clients may present instead of the generated `agent.token`. It must be 22 to 1024 random ASCII
-   * characters. With a token, `http` may be a non-loopback address, but HTTP is still not encrypted. Default: none.
+   * characters. Setting it allows `http` to be a non-loopback address, but does not encrypt HTTP. Default: none.
    */
   readonly token?: string | undefined
   /**
-   * The directory in which the generated token is saved for the CLI. It is created if its parent exists. Default:
-   * `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
+   * The directory in which the agent saves its generated token for the CLI. The directory is created if its parent
+   * exists. Default: `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
    */
   readonly tokenDir?: string | undefined
   /**
@@ -85,7 +85,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly http?: string | false | undefined
   /** The `host:port` at which the HTTP API and the dashboard are also served over TLS. Default: none. */
   readonly https?: string | undefined
-  /** The certificate for `https`, and optionally the authorities of client certificates. */
+  /** The server certificate for `https`. May also name the certificate authorities that verify client certificates. */
   readonly httpsTls?: HttpsFiles | undefined
   /** Serves the dashboard at `/ui/` of the HTTP API. Default: `true`. */
   readonly ui?: boolean | undefined
@@ -104,11 +104,15 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    */
   readonly rpc?: string | false | undefined
   /**
-   * The key that RPC clients must present, like Serf's `rpc_auth`. With a key, `rpc` may be a non-loopback address, but
-   * RPC is still not encrypted. Without a key, a client must present a token or, on Linux, run as the agent's OS user.
+   * The key that RPC clients must present, like Serf's `rpc_auth`. Setting it allows `rpc` to be a non-loopback
+   * address, but does not encrypt RPC. If it is not set, clients must present a token. On Linux, they may run as the
+   * agent's OS user instead.
    */
   readonly rpcAuthKey?: string | undefined
-  /** Makes the agent a gateway of its datacenter, with a second node in the WAN pool. Default: none. */
+  /**
+   * Makes the agent a gateway between its datacenter and others. The agent then runs a second node, which joins the WAN
+   * pool. Default: none.
+   */
   readonly wan?: WanOptions | undefined
   /** How the agent uses the services of other datacenters. */
   readonly federation?: AgentFederationOptions | undefined
@@ -126,7 +130,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    * refused.
    */
   readonly strongStore?: StrongStoreOptions | undefined
-  /** How long a leave waits for peers to confirm the agent's data, in milliseconds. Default: 10,000. */
+  /** How long a leaving agent waits for peers to confirm that they have its data, in milliseconds. Default: 10,000. */
   readonly leaveTimeoutMs?: number | undefined
   /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[] | undefined

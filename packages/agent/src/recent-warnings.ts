@@ -18,7 +18,7 @@ export class RecentWarnings {
     node.on('warning', (warning) => this.#add(warning))
   }
 
-  /** Adds a warning from the agent. Like node warnings, identical ones are recorded at most once a minute. */
+  /** Records a warning from the agent itself. An identical warning is recorded at most once a minute. */
   add(warning: NodeWarning): void {
     if (this.#rateLimiter.allows({ ...warning, peer: warning.message })) this.#add(warning)
   }

@@ -1,6 +1,6 @@
 /**
- * Wraps a read function so that concurrent callers share one call. A caller never joins a read that has already
- * started, because that read could miss a recent write.
+ * Wraps a read function so that concurrent callers share one call. If a read is already running, new callers wait and
+ * share the next read. The running read could miss a write that they need to see.
  */
 export function shareReads<Subject, T>(read: (subject: Subject) => Promise<T>): (subject: Subject) => Promise<T> {
   const latest = new Map<string, { result: Promise<T>; hasStarted: boolean }>()

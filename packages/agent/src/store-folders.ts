@@ -12,7 +12,10 @@ const HASHED_NAME = /^~[0-9a-f]{64}$/
 const DATABASE_FILE = 'records.mdb'
 /** The file that holds a store's real name, if the store's folder is named after a hash. */
 const NAME_FILE = 'name'
-/** The marker file for a provisional store: one that was opened on demand and had no records. */
+/**
+ * The file that marks a store as provisional (temporary). A store is provisional if it was opened on demand and had no
+ * records.
+ */
 const PROVISIONAL_FILE = 'provisional'
 
 /** Returns a store's folder. If the store's name is not safe as a folder name, a hash of the name is used. */

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 2000
  * spread by gossip, and are repeated periodically.
  */
 export class StoreInvitations {
-  /** Called when a leaving agent has the only replica of a store, and asks this agent to take the store over. */
+  /** Called when another agent is leaving and asks this agent to take over a store that has no other replica. */
   onOffer: (store: string) => Promise<unknown> = () => Promise.resolve()
   readonly #node: PluginContext['node']
   readonly #request: (member: string, store: string) => Promise<unknown>
@@ -75,10 +75,7 @@ export class StoreInvitations {
     void this.invite(store)
   }
 
-  /**
-   * Registers `store` for handover. When this agent leaves, it offers the store to other agents if it has the only
-   * replica.
-   */
+  /** If no other agent has `store` open, marks it to be offered to other agents when this agent leaves. */
   offer(store: string): void {
     if (this.peers(store).length === 0) this.#offered.add(store)
   }

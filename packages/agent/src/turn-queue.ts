@@ -5,7 +5,9 @@ export class TurnQueue {
   readonly #tasks = new Set<() => void>()
   #isScheduled = false
 
-  /** @param delayMs - How long an idle queue collects tasks before it runs the first. Default: until the next turn. */
+  /**
+   * @param delayMs - The delay before an idle queue runs a new task. Default: until the next turn of the event loop.
+   */
   constructor(tasksPerTurn: number, delayMs?: number) {
     this.#tasksPerTurn = tasksPerTurn
     this.#delayMs = delayMs

@@ -1,6 +1,6 @@
 /**
- * A growable array of numbers backed by a typed array. It uses 1 to 8 bytes per cell, whereas an array of objects uses
- * about 90 bytes per element.
+ * A growable array of numbers, backed by a typed array. Each number takes 1 to 8 bytes, compared with about 90 bytes
+ * for an object in an array.
  */
 export class Column<A extends NumberArray> {
   #cells: A

@@ -34,8 +34,8 @@ export interface NodeWarning {
   /** The host or address of the peer involved, if any. */
   readonly peer?: string | undefined
   /**
-   * The store, topic or other object that the warning is about, such as `store "flags"`. That object also emits the
-   * warning.
+   * The store, topic or other object that the warning is about, such as `store "flags"`. The warning is emitted on that
+   * object as well as on the node.
    */
   readonly subject?: string | undefined
   /** For `ERR_INTERNAL`: the exception that a protocol or a plugin threw. */

@@ -1,6 +1,6 @@
 /** The largest buffer that an empty queue keeps for reuse. */
 const MAX_IDLE_CAPACITY = 16
-/** The placeholder buffer that all unallocated queues share. Its length is 0, so it is never written to. */
+/** An empty buffer, shared by all queues that have not allocated their own. It is never written to. */
 const NO_ITEMS: never[] = []
 
 /**

@@ -1,6 +1,6 @@
 /**
- * A TTL cache of received messages. Ids are kept for a fixed time. Payloads are kept up to a byte limit, and the oldest
- * are evicted first.
+ * A TTL cache of received messages. It keeps each id for a fixed time. When the payloads exceed a byte limit, it evicts
+ * the oldest payloads.
  */
 export class MessageHistory {
   readonly #ttlMs: number

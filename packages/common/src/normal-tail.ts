@@ -13,7 +13,7 @@ export function log10UpperTail(z: number): number {
 
 /** ln √(2π). */
 const LN_ROOT_2PI = 0.9189385332046728
-/** The z above which the continued fraction replaces the series. There it is faster and more precise. */
+/** For z above this value, {@link continuedFraction} is faster and more precise than the series in {@link center}. */
 const FRACTION_THRESHOLD = 2.5
 
 /** Returns P(N > z) for z ≥ 0. */

@@ -190,8 +190,9 @@ export function checkText(kind: string, text: string, maxLength: number): void {
 }
 
 /**
- * Throws if arguments were passed to a plugin that has no options. JavaScript would otherwise ignore them silently.
- * @param target - The call that takes the options instead.
+ * Throws if arguments were passed to a plugin that has no options. Without this check, the arguments would be silently
+ * ignored.
+ * @param target - The call that the error message suggests passing the options to.
  */
 export function checkNoOptions(plugin: string, given: readonly unknown[], target: string): void {
   if (given.length > 0) throw badOption(`${plugin}() takes no options: pass them to ${target}`)

@@ -3,13 +3,16 @@ import type { NodeWarning } from './errors.ts'
 
 /** The minimum interval between warnings with the same peer and code. */
 const INTERVAL_MS = 60_000
-/** The most peers that get warnings with one code per interval. This bounds a flood from spoofed addresses. */
+/**
+ * Each warning code is reported for at most this many peers per interval. Otherwise, packets from spoofed addresses
+ * could flood the log.
+ */
 const MAX_PEERS_PER_CODE = 64
 const MAX_CODES = 256
 
 /**
- * Limits warnings to one a minute for each combination of code, peer and subject. The number of peers per code is
- * limited too.
+ * Rate-limits warnings. Warnings with the same code, peer and subject are allowed once a minute. Each code is also
+ * reported for only a limited number of peers.
  */
 export class WarningRateLimiter {
   /** When the last warning was emitted for each code and peer. The oldest entries come first. */

@@ -1,11 +1,11 @@
 /** Initial window size, in sequence numbers. */
 const MIN_WINDOW = 32
-/** The maximum size of a {@link SequenceWindow}. Numbers that have dropped out of the window count as received. */
+/** The maximum size of a {@link SequenceWindow}. Sequence numbers older than the window count as received. */
 export const MAX_WINDOW = 4096
 
 /**
- * A sliding bitmap of the sequence numbers (counted from 0) received from one source. The window grows only while
- * messages are missing.
+ * Tracks which sequence numbers (counted from 0) have arrived from one source, in a sliding bitmap. The bitmap grows if
+ * sliding it would drop a number that has not arrived.
  */
 export class SequenceWindow {
   #latest = -1

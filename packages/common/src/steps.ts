@@ -19,8 +19,8 @@ export class StepLimit {
 }
 
 /**
- * A generator that splits slow work into steps, so that the event loop can run in between. A step yields `true` if this
- * node requested the work. Overload detection ignores the steps that yield `true`.
+ * A generator that splits slow work into steps, so that the event loop can run in between. A step yields `true` to
+ * exclude itself from overload detection. That is meant for work that this node requested itself.
  */
 export type Steps<R = void> = Generator<true | undefined, R, void>
 

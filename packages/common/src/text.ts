@@ -1,7 +1,7 @@
 /** The number of characters converted per function call. Engines limit how many arguments a call can have. */
 const CHUNK_SIZE = 4096
 
-/** Creates a string from UTF-16 code units. A string built with `+=` would take ten times the memory. */
+/** Creates a string from UTF-16 code units. Building the same string with `+=` would take ten times the memory. */
 export function flatString(units: ArrayLike<number>): string {
   if (units.length <= CHUNK_SIZE) return String.fromCharCode.apply(null, units as number[])
   const chunks: string[] = []
@@ -73,7 +73,7 @@ export function trimFloatNoise(value: number): number {
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
 const DURATION = /^(.*?)(ms|s|m|h)?$/s
 
-/** The unit of a parsed duration. A number without a suffix is also read in this unit. */
+/** The unit in which {@link parseDuration} returns its result. It is also the unit of input without a suffix. */
 export type DurationUnit = 'ms' | 's'
 
 /** Parses a duration such as `500ms`, `2s`, `5m` or `1h`. Returns undefined for any other text. */

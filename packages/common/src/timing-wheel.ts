@@ -168,8 +168,8 @@ export class TimingWheel {
   }
 
   /**
-   * Advances to `tick`. When the wheel reaches a coarse slot, that slot's entries move to finer levels. No entry may be
-   * due before `tick`.
+   * Advances to `tick`, and moves the entries of any coarse slot that it reaches into finer levels. The caller must
+   * ensure that no entry is due before `tick`.
    */
   #advanceTo(tick: number): void {
     if (tick - this.#base >= TURN) {

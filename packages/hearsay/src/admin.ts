@@ -73,7 +73,7 @@ export { parseKey } from './transport/keyring.ts'
 export type { MessageTotals } from './transport/message-counts.ts'
 export type { StormSource } from './transport/storm-api.ts'
 
-/** The default settings of each feature. SWIM's are in `PROFILES`. */
+/** The default settings of each feature. The defaults of the SWIM membership protocol are in `PROFILES`. */
 export const DEFAULTS: {
   readonly accrual: typeof ACCRUAL_DEFAULTS
   readonly leaveTimeoutMs: number
@@ -156,7 +156,7 @@ export const DIAGNOSTICS: {
 }
 
 /**
- * Validates the options of a node, and of the stores that it will open, without binding a port.
+ * Validates a node's options and its stores' options, without binding a port.
  *
  * @throws {HearsayError} As `createNode()` and `node.store()` would.
  * @example
@@ -173,8 +173,8 @@ export function checkConfiguration(
 /**
  * Reads a node's keyring file, which uses Serf's format.
  *
- * @returns The keys, primary key first, and the SHA-256 hashes of the retired keys, in hexadecimal. Both are empty if
- *   the file does not exist.
+ * @returns `keys` lists the keys, primary key first. `retired` lists the hexadecimal SHA-256 hashes of the retired
+ *   keys. Both lists are empty if the file does not exist.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`.
  * @example
  * const { keys } = readKeyring('keyring.json')

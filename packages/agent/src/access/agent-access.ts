@@ -11,8 +11,8 @@ import { removeTokenFile, type TokenFile, writeTokenFile } from './token-files.t
 import { channelOf, isOneOf, randomToken, tokenProof } from './tokens.ts'
 
 /**
- * The format of a valid token. Short passwords are not allowed, because anyone can ask the agent for a hash of the
- * token and then test guesses offline.
+ * The format of a valid token. Anyone can ask the agent for a hash of the token, so a short token could be cracked
+ * offline.
  */
 const VALID_TOKEN = /^[!-~]{22,1024}$/
 
@@ -71,7 +71,7 @@ export class AgentAccess {
 
   /**
    * Writes the generated token to a file, so that the CLI can find it.
-   * @throws {HearsayError} `ERR_FILE` if that fails and clients have no other way in.
+   * @throws {HearsayError} `ERR_FILE` if the write fails and clients need the generated token to authenticate.
    */
   async writeFile(): Promise<void> {
     const { token, tokenDir, logger } = this.#options
@@ -88,7 +88,7 @@ export class AgentAccess {
     if (this.#file !== undefined) await removeTokenFile(this.#file)
   }
 
-  /** Returns the role that `token` grants. Recognizes the agent's own tokens and its session tokens. */
+  /** Returns the role that `token` grants, or undefined if the token is not recognized. */
   roleOf(token: string): Role | undefined {
     if (isOneOf(token, [...this.#tokens, this.sessions.owner])) return 'owner'
     return isOneOf(token, [this.readOnlyToken, this.sessions.reader]) ? 'reader' : undefined

@@ -24,7 +24,7 @@ const USER = process.geteuid?.()
 /**
  * Writes a token to a new file that only this user can read, and removes the files of agents that have crashed.
  *
- * @param configured - The directory to use. Default: the first usable directory of `~/.hearsay` and `/tmp/hearsay-UID`.
+ * @param configured - The directory to use. Default: `~/.hearsay`, or `/tmp/hearsay-UID` as a fallback.
  * @throws {Error} If no directory is usable, with the reason for each.
  */
 export async function writeTokenFile(token: string, configured: string | undefined): Promise<TokenFile> {
@@ -118,7 +118,8 @@ function isControlledBy(user: number, stats: Stats): boolean {
 }
 
 /**
- * Returns an id for this host and PID namespace. Token file names include it, because hosts may share a home directory.
+ * Returns an id for this host and PID namespace. It tells local token files from those of other hosts that share the
+ * directory.
  */
 async function processScope(): Promise<string> {
   const namespace = await readlink('/proc/self/ns/pid').catch(() => '')

@@ -7,15 +7,15 @@ export function randomToken(): string {
   return randomBytes(32).toString('base64url')
 }
 
-/** Returns whether `candidate` is one of `secrets`, in a time that does not depend on where they differ. */
+/** Returns whether `candidate` is one of `secrets`. Uses a constant-time comparison. */
 export function isOneOf(candidate: string, secrets: readonly string[]): boolean {
   const hash = sha256(candidate) // timingSafeEqual needs inputs of equal length
   return secrets.filter((secret) => timingSafeEqual(hash, sha256(secret))).length > 0
 }
 
 /**
- * Returns a proof that the server knows `token`, without revealing the token. `channel` ties the proof to one
- * connection, so an impostor cannot reuse it.
+ * Returns an HMAC that proves that the server knows `token`. The HMAC covers `channel`, so an impostor cannot replay it
+ * on another connection.
  */
 export function tokenProof(token: string, challenge: string, channel: string): string {
   return createHmac('sha256', token).update(`hearsay-agent ${challenge} ${channel}`).digest('base64url')

@@ -16,7 +16,7 @@ export const PAGE_ROWS = 50
 const MAX_READ_BYTES = 16 << 20
 const LAST_CHARACTER = '\u{10ffff}'
 
-/** Reads one page of keys. Keys with a `/` after the prefix are grouped into folders, whose contents are not read. */
+/** Reads one page of keys. Like a directory listing, it groups keys into folders at the next `/` after the prefix. */
 export async function readPage(
   source: KeySource,
   { prefix, after }: PageQuery,

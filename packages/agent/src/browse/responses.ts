@@ -15,8 +15,9 @@ export interface Preview {
 /** The latest result of a health check. */
 export interface CheckSummary {
   readonly node: string
-  /** The name of the service and the id of the instance. Null for a check of the node. */
+  /** The name of the checked service. Null if the check applies to the whole node. */
   readonly service: string | null
+  /** The id of the checked service instance. Null if the check applies to the whole node. */
   readonly instance: string | null
   readonly id: string
   readonly name: string
@@ -27,7 +28,10 @@ export interface CheckSummary {
   readonly output: string
 }
 
-/** `GET services`. An instance's status is the worst status among its own checks and its node's checks. */
+/**
+ * The response to `GET services`. Each service instance takes the worst status among its own checks and its node's
+ * checks.
+ */
 export interface ServicesResponse extends Versioned {
   /** Whether the agent has received its first copy of the catalog. */
   readonly isReady: boolean
@@ -58,12 +62,11 @@ export interface ServiceResponse extends Versioned {
 
 /** One topic's statistics, summed over all members that reported on it. */
 export interface TopicSummary extends Pick<TopicReport, 'name' | 'published' | 'received' | 'gaps' | 'buffered'> {
-  /**
-   * The number of members that have published to the topic. `subscribers` is the number of subscribing members, and
-   * `blocked` is the number of members that are waiting for slow subscribers.
-   */
+  /** The number of members that have published to the topic. */
   readonly publishers: number
+  /** The number of members that subscribe to the topic. */
   readonly subscribers: number
+  /** The number of members that are waiting for slow subscribers. */
   readonly blocked: number
 }
 

@@ -9,8 +9,8 @@ const LINES_PER_SECOND = 20
 const PAYLOAD_BYTES = 512
 
 /**
- * Streams a preview of a few of a topic's messages per second. Skips messages if the client is slow, so that publishers
- * never have to wait.
+ * Streams previews of a topic's messages to an HTTP client, a few per second. If the client is slow, messages are
+ * skipped so that publishers never wait.
  */
 export function sendTail(topic: Topic, reply: FastifyReply): FastifyReply {
   const lines = new LineStream(reply)

@@ -17,7 +17,7 @@ export interface ClientAccess {
   readonly token?: string | undefined
   /** An extra directory to search for generated tokens. It is searched before the default directories. */
   readonly tokenDir?: string | undefined
-  /** Whether the server must prove that it knows the token before the client sends it. */
+  /** Whether the client withholds the token until the server proves that it already knows the token. */
   readonly verify: boolean
   /** The TLS options. They are used if the address starts with `https://`. */
   readonly tls?: ClientTls
@@ -90,7 +90,8 @@ export class AgentConnection {
   }
 
   /**
-   * Returns the token to send to this server, or undefined if there is none and verification is off.
+   * Verifies the server, unless verification is off, and returns the token to send. Without verification, the result is
+   * undefined if no token is configured.
    * @throws {CliError} If the server cannot prove that it has one of this user's tokens.
    */
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {

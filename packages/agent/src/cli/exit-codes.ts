@@ -4,7 +4,7 @@ export const EXIT = {
   failed: 1,
   usage: 2,
   notFound: 3,
-  /** The operation succeeded on some members only, or a leave lost data. */
+  /** The operation succeeded on only some members, or the agent lost data when it left the cluster. */
   partial: 4,
   /** The agent could not be reached. */
   unreachable: 5,

@@ -12,7 +12,9 @@ export interface FollowConsulOptions extends Pick<ConsulRequestOptions, 'query' 
   readonly onOutage?: (error: CliError | undefined) => void
 }
 
-/** How long the agent may hold a blocking query. It is short so that the client soon notices a frozen agent. */
+/**
+ * How long the agent may take to answer a blocking query. A longer wait would delay the detection of a frozen agent.
+ */
 const WAIT_MS = 30_000
 const MIN_DELAY_MS = 100
 const MAX_DELAY_MS = 2000

@@ -10,8 +10,8 @@ export interface FollowOptions {
 
 /**
  * Prints the lines of a stream from the agent as they arrive.
- * @param print - Returns whether the line counts toward `count`.
- * @throws {CliError} If the agent stops before a limit is reached.
+ * @param print - Prints one line, and returns whether that line counts toward the `count` limit.
+ * @throws {CliError} If the agent stops before the `count` or `timeout` limit is reached.
  */
 export async function follow<T>(
   client: AgentClient,

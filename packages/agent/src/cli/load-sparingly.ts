@@ -1,13 +1,13 @@
 import { setFlagsFromString } from 'node:v8'
 
-/** Pairs of V8 flags: the first saves memory while modules load, and the second restores the default. */
+/** Pairs of V8 flags. In each pair, the first flag reduces memory use and the second flag restores the default. */
 const FLAGS = [
   ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
   ['--no-sparkplug', '--sparkplug'],
   ['--no-turbofan', '--turbofan'],
 ] as const
 
-/** The last major version of Node.js on which the flags were tested. */
+/** The newest major version of Node.js on which `FLAGS` were tested. */
 const MAX_NODE_VERSION = 24
 
 /** Runs `load`, which imports modules, with V8 flags that save memory. Restores the default flags afterward. */

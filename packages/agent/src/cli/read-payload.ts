@@ -11,7 +11,7 @@ const MAX_VALUE_BYTES = 0x400000
 /**
  * Returns the payload of an event or query. This is `argument` itself, or standard input if `argument` is "-". As in
  * Serf, "@" has no special meaning.
- * @throws {CliError} If the input is too large for a request. The agent checks smaller payloads against its own limit.
+ * @throws {CliError} If standard input is too large for an HTTP request. The agent may enforce a lower limit.
  */
 export async function readPayload(argument = ''): Promise<Buffer> {
   return argument === '-' ? readInput(MAX_MESSAGE_BYTES, 'message') : Buffer.from(argument)

@@ -9,10 +9,14 @@ import { QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
 const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
 const PIECE_BYTES = 4096
-/** The most that one request counts against the memory budget. Longer requests are streamed, not buffered. */
+/**
+ * The maximum number of bytes that one request adds to the memory budget's total. A larger request is streamed, so it
+ * is never all in memory.
+ */
 const MAX_INPUT_CHARGE = MIB
 /**
- * The most that one response counts against the memory budget. Without this cap, one response could exceed the budget.
+ * The maximum number of bytes that one response adds to the memory budget's total. This keeps one large response from
+ * exceeding the whole budget.
  */
 const MAX_OUTPUT_CHARGE = 24 * MIB
 
@@ -26,7 +30,8 @@ const anonymous = budget('anonymous', 4096, 64 * MIB)
 const authenticated = budget('authenticated', 10_000, 256 * MIB)
 const connections = new WeakMap<Socket, ClientConnection>()
 /**
- * The connections that are sending each shared response body. The body's memory is charged only to the first of them.
+ * Maps a response body to the connections that are sending it. Only the first connection counts the body against its
+ * memory budget.
  */
 const senders = new WeakMap<Uint8Array, Set<ClientConnection>>()
 
@@ -43,8 +48,8 @@ export function logEvictions(logger: Logger | undefined): OnEvicted {
 }
 
 /**
- * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the agent closes a connection of
- * the heaviest client.
+ * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the client that uses the most
+ * loses a connection.
  */
 export class ClientConnection {
   /** The client's address, or the name of the token that it has presented. */
@@ -118,8 +123,8 @@ export class ClientConnection {
   }
 
   /**
-   * Counts a response body against the memory budget, only once even if several connections send it. @returns A
-   * function to call when the body has been sent.
+   * Counts a response body against the memory budget. If several connections send the same body, it counts only once.
+   * @returns A function to call when the body has been sent.
    */
   chargeSharedOutput(body: Uint8Array): () => void {
     const all = senders.get(body) ?? new Set()

@@ -5,7 +5,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises'
  * requests.
  */
 export const QUICK = ' quick'
-/** The name prefix of a client that has presented a token. Other clients are named by their address. */
+/** The prefix for the names of authenticated clients. Anonymous clients are named by their IP address instead. */
 export const TOKEN_CLIENT = ' token '
 
 /** How long client requests may run before the event loop gets time for other work. */
@@ -23,13 +23,16 @@ interface Queue {
 }
 
 const queues = new Map<string, Queue>()
-/** The starting `usedMs` of a new client's queue. It grows by the average CPU time used per active client. */
+/**
+ * A running total of the average CPU time per active client. A new client's `usedMs` starts at this value instead of 0,
+ * so that the new client cannot starve existing clients.
+ */
 let fairShareMs = 0
 let isRunning = false
 
 /**
- * Resolves when it is the turn of the client `name` to use the event loop, or when the signal aborts. The client that
- * has used the least time goes first (weighted fair queueing). A turn lasts until the caller next waits for I/O.
+ * Waits until the client `name` may use the event loop, or until the signal aborts. The client that has used the least
+ * time goes first (weighted fair queueing). Its turn lasts until the caller next waits for I/O.
  *
  * @param isResuming - Whether the caller is resuming a task. Resumed tasks run before the client's new tasks.
  */
@@ -75,8 +78,8 @@ async function runNext(): Promise<void> {
 }
 
 /**
- * Lets the event loop run until it is idle, for at most `maxMs`. One iteration is not enough, because Node.js accepts
- * only one connection per iteration.
+ * Lets the event loop run until it is idle, for at most `maxMs`. Node.js accepts only one new connection per loop
+ * iteration, so yielding just once would leave connections waiting.
  */
 async function yieldToLoop(maxMs: number): Promise<void> {
   const endsAt = performance.now() + maxMs

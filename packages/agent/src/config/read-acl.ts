@@ -2,7 +2,10 @@ import { errorMessage } from 'hearsay-common'
 import { ConfigError, readConfiguredFile, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
 
-/** Parses and validates `acl` and `aclOpenLoopback`. The tokens of several files are combined. @throws {ConfigError} */
+/**
+ * Parses and validates the `acl` and `aclOpenLoopback` settings. If several configuration files define tokens, all of
+ * the tokens are used. @throws {ConfigError}
+ */
 export function readAcl(settings: SettingsMap): AclOptions | undefined {
   const documents = (settings.get('acl')?.value ?? []) as readonly { readonly json: string; readonly origin: string }[]
   let acl: AclOptions | undefined

@@ -4,7 +4,8 @@ import { checkOptions } from 'hearsay-common'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
 /**
- * The role of one of the agent's own tokens. `owner` may do everything; `reader` may only read the dashboard's data.
+ * The role of a built-in token (one not defined in the ACL). `owner` may do everything; `reader` may only read the
+ * dashboard's data.
  */
 export type Role = 'owner' | 'reader'
 
@@ -28,7 +29,10 @@ export interface AclOptions {
   readonly anonymousRemote?: readonly string[] | undefined
   /** Allows every request from loopback and ignores its token, as Consul does by default. Default: `false`. */
   readonly openLoopback?: boolean | undefined
-  /** The host names, besides `localhost`, that a client without a token may use to reach the agent. Default: none. */
+  /**
+   * The host names that a client without a token may use to reach the agent. `localhost` is always allowed. Default:
+   * none.
+   */
   readonly hosts?: readonly string[] | undefined
 }
 
@@ -84,8 +88,8 @@ export class RulePermissions implements Permissions {
 }
 
 /**
- * Rejects a list request if the client may not read any item of type `resource`. Otherwise, the client would get an
- * empty list and mistake it for an outage.
+ * Rejects a list request if the client has no read access at all to `resource`. An empty list would look like an outage
+ * to the client.
  * @throws ConsulError 403
  */
 export function requireSomeRead(permissions: Permissions, resource: AclResource): void {

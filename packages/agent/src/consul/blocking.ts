@@ -13,7 +13,10 @@ export interface IndexSource {
   readonly subscribe: Subscribe
 }
 
-/** The state of the agent's connection to the cluster, for Consul's leader-contact response headers. */
+/**
+ * Whether the agent is connected to the cluster, and how long ago it last heard from a peer. Consul's query response
+ * headers report both.
+ */
 export interface Contact {
   readonly isConnected: boolean
   readonly lastContactMs: number
@@ -73,7 +76,7 @@ export class BlockingQueries {
   /**
    * Resolves when `hasChanged` is true, `?wait` has passed, the client has disconnected or the agent is stopping.
    *
-   * @throws ConsulError 400 for an invalid `?wait`, or the reason for which the request was aborted.
+   * @throws ConsulError 400 for an invalid `?wait`. Also throws the signal's abort reason if that is a `ConsulError`.
    */
   async wait(
     request: ConsulRequest,

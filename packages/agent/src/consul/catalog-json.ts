@@ -38,7 +38,7 @@ export function serviceJson(instance: ServiceInstance): ServiceJson {
   return { ...serviceFields(instance), Proxy: { MeshGateway: {}, Expose: {} }, Connect: {}, CreateIndex, ModifyIndex }
 }
 
-/** Converts an instance to an entry of `/v1/catalog/service`, in which the service's fields have a prefix. */
+/** Converts a service instance to an entry of `/v1/catalog/service`, with field names such as `ServiceName`. */
 export function catalogServiceJson(instance: ServiceInstance): {
   readonly ServiceName: string
   readonly ServiceTags: readonly string[]

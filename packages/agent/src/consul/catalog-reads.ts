@@ -41,7 +41,10 @@ const BODY_PARAMETERS: ReadonlySet<string> = new Set(['tag', 'passing', 'filter'
  * blocking query wakes only if its own response body has changed.
  */
 export class CatalogReads {
-  /** Returns the catalog view to answer a request from. The strong store and federation override this hook. */
+  /**
+   * Returns the catalog view for a request. The strong store and federation features replace this function with their
+   * own.
+   */
   viewOf: ViewSource = (request) => this.#localView(request)
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries

@@ -2,7 +2,7 @@ import type { HearsayNode } from 'hearsay'
 import type { Contact } from './blocking.ts'
 
 const SAMPLE_INTERVAL_MS = 1000
-/** For this long after a member fails, the failure counts as a sign of a network partition. */
+/** How long a member's failure counts as evidence of a network partition. */
 const RECENT_FAILURE_MS = 300_000
 
 /**

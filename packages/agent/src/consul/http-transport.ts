@@ -19,7 +19,7 @@ export interface Authorizer {
 
 /** The time allowed for receiving a request's body, and for a client to accept a response. */
 const TRANSFER_TIMEOUT_MS = 30_000
-/** The number of request body chunks above which they are joined into one buffer, to save memory. */
+/** If a request body arrives in more chunks than this, the chunks are joined into one buffer to save memory. */
 const MAX_CHUNKS = 256
 const DISCONNECTED = new ConsulError(499, 'The client has disconnected')
 const SHUTDOWN_GRACE_MS = 1000
@@ -31,8 +31,8 @@ export class HttpTransport {
   readonly #router: ConsulRouter
   readonly #authorizer: Authorizer
   /**
-   * One abort controller per connection, which aborts when the connection closes. All requests on a connection share
-   * its controller, because creating a signal is expensive.
+   * One abort controller per connection, aborted when the connection closes. Requests share their connection's
+   * controller, because creating one per request is expensive.
    */
   readonly #closed = new Map<Socket, AbortController>()
   readonly #timer: RequestTimer
@@ -53,7 +53,7 @@ export class HttpTransport {
     return true
   }
 
-  /** Answers the requests that are waiting, and refuses new ones. */
+  /** Refuses new requests, and makes pending blocking queries respond immediately. */
   async close(): Promise<void> {
     this.#isClosing = true
     for (const closed of this.#closed.values()) closed.abort()

@@ -36,8 +36,8 @@ export function durationParam({ query }: HasQuery, name: string, message = `Inva
 }
 
 /**
- * Returns the part of the path after the route's prefix. @throws ConsulError 400 if that part is empty. The message is
- * "Missing" followed by `what`.
+ * Returns the part of the path after the route's prefix. @throws ConsulError 400, "Missing <what>", if that part is
+ * empty.
  */
 export function requireRest({ rest }: Pick<ConsulRequest, 'rest'>, what: string): string {
   if (rest === '') throw new ConsulError(400, `Missing ${what}`)

@@ -6,8 +6,8 @@ import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute 
 export type ConsulCall = Omit<ConsulRequest, 'rest' | 'query'>
 
 /**
- * Forwards a request with `?dc=` to another datacenter. To answer from a local replica instead, the function may call
- * `route.handle`.
+ * Handles a request whose `?dc=` names another datacenter. The function either sends the request there, or calls
+ * `route.handle` to answer from a local replica.
  */
 export type Forward = (
   datacenter: string,
@@ -23,7 +23,7 @@ export interface RouteMatch {
 
 const DEFAULT_MAX_BODY_BYTES = 524_288
 
-/** HTTP status codes by the code of a `HearsayError`. The default is 500. */
+/** Maps `HearsayError` codes to HTTP status codes. Unlisted codes get 500. */
 const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_ADDRESS: 400,
   ERR_BAD_KEY: 400,
@@ -60,7 +60,9 @@ export class ConsulRouter {
     this.#prefixes = [...this.#routes.keys()].filter((path) => /.\/$/.test(path)).sort((a, b) => b.length - a.length)
   }
 
-  /** Finds the routes of a request target. The path is not normalized, because `a/../b` is a valid key. */
+  /**
+   * Finds the routes that match a URL. The path is not normalized, because it may contain a KV key such as `a/../b`.
+   */
   match(url: string): RouteMatch | undefined {
     const end = url.indexOf('?')
     const path = end < 0 ? url : url.slice(0, end)

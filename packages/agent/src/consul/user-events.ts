@@ -40,7 +40,7 @@ export class UserEvents {
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries
   readonly #events: (WireEvent & { readonly ltime: number })[] = []
-  /** The listeners of blocking queries, by event name. The key `''` stands for any name. */
+  /** The callbacks that wake blocking queries, by event name. Callbacks under the key `''` wake on every event. */
   readonly #watchers = new KeyedListeners<string>()
 
   constructor(node: AgentNode, blocking: BlockingQueries, log: Logger) {
@@ -118,7 +118,10 @@ function compileFilters({ nf, sf, tf }: WireEvent): Record<'node' | 'service' | 
   return { node: compile('node', nf), service: compile('service', sf), tag: compile('tag', tf) }
 }
 
-/** Derives a blocking query index from an event's id. The formula must match Consul's, because clients use it too. */
+/**
+ * Derives a blocking query index from an event's id. Consul clients compute this index themselves, so the formula must
+ * match Consul's.
+ */
 function indexOfId(id: string | undefined): bigint {
   if (id === undefined) return 1n
   const hex = id.replaceAll('-', '')

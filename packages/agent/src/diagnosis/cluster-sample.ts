@@ -18,7 +18,7 @@ interface SampledMember {
   readonly report?: ReportResponse
 }
 
-/** A sample of the cluster's members, with each member's report on the other sampled members. */
+/** A sample of the cluster's members. Each sampled member reports how it sees the others. */
 export interface ClusterSample {
   /** The number of members that have not left. */
   readonly total: number
@@ -45,8 +45,8 @@ export interface MatrixRow {
    */
   readonly measuredMs: readonly (number | null)[]
   /**
-   * The round-trip time from this observer to each member, estimated from network coordinates. Known only between
-   * running members.
+   * The round-trip time from this observer to each member, estimated from network coordinates. Null unless both the
+   * observer and the member are running.
    */
   readonly estimatedMs: readonly (number | null)[]
 }
@@ -93,7 +93,8 @@ export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
 }
 
 /**
- * Samples the members, always including this node. Members that are not alive get priority for a quarter of the sample.
+ * Picks the members for the sample, always including this node. At least a quarter of the sample is reserved for
+ * members that are not alive, if there are enough of them.
  */
 function choose(members: readonly Member[]): Member[] {
   const others = members.filter(({ self }) => !self)

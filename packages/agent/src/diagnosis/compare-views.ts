@@ -28,17 +28,17 @@ export interface ViewComparison {
 
 type View = ReadonlyMap<string, ViewEntry>
 
-/** The maximum number of distinct views to fetch. The least common views are skipped. */
+/** The maximum number of distinct membership views to fetch. If there are more, the least common views are skipped. */
 const MAX_VIEWS = 16
-/** How many members to try when fetching a membership view that several members share. */
+/** How many members to ask for one membership view before giving up. */
 const MAX_ATTEMPTS = 3
-/** The maximum number of pages to fetch for one view. It is more than a cluster of 100,000 members needs. */
+/** The maximum number of pages to fetch for one membership view. The limit is enough for over 100,000 members. */
 const MAX_PAGES = 4096
 const EVERY_GROUP: readonly number[] = Array.from({ length: DIAGNOSTICS.viewGroups }, (_, group) => group)
 
 /**
- * Compares the members' views of the cluster. Compares digests first, and then the entries of views whose digests
- * differ. A difference that disappears between these two steps is not reported.
+ * Compares the members' views of the cluster. First compares a digest of each view. If the digests differ, fetches the
+ * views and reports the entries that still differ.
  * @throws {HearsayError} `ERR_UNSUPPORTED`, `ERR_CLOSED`.
  */
 export async function compareViews(node: HearsayNode): Promise<ViewComparison> {
@@ -119,8 +119,8 @@ function groupVariants(member: string, views: readonly SharedView[]): ViewVarian
 }
 
 /**
- * Returns a key for comparing reports about one member. Failed, left and unknown members share one key, because nodes
- * forget departed members at different times.
+ * Returns a key that is equal for two reports that agree about a member. The statuses `failed`, `left` and `unknown`
+ * count as equal, because nodes forget departed members at different times.
  */
 function comparisonKey({ status, incarnation }: ViewVariant): string {
   return status !== 'unknown' && isRunning(status) ? `${status} ${incarnation}` : 'gone'

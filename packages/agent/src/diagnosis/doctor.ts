@@ -18,17 +18,17 @@ export interface CheckResult {
 
 type CheckOutcome = Omit<CheckResult, 'check'>
 
-/** The event loop lag above which probes may time out, in milliseconds: half the shortest probe timeout. */
+/**
+ * `doctor` warns about event loop lag above this many milliseconds, because probes may then time out. The value is half
+ * the shortest probe timeout.
+ */
 const MAX_LAG_MS = 100
 /**
  * `doctor` warns about clock skew above this many milliseconds. Skew affects last-writer-wins stores, leases and log
  * timestamps.
  */
 const MAX_SKEW_MS = 1000
-/**
- * If replicas differ for longer than this, `doctor` reports that they are not being repaired. Brief differences are
- * normal under write load.
- */
+/** `doctor` reports replicas that have differed for longer than this. Brief differences are normal under write load. */
 const OLD_DIFFERENCE_MS = 60_000
 const RECENT_MS = 600_000
 

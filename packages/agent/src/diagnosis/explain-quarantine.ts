@@ -8,7 +8,7 @@ const ADVICE = {
   operator: 'To end that now,',
 }
 
-/** Extends the explanation `status` with quarantine and reputation details about the member. */
+/** Adds a member's quarantine and reputation details to an existing explanation (`status`). */
 export function explainQuarantine(
   node: HearsayNode,
   name: string,

@@ -24,7 +24,10 @@ export function explainRevocation(name: string): Conclusion {
   }
 }
 
-/** Lists the reasons why this node has refused other nodes, with advice in case the refused node was `name`. */
+/**
+ * Returns one sentence of advice for each reason why this node has refused other nodes. The refused nodes are not
+ * recorded, so each sentence only suggests that `name` may be one of them.
+ */
 export function describeRefusals(node: HearsayNode, name: string): string[] {
   const { dropped } = node.stats()
   return REFUSALS.filter(([code]) => dropped[code]).map(

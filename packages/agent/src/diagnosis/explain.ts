@@ -19,7 +19,10 @@ export interface Evidence {
   readonly now: number
   /** The member's uptime in milliseconds, if it reported one. */
   readonly upMs: number | undefined
-  /** The periods during which the member saw this node as suspect or failed. Undefined if the member did not say. */
+  /**
+   * The periods during which the explained member considered this node suspect or failed. Undefined if the member did
+   * not report them.
+   */
   readonly suspectedUs: readonly Span[] | undefined
   /** What some other live members know about the member. */
   readonly witnesses: readonly (OpinionResponse & { readonly from: string })[]
@@ -44,7 +47,7 @@ type Explanation = Omit<Conclusion, 'isGuess'> & { readonly isGuess?: true }
 
 type EntryOfType<T extends HistoryEntry['type']> = HistoryEntry & { readonly type: T }
 
-/** The maximum age of a relevant suspicion. Older suspicions say nothing about a member's current state. */
+/** Suspicions older than this are left out when explaining a member's status. */
 const RECENT_MS = 600_000
 const NO_ACTION = 'No action is needed.'
 
@@ -119,7 +122,7 @@ function explainAlive(evidence: Evidence): Explanation {
   }
 }
 
-/** Explains a member that was marked as failed and is alive again. */
+/** Explains why a member that is alive again had been marked as failed. */
 function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Explanation {
   const { name, now, upMs, suspectedUs } = evidence
   const suspectedAt = suspectedSince(evidence.entries, failed)
@@ -203,7 +206,7 @@ function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionRespon
   return names.length === 0 ? undefined : formatList(names)
 }
 
-/** Observations within this window are attributed to the same incident, in milliseconds. */
+/** Observations less than this many milliseconds apart count as one incident. */
 export const INCIDENT_WINDOW_MS = 60_000
 
 /** Returns when the suspicion that led to the failure began. */
@@ -211,7 +214,7 @@ function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'f
   return last(entries.slice(0, entries.indexOf(failed)), 'suspect')?.at ?? failed.at
 }
 
-/** Returns whether the member refused a connection from this node or a peer before its latest failure. */
+/** Returns whether this node or a peer got "connection refused" from the member just before the member last failed. */
 export function wasRefused({ entries, witnesses }: Pick<Evidence, 'entries' | 'witnesses'>): boolean {
   return [entries, ...witnesses.map((witness) => witness.entries)].some(showsRefusal)
 }

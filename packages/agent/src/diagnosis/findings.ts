@@ -15,9 +15,9 @@ export interface Findings {
   readonly stats: NodeStats
   /** The differences between the members' views. Undefined in the memberlist dialect, which has no queries. */
   readonly comparison: ViewComparison | undefined
-  /** The results of a TCP state exchange with the other members, by address. */
+  /** The results of testing TCP connectivity to the other members, by address. */
   readonly streams: JoinResult
-  /** The members that leave this node out of their member lists. */
+  /** The members whose member lists do not include this node. They probably refused its join. */
   readonly refusedBy: readonly string[]
   readonly seeds: readonly SeedState[]
   /** Undefined if partition detection is disabled. */
@@ -25,7 +25,7 @@ export interface Findings {
   readonly stores: readonly StoreInfo[]
   /** The problems that the node and its plugins report themselves. */
   readonly reported: readonly Finding[]
-  /** The fingerprints of a gateway's keys for the WAN pool, primary key first. */
+  /** The fingerprints of the WAN pool's encryption keys, primary key first. Only gateways have them. */
   readonly wanKeys?: readonly string[] | undefined
   readonly histories: readonly MemberHistory[]
 }

@@ -43,7 +43,10 @@ export interface OpinionResponse {
   readonly entries: readonly HistoryEntry[]
 }
 
-/** One member's report on the requested members, in request order. Times use the reporting member's clock. */
+/**
+ * A member's report on how it sees other members, in the order in which they were requested. Times use the reporting
+ * member's clock.
+ */
 export interface ReportResponse {
   readonly at: number
   readonly members: readonly (Pick<OpinionResponse, 'status'> &

@@ -2,7 +2,7 @@ import type { HearsayNode } from 'hearsay'
 import { DIAGNOSTICS } from 'hearsay/admin'
 import { readSurvey, type SurveyResponse } from './responses.ts'
 
-/** The timeout of diagnostic queries. Most members respond within milliseconds; Serf agents never do. */
+/** The timeout of diagnostic queries. Most members respond within milliseconds, but Serf agents never respond. */
 export const QUERY_TIMEOUT_MS = 2000
 /** How many members relay a copy of each query response, in case the direct response is lost. */
 export const RELAY_FACTOR = 1

@@ -8,7 +8,7 @@ import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span,
 import { type OpinionResponse, readOpinion } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
 
-/** How many peers to ask about a member's status by default. */
+/** The default number of peers to ask about a member's status. */
 const MAX_WITNESSES = 4
 
 /** What another member knows about the member whose status is being explained. */
@@ -83,10 +83,7 @@ async function askWitnesses(node: HearsayNode, name: string): Promise<readonly O
   return opinions.flat()
 }
 
-/**
- * Returns `names` without the members whose process has exited. A process counts as exited if its host refused a
- * connection.
- */
+/** Filters out the members whose process has exited, as shown by a "connection refused" error from their host. */
 async function withoutExited(node: HearsayNode, names: readonly string[]): Promise<string[]> {
   const hasExited = await Promise.all(
     names.map(async (name, i) => {
@@ -139,7 +136,8 @@ function suspectedSpans(entries: readonly HistoryEntry[]): readonly Span[] {
 }
 
 /**
- * Finds the members that failed at about the same time as `name`. `others` counts the peers that could have failed too.
+ * Finds the members that failed at about the same time as `name`. The result's `others` is the number of members that
+ * were checked.
  */
 function concurrentFailures(
   node: HearsayNode,

@@ -14,15 +14,18 @@ export interface DnsOptions {
   /** The domain of all names, at most 128 characters. Default: `'consul'`. */
   readonly domain?: string | undefined
   /**
-   * How long clients may cache a service's records, by service name. A name that ends with `*` is a prefix, and the
-   * longest match wins. Default: `{ '*': 0 }`.
+   * How long clients may cache a service's records, by service name. A name that ends with `*` matches by prefix. If
+   * several names match, the longest wins. Default: `{ '*': 0 }`.
    */
   readonly serviceTtlSeconds?: Readonly<Record<string, number>> | undefined
   /** How long clients may cache a node's records. Default: 0. */
   readonly nodeTtlSeconds?: number | undefined
   /** How long clients may cache the answer that there is no such name or record. Default: 0. */
   readonly negativeTtlSeconds?: number | undefined
-  /** Omits instances with a warning, in addition to critical instances. Default: `false`. */
+  /**
+   * Whether to omit instances whose health status is `warning`. Critical instances are always omitted. Default:
+   * `false`.
+   */
   readonly onlyPassing?: boolean | undefined
   /**
    * The maximum number of UDP queries per second from one network (/24 for IPv4, /56 for IPv6). Above the limit,
@@ -35,7 +38,8 @@ export interface DnsOptions {
 export type DnsSettings = { readonly [Key in keyof DnsOptions]-?: Exclude<DnsOptions[Key], undefined> }
 
 /**
- * The maximum length of the DNS domain. It leaves room for subdomains that hold an IPv6 address and a datacenter name.
+ * The maximum length of the DNS domain. The rest of a DNS name must have room for an IPv6 address and a datacenter
+ * name.
  */
 const MAX_DOMAIN_LENGTH = 128
 const MAX_INTEGER = 0x7fffffff

@@ -17,18 +17,18 @@ export interface DnsStats {
   readonly responses: Record<'udp' | 'tcp', Partial<Record<DnsStatus, number>>>
   /** Responses from which records were left out for lack of space. */
   truncated: number
-  /** UDP queries that were asked to retry over TCP because of the rate limit. */
+  /** The number of UDP queries that exceeded the rate limit. Their clients were told to retry over TCP. */
   rateLimited: number
   /**
-   * Drop counters by reason: the packet was not a query, the response could not be sent, or the connection was closed
-   * to make room for a new one.
+   * Drop counters by reason. `not_a_query` counts packets that were not valid queries. `send_failed` counts responses
+   * that could not be sent. `too_many_connections` counts connections that were closed to make room for new ones.
    */
   readonly dropped: Record<'not_a_query' | 'send_failed' | 'too_many_connections', number>
 }
 
 const MIN_UDP_BYTES = 512
 const BIND_ATTEMPTS = 10
-/** A placeholder answer that is always truncated. Its TC (truncated) flag makes the client retry over TCP. */
+/** A dummy answer that is always sent with the TC (truncated) flag, which makes the client retry over TCP. */
 const RETRY_OVER_TCP: Answer = {
   status: 'NOERROR',
   answers: [{ name: undefined, type: 'TXT', ttl: 0, text: '', data: new Uint8Array(0) }],
@@ -138,7 +138,10 @@ export class DnsServer {
     void serveConnection(socket, connection, (message) => this.#respond(message, connection.client))
   }
 
-  /** @param client - The source of a datagram, or the name of a TCP client. */
+  /**
+   * Builds the response to a packet. For UDP, `client` is the sender's address. For TCP, it is the client's name.
+   * @param client - The source of a datagram, or the name of a TCP client.
+   */
   #respond(packet: Buffer, client: RemoteInfo | string): Buffer | Promise<Buffer> | undefined {
     const query = decodeQuery(packet)
     const udp = typeof client === 'string' ? undefined : client
@@ -165,7 +168,10 @@ export class DnsServer {
     }
   }
 
-  /** @param udpBytes - The largest response that the source may get over UDP. Undefined for TCP. */
+  /**
+   * Encodes and counts a response. `udpBytes` is the size limit for a UDP response, or undefined for TCP.
+   * @param udpBytes - The largest response that the source may get over UDP. Undefined for TCP.
+   */
   #encode(query: Query, answer: Answer, udpBytes: number | undefined): Buffer {
     const isUdp = udpBytes !== undefined
     const maxBytes = isUdp ? Math.min(udpBytes, Math.max(query.ednsBytes ?? 0, MIN_UDP_BYTES)) : MAX_MESSAGE_BYTES

@@ -25,7 +25,7 @@ export interface Query {
   type: number
   /** The size of the largest UDP response that the client accepts, if it uses EDNS (RFC 6891). */
   ednsBytes: number | undefined
-  /** The status with which the query must be rejected, if any. */
+  /** The error status to respond with, or undefined if the query is acceptable. */
   error: DnsStatus | undefined
 }
 
@@ -73,7 +73,7 @@ function readQuestion(query: Query): DnsStatus | undefined {
   return undefined
 }
 
-/** Looks for the OPT record among the records after the question. Its options, such as cookies, are ignored. */
+/** Reads the query's EDNS (OPT) record, if it has one. EDNS options, such as cookies, are ignored. */
 function readOptions(query: Query): DnsStatus | undefined {
   const { packet } = query
   let offset = query.questionEnd
@@ -107,7 +107,10 @@ export interface ResponseLimits {
   readonly isUdp: boolean
 }
 
-/** Encodes a DNS response. `isComplete` is false if a record did not fit, not counting optional TXT metadata. */
+/**
+ * Encodes a DNS response. `isComplete` is false if a record did not fit. Optional TXT metadata may be left out without
+ * affecting `isComplete`.
+ */
 export function encodeResponse(
   query: Query,
   { status, answers = NO_RECORDS, authority = NO_RECORDS, additional = NO_RECORDS }: Answer,

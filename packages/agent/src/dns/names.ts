@@ -45,7 +45,7 @@ export function parseName(name: string, domain: string): ParsedName {
   return parseUnderscoredName(labels, datacenter) ?? { kind, service: labels.at(-1) as string, tag, datacenter }
 }
 
-/** Parses `_SERVICE._TAG` (RFC 2782), in which the tag `tcp` selects all instances. */
+/** Parses a name of the form `_SERVICE._TAG` (RFC 2782). The tag `tcp` selects all instances. */
 function parseUnderscoredName(labels: readonly string[], datacenter: string | undefined): ParsedName | undefined {
   if (labels.length > 2 || !labels.every((label) => label.startsWith('_'))) return undefined
   const [service = '', tag] = labels.map((label) => label.slice(1))

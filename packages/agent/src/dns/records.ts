@@ -48,7 +48,7 @@ export function isHostName(name: string): boolean {
   return name.length <= MAX_NAME_LENGTH && HOST_NAME.test(name)
 }
 
-/** Encodes a name for which {@link isHostName} is true, without compression. */
+/** Encodes a name without compression. The name must pass {@link isHostName}. */
 export function encodeName(name: string): Buffer {
   const labels = name.split('.').map((label) => String.fromCharCode(label.length) + label)
   return Buffer.from(`${labels.join('')}\0`, 'latin1')

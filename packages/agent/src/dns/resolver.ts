@@ -22,11 +22,14 @@ export interface ResolverSources {
 
 type CatalogName = Extract<ParsedName, { kind: 'service' | 'node' }>
 
-/** The timeout for a lookup in another datacenter. It is below the 5 seconds after which a stub resolver retries. */
+/**
+ * The timeout for a lookup in another datacenter. It must be under 5 seconds, because DNS clients retry after that
+ * long.
+ */
 const REMOTE_TIMEOUT_MS = 2000
 const MAX_REMOTE_LOOKUPS = 1024
 const MAX_ALIASES = 3
-/** The types for which a service can have records. */
+/** The DNS record types that a service lookup can return. */
 const SERVICE_TYPES: ReadonlySet<number> = new Set([TYPE.A, TYPE.AAAA, TYPE.SRV, TYPE.CNAME, TYPE.ANY])
 const NOT_READY: Answer = { status: 'SERVFAIL', reason: 'this agent has not received the catalog from its peers yet' }
 const NO_DATA = 'the name has no record of this type'
@@ -106,8 +109,8 @@ export class Resolver {
   }
 
   /**
-   * Resolves a local name. If a CNAME's target is also local, appends the target's records, because stub resolvers do
-   * not follow CNAMEs.
+   * Resolves a name from the local catalog. If the answer is a CNAME to another local name, that name's records are
+   * appended. Stub resolvers need this, because they do not follow CNAMEs.
    */
   #resolveLocally(name: CatalogName, type: number, aliasesLeft: number): Resolution {
     const { view } = this.#sources.catalog
@@ -205,7 +208,10 @@ export class Resolver {
       : this.#positive(addresses, meta)
   }
 
-  /** Finds the node that has an IP address, or else a service that is registered with that address. */
+  /**
+   * Answers a reverse lookup with the name of the node that has this IP address. If no node has it, looks for a service
+   * instead.
+   */
   #resolveAddress(ip: string, type: number): Answer {
     const { view } = this.#sources.catalog
     const { domain, nodeTtlSeconds } = this.#settings

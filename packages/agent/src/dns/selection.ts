@@ -120,7 +120,10 @@ export function hostRecord(host: string, type: number, ttl: number): DnsRecord |
   return target === undefined ? undefined : nameRecord('CNAME', undefined, ttl, target)
 }
 
-/** Chooses the address for a query of `type`. As in Consul, the order of preference is `ipv6`, `ipv4`, `address`. */
+/**
+ * Chooses the address for a DNS answer. As in Consul, prefers `ipv6` (except for A queries), then `ipv4` (except for
+ * AAAA queries), then `address`.
+ */
 function preferredHost(address: string, ipv4: string | undefined, ipv6: string | undefined, type: number): string {
   return (type !== TYPE.A && ipv6) || (type !== TYPE.AAAA && ipv4) || address
 }

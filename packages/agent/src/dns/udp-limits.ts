@@ -5,9 +5,14 @@ import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay-common'
  */
 export const PUBLIC_UDP_BYTES = 1232
 const PRIVATE_UDP_BYTES = 8192
-/** The maximum number of source networks tracked per second. Queries from additional networks are rate-limited. */
+/**
+ * The maximum number of source networks that the rate limiter tracks each second. Queries from any further network are
+ * treated as over the limit.
+ */
 const MAX_NETWORKS = 10_000
-/** The largest response-to-query size ratio that does not count as traffic amplification (RFC 9000, section 8). */
+/**
+ * A response up to this many times the size of its query does not count as traffic amplification (RFC 9000, section 8).
+ */
 const HARMLESS_FACTOR = 3
 
 /**
@@ -59,8 +64,8 @@ export class UdpLimits {
   }
 
   /**
-   * Returns whether to answer a malformed packet. Only some are answered, so that two servers cannot keep sending
-   * errors to each other forever.
+   * Returns whether to answer a malformed packet. Each sender gets at most one answer per second. Otherwise two servers
+   * could answer each other's error responses forever.
    */
   admitMalformed(source: string, port: number): boolean {
     const [key, now] = [`${source} ${port}`, performance.now()]

@@ -8,7 +8,7 @@ import { routeOf } from '../consul/router.ts'
 import type { AgentNode } from '../options.ts'
 import { forward, serveForwarded, toConsulError } from './forwarding.ts'
 
-/** The routes that can be answered from the local copy of another datacenter's service. */
+/** The routes that this agent can answer for another datacenter, if it has a local copy of the requested service. */
 const SERVICE_PATHS: ReadonlySet<string> = new Set([
   '/v1/health/service/',
   '/v1/health/checks/',
@@ -18,7 +18,10 @@ const SERVICE_PATHS: ReadonlySet<string> = new Set([
 /** The maximum number of pending forwarded requests from clients without a token. */
 const MAX_ANONYMOUS_FORWARDS = 512
 
-/** Adds `?dc=`, the list of datacenters and the WAN pool to the Consul-compatible API. */
+/**
+ * Adds federation to the Consul-compatible API: the `?dc=` parameter, the list of datacenters, and access to the WAN
+ * pool.
+ */
 export function attachFederation(
   node: AgentNode,
   wan: HearsayNode | undefined,

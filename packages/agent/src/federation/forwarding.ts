@@ -17,8 +17,8 @@ const CATALOG_RULES = ['service::read', 'node::read']
 const FORWARDED_HEADER = /^(?:x-consul-[\w-]+|content-type)$/i
 
 /**
- * The JSON header of a forwarded request. `readsCatalog` is true if the client may read the forwarding agent's whole
- * catalog.
+ * The JSON header of a forwarded request. `readsCatalog` is true if the client has permission to read the whole catalog
+ * on the agent that forwarded the request.
  */
 interface RequestHead {
   readonly method: string

@@ -5,7 +5,7 @@ import { checkOptions } from 'hearsay-common'
 import { checkConfiguration } from 'hearsay/admin'
 import { catalog, federation } from 'hearsay/plugins'
 
-/** Options for the node that a gateway runs in the WAN pool. The default port in its addresses is 8302. */
+/** Options for a gateway's second node, which joins the WAN pool. Addresses without a port use port 8302. */
 export interface WanOptions extends Pick<NodeOptions, 'advertise' | 'join' | 'key'> {
   /** The `host:port` to listen on, for UDP and TCP. An address other than loopback needs a `key`. */
   readonly bind: string

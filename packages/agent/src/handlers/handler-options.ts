@@ -18,8 +18,8 @@ export interface HandlerOptions {
   /** The time after which the program is killed, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined
   /**
-   * Whether the handler also runs at startup, for the agent's own join and for the members that already exist. Default:
-   * `false`.
+   * Whether the handler also runs for the join events at startup. These events cover the agent itself and the existing
+   * members. Default: `false`.
    */
   readonly onStart?: boolean | undefined
 }

@@ -6,8 +6,8 @@ const MAX_QUEUED = 10_000
 /**
  * The events that wait while a handler is running.
  *
- * The queue keeps only the latest change of each member, and the latest coalescible user event of each name. Changes of
- * the same type are delivered together, so a burst of events causes few handler runs.
+ * A new change to a member replaces that member's queued change. A coalescible user event replaces a queued one with
+ * the same name. Member changes of the same type share one handler run.
  */
 export class HandlerQueue {
   readonly #capacity: number
@@ -52,7 +52,10 @@ export class HandlerQueue {
     return this.#waiting.keys().next().value ?? ''
   }
 
-  /** Removes and returns the oldest event, merged with any queued events that can share its handler run. */
+  /**
+   * Removes and returns the oldest event. If it is a member change, all queued changes of the same type are merged into
+   * it.
+   */
   shift(): HandlerEvent | undefined {
     const [first] = this.#waiting
     if (first === undefined) return undefined

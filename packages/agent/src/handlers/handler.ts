@@ -50,7 +50,7 @@ export class EventHandlerRunner {
     if (!this.#isBusy && this.#queue.length > 0) this.#work = this.#runAll()
   }
 
-  /** Resolves when the current run has finished. Call it after the signal has aborted. */
+  /** Resolves when the current run has finished. Call it only after aborting the handler's signal. */
   idle(): Promise<void> {
     return this.#work
   }

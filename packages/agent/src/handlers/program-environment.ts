@@ -13,8 +13,8 @@ export interface HandlerAgent {
 }
 
 /**
- * Returns the environment variables for a handler program. They are the agent's own variables, minus settings and
- * credentials, plus `SERF_*` and `HEARSAY_*` variables that describe the event.
+ * Returns the environment for a handler program. The program inherits the agent's variables, except settings and
+ * credentials. It also gets `SERF_*` and `HEARSAY_*` variables that describe the event.
  */
 export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): NodeJS.ProcessEnv {
   const variables = Object.entries({ ...tagVariables(agent), ...eventVariables(trigger), ...selfVariables(agent) })

@@ -19,8 +19,8 @@ export interface IdentityResponse extends Versioned {
 /** `POST session` and `POST read-only-token`. */
 export interface SessionResponse extends Versioned {
   /**
-   * The new token. A session token grants the same HTTP access as the token that requested it. It is valid until the
-   * agent stops or the session is deleted.
+   * The new session token. It grants the same HTTP access as the token that was used to create the session. It is valid
+   * until the agent stops or the session is deleted.
    */
   readonly token: string
 }

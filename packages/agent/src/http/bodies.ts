@@ -12,7 +12,10 @@ const MAX_TEXT = 65_536
  */
 const MAX_PAYLOAD_TEXT = 98_304
 
-/** Tags by name. Validated as a map, because `v.record` silently drops keys such as `constructor` and `prototype`. */
+/**
+ * The schema of a tags object. It converts the object to a `Map` for validation, because `v.record` silently drops keys
+ * such as `constructor`.
+ */
 const tagRecord = v.pipe(
   v.custom<object>(
     (input) => typeof input === 'object' && input !== null && !Array.isArray(input),
@@ -41,7 +44,7 @@ type Optional<T> = v.OptionalSchema<v.GenericSchema<T>, undefined>
 
 const PAYLOAD_TYPE_MESSAGE = 'must be a string; encode JSON with JSON.stringify(), or send bytes as payloadBase64'
 
-/** Returns the schemas of the two payload fields. @param maxLength - In characters. */
+/** Returns the schemas of the `payload` and `payloadBase64` fields. `maxLength` is in characters. */
 export function payloadFields(maxLength: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
   return {
     payload: v.optional(v.pipe(v.string(PAYLOAD_TYPE_MESSAGE), v.maxLength(maxLength))),
@@ -124,7 +127,7 @@ const MAX_TRACE_MS = 30_000
 /** The maximum number of messages buffered for one HTTP subscriber. */
 const MAX_BUFFERED = 100_000
 
-/** `GET subscribe`. Omitted parameters get the library's topic defaults. */
+/** The query parameters of `GET subscribe`. Omitted parameters default to the same values as in `node.topic()`. */
 export const subscribeQuery: v.GenericSchema<
   unknown,
   { topic: string; order: OrderName; overflow: OverflowPolicy; limit: number }

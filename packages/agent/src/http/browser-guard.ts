@@ -7,9 +7,9 @@ import { RequestError } from './request-error.ts'
 /**
  * Rejects requests from web pages.
  *
- * A browser on the same machine can send requests from any page, and some routes need no token.
- * To prevent DNS rebinding, the `Host` header must be an IP address or localhost. To prevent cross-site requests, a
- * foreign `Origin` or a cross-site `Sec-Fetch-Site` (sent for images, for example) is rejected.
+ * Without this check, any page open in a local browser could call the routes that need no token. To prevent DNS
+ * rebinding, the `Host` header must be an IP address or localhost. Cross-origin requests are recognized by `Origin`
+ * and by `Sec-Fetch-Site`, which browsers also send when they load images.
  *
  * @param hosts - Returns further host names that are allowed, such as that of a reverse proxy.
  */
@@ -40,7 +40,7 @@ export function foreignHostProblem(
   return parseIp(host) === undefined ? `the Host header "${host}" must be an IP address or localhost` : undefined
 }
 
-/** Describes why a request counts as cross-site, or returns undefined for a same-site request. */
+/** Returns an error message if a request is cross-origin, and undefined otherwise. */
 export function foreignOriginProblem(headers: IncomingHttpHeaders): string | undefined {
   const { origin, host, 'sec-fetch-site': site = 'none' } = headers
   const isForeign = site === 'cross-site' || site === 'same-site' // same-site includes other ports

@@ -25,7 +25,9 @@ import { singleFlight } from './single-flight.ts'
 import { validate } from './validate.ts'
 import type { AgentNode } from '../options.ts'
 
-/** How long the members' status reports are cached, so that polling clients do not each query every member. */
+/**
+ * How long the members' status reports are cached. Without the cache, every HTTP poll would query the members again.
+ */
 const SAMPLE_KEPT_MS = 900
 
 /** The parts of the agent that the diagnostic routes use. */
@@ -35,7 +37,10 @@ interface DiagnosisTarget {
   settings(): Readonly<Record<string, unknown>>
 }
 
-/** Adds the routes behind `why`, `diff-views`, `doctor`, `top` and `debug`, and the dashboard's matrix and topology. */
+/**
+ * Adds the routes for the CLI commands `why`, `diff-views`, `doctor`, `top` and `debug`. Also adds the routes for the
+ * dashboard's matrix and topology views.
+ */
 export function addDiagnosisRoutes(http: FastifyInstance, agent: DiagnosisTarget): void {
   const { node } = agent
   const why = singleFlight((member: string, all: boolean) => handleWhy(node, member, all))

@@ -176,7 +176,10 @@ interface Route {
   readonly url: string
 }
 
-/** A "did you mean" suggestion uses only this many characters of the path, so a long path cannot waste CPU time. */
+/**
+ * How many characters of a path are used to find a "did you mean" suggestion. The limit keeps long paths from wasting
+ * CPU time.
+ */
 const MAX_PATH_LENGTH = 64
 
 /** Returns the error message for an unknown route. It suggests the route with the most similar path. */
@@ -229,7 +232,7 @@ const FASTIFY_ADVICE: Readonly<Record<string, string>> = {
   FST_ERR_CTP_INVALID_JSON_BODY: '; check the syntax, and do not use the reserved key "__proto__"',
 }
 
-/** HTTP status codes by connection error code. The default is 400. */
+/** Maps connection error codes to HTTP status codes. Unlisted codes get 400. */
 const CONNECTION_STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
   HPE_HEADER_OVERFLOW: 431,

@@ -15,7 +15,10 @@ export interface HttpsFiles {
   readonly cert: string
   /** The certificate's private key. It must not have a passphrase. */
   readonly key: string
-  /** If set, every client needs a certificate from one of these authorities, in addition to its token. */
+  /**
+   * The path of the CA certificates for verifying clients. If set, every client needs a certificate from one of these
+   * CAs, in addition to its token.
+   */
   readonly clientCa?: string | undefined
 }
 
@@ -70,7 +73,10 @@ export class Https {
     this.#needsCertificate = files.clientCa !== undefined
   }
 
-  /** @param onPlainText - Gets the connections of clients that do not speak TLS. */
+  /**
+   * Creates the HTTPS server. Connections that do not start with a TLS handshake are passed to `onPlainText`.
+   * @param onPlainText - Gets the connections of clients that do not speak TLS.
+   */
   createServer(options: ServerOptions, timeoutMs: number, onPlainText: (socket: Socket) => void): Server {
     let loaded = this.files.current
     // A failed handshake would not show a client what is wrong with its certificate, so `refusal()` checks it.

@@ -6,10 +6,14 @@ import { RequestError } from './request-error.ts'
 import { type QueryResponseLine, type RespondResponse, SCHEMA, toQueryResponseLine } from './responses.ts'
 import { validate } from './validate.ts'
 
-/** The maximum number of queries that can await a response over HTTP. Beyond it, the oldest are dropped. */
+/**
+ * The maximum number of incoming queries kept for `POST respond` to answer. Above this limit, the oldest are dropped.
+ */
 const MAX_PENDING = 1024
 
-/** Starts recording incoming queries, and returns them by id, so that `POST respond` can answer them. */
+/**
+ * Starts recording incoming queries, so that `POST respond` can answer them. Returns a live map of the queries by id.
+ */
 export function trackQueries(node: HearsayNode): ReadonlyMap<string, ReceivedQuery> {
   const pending = new Map<string, ReceivedQuery>()
   node.on('query', (query) => {

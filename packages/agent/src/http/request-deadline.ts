@@ -12,7 +12,7 @@ export function setRequestDeadline(request: IncomingMessage, timeoutMs: number, 
   request.once('close', () => clearTimeout(timer))
 }
 
-/** Restarts a request's deadline, for an authenticated upload that is making progress. */
+/** Restarts a request's deadline. Called while an authenticated upload is making progress. */
 export function extendRequestDeadline(request: IncomingMessage): void {
   timers.get(request)?.refresh()
 }

@@ -61,7 +61,7 @@ export interface InfoResponse extends Versioned {
   readonly pid: number
   /** Milliseconds since the agent was started. */
   readonly uptimeMs: number
-  /** How long a leave waits for peers to confirm the agent's data, in milliseconds. */
+  /** How long a leaving agent waits for peers to confirm that they have its data, in milliseconds. */
   readonly leaveTimeoutMs: number
   readonly profile: string
   readonly dialect: string
@@ -171,7 +171,7 @@ export interface ErrorResponse extends Versioned {
   readonly error: { readonly code: string; readonly message: string }
 }
 
-/** One line of `GET events`: a node event, with any payload as base64 and, if valid UTF-8, as text. */
+/** One line of `GET events`: a node event. A payload is given as base64, and also as text if it is valid UTF-8. */
 export type EventLine =
   | Exclude<NodeEvent, { readonly type: 'broadcast' | 'broadcast-gap' | 'event' | 'query' }>
   | { readonly type: 'broadcast'; readonly at: number; readonly message: BroadcastLine }
@@ -233,7 +233,9 @@ export interface TopicMessageLine extends BroadcastLine {
 
 /** Messages that a subscriber missed. */
 export interface TopicGapLine extends Pick<TopicGap, 'reason'> {
-  /** The publisher. Null if the publisher is unknown, or if there may be several publishers. */
+  /**
+   * The publisher of the missed messages. Null if it is unknown, or if the messages may come from several publishers.
+   */
   readonly from: string | null
   /** The number of messages. Null if it is unknown. */
   readonly missed: number | null

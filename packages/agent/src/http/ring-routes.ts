@@ -9,11 +9,11 @@ import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
 
 interface Surveyed extends Versioned {
-  /** The members that did not answer. If any of them owns keys, the response is inaccurate. */
+  /** The members that did not answer. If any of them owns keys in a ring, the reported ownership is inaccurate. */
   readonly silent: readonly string[]
 }
 
-/** `GET rings`. `members` includes members that only send requests. */
+/** `GET rings`. A ring's `members` count includes members that send requests to the ring but own no keys. */
 export interface RingsResponse extends Surveyed {
   readonly rings: readonly {
     readonly name: string
@@ -27,8 +27,8 @@ export interface RingsResponse extends Surveyed {
 export interface RingResponse extends Surveyed {
   readonly name: string
   /**
-   * The ring's imbalance: the highest ratio of a member's actual share of the keys to its fair share by weight. Null if
-   * the ring has no owners.
+   * The ring's imbalance. For example, 1.2 means that the most overloaded member owns 1.2 times the share that its
+   * weight calls for. Null if the ring has no owners.
    */
   readonly maxOverMean: number | null
   readonly members: readonly {
@@ -46,7 +46,10 @@ export interface RingResponse extends Surveyed {
   }[]
 }
 
-/** `GET ring/owners`. The first member in the list owns the key. The key's replicas belong on the remaining members. */
+/**
+ * `GET ring/owners`. The first member in `owners` owns the key. The other members are the ones that should hold its
+ * replicas.
+ */
 export interface RingOwnersResponse extends Surveyed {
   readonly name: string
   readonly key: string

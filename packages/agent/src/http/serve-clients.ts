@@ -13,8 +13,8 @@ export interface ClientPolicy {
 
 const MAX_PIPELINED_REQUESTS = 32
 /**
- * The maximum number of headers in a request. It is below 1,000, because Node.js silently drops headers beyond that
- * number.
+ * The maximum number of headers in a request. Keep it below 1,000, because Node.js silently drops any headers after the
+ * first 1,000.
  */
 const MAX_HEADERS = 256
 /**
@@ -25,7 +25,7 @@ const MAX_TLS_HANDSHAKES = 512
 /** Matches the paths of the identity and health requests, which are cheap to answer. */
 const QUICK_PATH = /^\/v1\/hearsay\/(?:identity\?|health\/(?:live|ready)$)/
 
-/** Passes the requests of an HTTP or HTTPS server to a listener, within the limits of {@link ClientConnection}. */
+/** Passes an HTTP or HTTPS server's requests to `listener`, and enforces the limits of {@link ClientConnection}. */
 export function serveClients(server: Server, policy: ClientPolicy, listener: RequestListener): void {
   const pending = new WeakMap<Socket, number>()
   const count = (socket: Socket, change: number): number => {

@@ -15,7 +15,7 @@ interface StoreSelector {
   readonly store?: string | undefined
 }
 
-/** How many replicas a write waits for, and for how long. */
+/** How many replicas must acknowledge a write, and how long to wait for them. */
 interface WriteAck {
   readonly replicas?: number | undefined
   readonly timeoutMs?: number | undefined

@@ -15,8 +15,8 @@ import { validate } from './validate.ts'
 const BACKUP_TYPE = 'application/octet-stream'
 
 /**
- * Adds the routes for store backups and quarantined keys. Backups travel in the HTTP body; the routes never accept a
- * file path.
+ * Adds the routes for store backups and quarantined keys. A backup is always sent as an HTTP body, so clients cannot
+ * name a file on the agent's disk.
  */
 export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, stores: AgentStores): void {
   http.get('/v1/hearsay/store/backup', { exposeHeadRoute: false }, (request, reply) => {
@@ -89,7 +89,10 @@ async function waitForSync(node: AgentNode, store: ReplicatedStore): Promise<voi
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {})
 }
 
-/** Restores a backup. The response starts only after verification, so that an invalid backup gets an error status. */
+/**
+ * Restores a backup. Verifies the backup before starting the response, so that an invalid backup can still get an HTTP
+ * error status.
+ */
 async function restore(stores: AgentStores, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const { store: name, key: keys, ...query } = validate(restoreQuery, request.query)
   const signal = closeSignal(reply)
@@ -118,8 +121,8 @@ async function restore(stores: AgentStores, request: FastifyRequest, reply: Fast
 }
 
 /**
- * Rethrows an error from a restore. `ERR_CORRUPT` becomes a bad request, because it refers to the uploaded backup and
- * not to the agent's disk.
+ * Rethrows an error from a restore. `ERR_CORRUPT` becomes a "bad request" error, because here it means that the client
+ * uploaded a corrupt backup.
  */
 function rethrowRestoreError(error: unknown): never {
   const { code, message } = error as NodeJS.ErrnoException

@@ -11,7 +11,7 @@ import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './respons
 
 /** The state of a store in JSON form. */
 export interface StoreLine extends Omit<StoreInfo, 'comparison'> {
-  /** The last comparison with a peer, or null if there has been none. */
+  /** The result of the last comparison of this replica with a peer's replica, or null if there has been none. */
   readonly comparison: ComparisonInfo | null
 }
 
@@ -28,8 +28,8 @@ export interface EntryLine extends PayloadLine, Pick<StoredEntry, 'writtenAt' | 
   /** The values of concurrent writes. Only the `all` conflict policy keeps them. */
   readonly others: readonly PayloadLine[]
   /**
-   * The start time of the last completed sync, in milliseconds since the Unix epoch. Null before the first sync. This
-   * replica has all data that its sync peer had at that time.
+   * When the last completed sync with a peer started, in milliseconds since the Unix epoch. This replica has all data
+   * that the peer had at that time. Null before the first sync.
    */
   readonly syncedAt: number | null
 }
@@ -59,8 +59,8 @@ export interface DifferenceResponse extends Versioned, Omit<StoreDifference, 'ke
 }
 
 /**
- * A key that differs between two replicas, with each replica's last write to it. Null means that the replica lacks the
- * key.
+ * A key that differs between two replicas. `local` and `remote` are each replica's last write to the key, or null if
+ * that replica lacks the key.
  */
 export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
   readonly local: LastWrite | null

@@ -8,8 +8,8 @@ import type { BackupReader } from 'hearsay/admin'
 import { extendRequestDeadline } from './request-deadline.ts'
 
 /**
- * Saves a request's body in a temporary file in `folder`, so that `use` can read the body more than once. The file is
- * unlinked, so a crash leaves nothing behind. The body may fill at most half of the free disk space.
+ * Saves a request's body to a temporary file in `folder`, so that the `use` callback can read the body more than once.
+ * The file is unlinked early, so a crash leaves nothing behind. The body may fill at most half of the free disk space.
  *
  * @throws {HearsayError} `ERR_DISK_FULL` or `ERR_FILE`.
  */

@@ -14,8 +14,8 @@ const ROOTS = { services: '/api/v1', endpointslices: '/apis/discovery.k8s.io/v1'
 const METHODS = { list: 'GET', watch: 'GET', create: 'POST', patch: 'PATCH', delete: 'DELETE' } as const
 
 /**
- * How long one watch request lasts before the server ends it. The limit lets the agent notice a connection that has
- * silently died.
+ * How long one watch request lasts before the server ends it. If the server does not end it in time, the agent knows
+ * that the connection is dead.
  */
 const WATCH_SECONDS = 20
 const TIMEOUT_MS = 30_000
@@ -31,8 +31,8 @@ export class ApiError extends Error {
 }
 
 /**
- * A connection to a Kubernetes API server. It uses the Kubernetes client library only for the address, TLS settings and
- * credentials. The library's informers are unsuitable, because their requests have no deadline and cannot be aborted
+ * A connection to a Kubernetes API server. The Kubernetes client library supplies only the address, TLS settings and
+ * credentials. Do not use its informers (list-and-watch helpers): their requests have no deadline and cannot be aborted
  * while connecting.
  */
 export class ApiServer {

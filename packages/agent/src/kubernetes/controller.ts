@@ -18,13 +18,13 @@ import { Writer } from './writer.ts'
 /** The parts of the agent's node that the controller uses. */
 export type CatalogNodeApi = CatalogApi & FederationApi & Pick<HearsayNode, 'name' | 'member' | 'members'>
 
-/** The catalog service by which the agents of a cluster find each other. */
+/** The name of a catalog service that the agents in a Kubernetes cluster register in order to find each other. */
 const AGENTS = 'hearsay-kubernetes'
 const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000
-/** How long this agent waits for a new member's services to appear in the catalog. */
+/** How long to wait before trusting an empty service list, because the catalog may still be syncing. */
 const SETTLE_MS = 5000
 const MAX_PROBLEMS = 50
 
@@ -63,8 +63,8 @@ export class Controller {
   })
   readonly #rivals: Rivals
   /**
-   * When to start trusting each source's list of services. An empty list may mean that the catalog is still syncing, so
-   * it is trusted only after a delay.
+   * For each import source, the time from which its service list is trusted. An empty list is trusted only after a
+   * delay, because the catalog may still be syncing.
    */
   readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
@@ -103,8 +103,8 @@ export class Controller {
   }
 
   /**
-   * Lets another agent take over exporting this Kubernetes cluster. If there is no other agent, the exported services
-   * leave the catalog, unless this agent is only restarting.
+   * Hands the export of this Kubernetes cluster over to another agent, if there is one. Otherwise the exported services
+   * are removed from the catalog when this agent leaves. A restart does not remove them.
    */
   async leave(): Promise<void> {
     this.#node.catalog.deregister(AGENTS)
@@ -169,7 +169,7 @@ export class Controller {
     return [...errors, ...this.#exporter.problems, ...imports]
   }
 
-  /** Returns the names of the cluster's other agents that currently export or import. */
+  /** Returns the names of the other healthy agents that have `role` in this Kubernetes cluster. */
   #others(role: 'export' | 'import'): string[] {
     const agents = this.#node.catalog.view
       .instances(AGENTS)

@@ -3,8 +3,8 @@ import * as v from 'valibot'
 import { DNS_LABEL, type Port } from './objects.ts'
 
 /**
- * A service's definition, as one source declares it. It is stored as JSON in the catalog and in imported
- * EndpointSlices.
+ * A service's definition, as declared by one import source (a Kubernetes cluster or a datacenter's catalog). It is
+ * stored as JSON in the catalog and in imported EndpointSlices.
  */
 export interface Definition {
   readonly namespace: string

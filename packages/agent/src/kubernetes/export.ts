@@ -6,8 +6,8 @@ import { DNS_LABEL, serviceKeyOf, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * The name of a catalog service that lists a Kubernetes cluster's exports. It has one instance per exported Service,
- * plus a {@link MANIFEST} instance.
+ * The name of a catalog service that serves as an index of a Kubernetes cluster's exported Services. The index has one
+ * instance per exported Service, plus a {@link MANIFEST} instance.
  */
 export const EXPORTS = 'hearsay-kubernetes-exports'
 
@@ -17,7 +17,10 @@ export const EXPORTS = 'hearsay-kubernetes-exports'
  */
 export const MANIFEST = 'manifest'
 
-/** The catalog's representation of a cluster, without its manifest. */
+/**
+ * The catalog registrations for a Kubernetes cluster's exported Services. The {@link MANIFEST} instance is not
+ * included.
+ */
 export interface ClusterExport {
   readonly services: readonly ServiceRegistration[]
   readonly problems: readonly Finding[]
@@ -32,8 +35,8 @@ export function isExported(service: KubeService): boolean {
 }
 
 /**
- * Returns the name and address under which a Kubernetes cluster appears in the catalog. Both come from the built-in
- * `kubernetes` Service, so all of the cluster's agents agree on them without configuration.
+ * Returns a Kubernetes cluster's name and address in the catalog. Both are derived from the built-in `kubernetes`
+ * Service. All agents in the cluster therefore get the same values without configuration.
  */
 export function identify(service: KubeService | undefined): Pick<ExternalNode, 'name' | 'address'> {
   const { uid = 'cluster' } = service?.metadata ?? {}

@@ -6,12 +6,12 @@ import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * How long an exporter that has lost the API server waits before it lets another agent replace its exports. The other
- * agent may have lost the server too, and needs time to notice.
+ * How long an agent that cannot reach the API server waits before withdrawing its exports in favor of another agent's.
+ * The delay gives the other agent time to notice if it has lost the server too.
  */
 const WITHDRAW_AFTER_MS = 40_000
 
-/** Lists a cluster in the catalog, as an external node. */
+/** Registers a Kubernetes cluster and its exported Services in the catalog, as an external node. */
 export class Exporter {
   problems: readonly Finding[] = []
   readonly #catalog: Catalog
@@ -51,9 +51,8 @@ export class Exporter {
   }
 
   /**
-   * Keeps the last listing in the catalog while it cannot be updated. The listing is marked as stale, and later as
-   * expired.
-   * @param isReplaced - Whether another agent has a current listing. If so, this agent removes its own after a delay.
+   * Keeps the previous exports in the catalog when they cannot be updated. Marks them as stale, and later as expired.
+   * @param isReplaced - Whether another agent is exporting the cluster. If so, this agent withdraws after a delay.
    */
   retain(isReplaced: boolean, now: number): void {
     if (this.#listed === undefined) return

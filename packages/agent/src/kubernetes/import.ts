@@ -10,8 +10,8 @@ import type { Offer, Source } from './sources.ts'
 const CONFLICT = 'hearsay/conflict'
 
 /**
- * The minimum age at which an imported Service without EndpointSlices is deleted. Until then, another importer may
- * still be creating its slices.
+ * An imported Service without EndpointSlices is not deleted until it is this old, because another importer may still be
+ * creating the slices.
  */
 const NEW_MS = 30_000
 
@@ -41,7 +41,7 @@ export interface ImportInput extends ClusterState {
 export interface ImportPlan {
   readonly writes: Write[]
   readonly problems: Finding[]
-  /** For each source that is out of sync, the time when this importer first noticed. */
+  /** When this importer first noticed that each source was out of sync, by source name. */
   readonly staleSince: Map<string, number>
 }
 
@@ -87,7 +87,7 @@ interface Import {
   readonly key: string
   readonly service: KubeService | undefined
   readonly slices: readonly KubeSlice[]
-  /** The slices whose source is out of sync, but has not expired yet. */
+  /** The slices from sources that are out of sync but have not expired yet. */
   readonly stale: readonly KubeSlice[]
   readonly offers: readonly (Offer & { readonly source: string })[]
 }
@@ -157,15 +157,15 @@ function buildService({ namespace, name, headless, ports }: Definition, conflict
 }
 
 /**
- * Returns `wanted` as a patch that applies only to the object's current `resourceVersion`. An annotation that is null
- * in the patch is removed.
+ * Turns `wanted` into a patch that fails if the object has changed since it was read. The patch removes the conflict
+ * annotation unless `wanted` sets it.
  */
 function at({ metadata: { resourceVersion } }: KubeObject, wanted: KubeObject): KubeObject {
   const annotations = { [CONFLICT]: null, ...wanted.metadata.annotations }
   return { ...wanted, metadata: { ...wanted.metadata, annotations, resourceVersion } }
 }
 
-/** Returns the fields of a Service that are compared. Fields that the API server adds are ignored. */
+/** Returns the fields that decide whether a Service needs an update. Fields that the API server adds are ignored. */
 function serviceContent({ metadata, spec }: KubeService): unknown {
   return [metadata.annotations?.[CONFLICT] ?? '', spec.ports?.map(toPort)]
 }

@@ -95,7 +95,7 @@ export class ObjectCache<T extends KubeObject> {
   }
 }
 
-/** Removes the field ownership records, which are often larger than the rest of the object. */
+/** Removes Kubernetes' `managedFields` metadata, which is often larger than the rest of the object. */
 function trim<T extends KubeObject>(object: T): T {
   Reflect.deleteProperty(object.metadata, 'managedFields')
   return object

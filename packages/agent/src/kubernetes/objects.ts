@@ -72,7 +72,7 @@ export function serviceKeyOf({ metadata }: KubeObject): string {
   return `${metadata.namespace}/${metadata.labels?.[SERVICE_NAME]}`
 }
 
-/** Returns a port with its defaults, and without other fields. */
+/** Returns only the name, number and protocol of a port, with defaults filled in. */
 export function toPort({ name = '', port = 0, protocol = 'TCP' }: Partial<Port>): Port {
   return { name, port, protocol }
 }

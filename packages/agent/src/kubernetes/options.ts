@@ -10,15 +10,18 @@ export interface KubernetesOptions {
    */
   readonly export?: boolean | undefined
   /**
-   * Whether to create Kubernetes Services from the catalog. This covers the Services that any cluster exports, and
-   * services with the tag `kubernetes-import`. Default: `false`.
+   * Whether to create Kubernetes Services from the catalog. The agent imports every Service that a Kubernetes cluster
+   * has exported, and every catalog service with the tag `kubernetes-import`. Default: `false`.
    */
   readonly import?: boolean | undefined
   /** The path of a kubeconfig file, whose current context is used. Default: the service account of the pod. */
   readonly kubeconfig?: string | undefined
   /** The namespace for imported services that run outside Kubernetes. Default: `'default'`. */
   readonly namespace?: string | undefined
-  /** How long endpoints stay in use after their source stops confirming them, in milliseconds. Default: 300,000. */
+  /**
+   * How long imported endpoints stay in use after the agent loses sync with their source, in milliseconds. Default:
+   * 300,000.
+   */
   readonly expireAfterMs?: number | undefined
 }
 

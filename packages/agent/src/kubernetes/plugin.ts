@@ -8,7 +8,7 @@ export function kubernetesPlugins(options: KubernetesOptions | undefined): AnyPl
   return options === undefined ? [] : [kubernetes(checkKubernetes(options))]
 }
 
-/** Connects a node's catalog to a Kubernetes cluster. The rest of this folder is loaded when the node starts. */
+/** Connects a node's catalog to a Kubernetes cluster. The implementation is imported lazily, when the node starts. */
 function kubernetes(settings: KubernetesSettings): Plugin {
   return {
     name: 'kubernetes',

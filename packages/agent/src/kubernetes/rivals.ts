@@ -4,12 +4,12 @@ import type { KubeSlice } from './objects.ts'
 import { SYNCED_AT } from './slices.ts'
 
 /**
- * The annotation that names the importer that last wrote a slice. The format is `COUNT NAME`, where `COUNT` is the
- * number of live members that the importer saw.
+ * The annotation that identifies a slice's last writer, as `COUNT NAME`. `NAME` is the importing agent, and `COUNT` is
+ * the number of live members that it saw.
  */
 const IMPORTER = 'hearsay/importer'
 
-/** Another importer that writes to the same Kubernetes cluster, but that this agent cannot reach by gossip. */
+/** Another agent that imports into the same Kubernetes cluster, but is unreachable by gossip. */
 export interface Rival {
   readonly name: string
   /**
@@ -28,6 +28,8 @@ export class Rivals {
   readonly #active = new Map<string, { readonly members: number; readonly until: number }>()
 
   /**
+   * Creates the detector. A rival is forgotten after `silenceMs` without a write, so `silenceMs` must exceed the
+   * interval at which importers renew their slices.
    * @param silenceMs - A rival that writes nothing for this long is forgotten. The value must exceed the interval at
    *   which importers renew their slices.
    */

@@ -16,8 +16,8 @@ export const SYNCED_AT = 'hearsay/synced-at'
 const MAX_ENDPOINTS = 100
 
 /**
- * Builds the EndpointSlices for the endpoints that one source contributes to a Service. Each slice has a single port,
- * so that traffic to a port reaches only the endpoints that declare it.
+ * Builds a Service's EndpointSlices for one import source. Each slice has a single port. Otherwise traffic to a port
+ * could reach endpoints that do not declare that port.
  *
  * @param declared - The ports of the merged Service, as `describePort` returns them.
  * @param existing - The Service's current slices.
@@ -67,7 +67,10 @@ export function buildSlices(
   return { slices, problems: [problem('SKIPPED', `${subject}: ${reason}`)] }
 }
 
-/** Packs endpoints into slices. An endpoint never moves to another slice, because it would briefly be in neither. */
+/**
+ * Packs endpoints into slices. An existing endpoint stays in its slice, because during a move it could briefly be
+ * missing from both slices.
+ */
 function pack(endpoints: readonly Endpoint[], prefix: string, existing: readonly KubeSlice[]): Map<string, Endpoint[]> {
   const order = (a: Endpoint, b: Endpoint): number => Number(a.ready) - Number(b.ready)
   const unplaced = new Map(endpoints.toSorted(order).map((endpoint) => [endpoint.address, endpoint])) // ready duplicates win

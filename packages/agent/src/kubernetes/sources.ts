@@ -19,8 +19,8 @@ export interface Endpoint {
 }
 
 /**
- * What one source contributes to an imported Service: its definition and its endpoints. The definition carries the
- * imported Service's name.
+ * The definition and endpoints that one source contributes to an imported Service. The name in the definition is
+ * already the imported Service's name.
  */
 export interface Offer {
   readonly definition: Definition
@@ -28,9 +28,9 @@ export interface Offer {
 }
 
 /**
- * A source of endpoints to import: a Kubernetes cluster (`DATACENTER/NODE`), or a datacenter's tagged services
- * (`DATACENTER/catalog`). Source lists omit incomplete and outdated sources, so absence does not prove that a source is
- * gone.
+ * A source of endpoints to import. It is either a Kubernetes cluster (named `DATACENTER/NODE`) or a datacenter's tagged
+ * services (named `DATACENTER/catalog`). A source that is missing from a list may still exist, because incomplete and
+ * outdated sources are left out.
  */
 export interface Source {
   readonly name: string

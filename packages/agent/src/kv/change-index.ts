@@ -8,7 +8,7 @@ export class ChangeIndex {
   /** The index of each key's last change, oldest change first. */
   readonly #changes = new Map<string, number>()
   readonly #listeners = new KeyedListeners<string>()
-  /** An upper bound on the change index of every key that is no longer tracked. */
+  /** The change index assumed for untracked keys. No untracked key has changed after this index. */
   #floor = 0
   #newest = 0
 
@@ -20,7 +20,7 @@ export class ChangeIndex {
     return this.#listeners.size > 0
   }
 
-  /** Returns an index at or after the last change in `range`. */
+  /** Returns the index of the last change in `range`. The result may be too high if old changes have been forgotten. */
   indexOf(range: StrongRange): number {
     if ('key' in range) return Math.max(this.#changes.get(range.key) ?? this.#floor, 1)
     let index = this.#floor
@@ -69,8 +69,8 @@ export class ChangeIndex {
   }
 
   /**
-   * Forgets the older half of the recorded changes. This can make some blocking queries return early, so it is done
-   * rarely.
+   * Forgets the older half of the recorded changes. Forgetting can make blocking queries return early, so it is done in
+   * rare, large batches.
    */
   #forgetOlderHalf(): void {
     for (const [key, index] of this.#changes) {
@@ -81,7 +81,7 @@ export class ChangeIndex {
   }
 }
 
-/** Returns a string that is equal for equal ranges. */
+/** Returns a string that identifies a range, for use as a map key. */
 function rangeId(range: StrongRange): string {
   return 'key' in range ? `=${range.key}` : `*${range.prefix}`
 }

@@ -8,7 +8,7 @@ export const PENDING_REVISION = -1
 
 type Entries = ReadonlyMap<string, KvEntry>
 
-/** Converts an entry of the strong store's `kv` folder. */
+/** Converts a raw entry from the strong store's `kv` folder to a {@link KvEntry}. */
 export function toKvEntry({ key, value, modRevision }: StrongEntry): KvEntry {
   const stored = decodeValue(value)
   const createIndex = stored.createIndex === PENDING_REVISION ? modRevision : stored.createIndex
@@ -16,7 +16,8 @@ export function toKvEntry({ key, value, modRevision }: StrongEntry): KvEntry {
 }
 
 /**
- * Returns the store operations that turn `before` into `after`, and the guards that prefix deletions need.
+ * Returns the store operations that turn `before` into `after`. If a transaction deletes a prefix and also writes under
+ * it, a guard is returned too. The guard fails the commit if a key under that prefix was modified after `revision`.
  * @param revision - The revision at which `before` was read.
  */
 export function planCommit(
@@ -58,7 +59,7 @@ function moveLock(key: string, from: string, to: string): StrongOperation[] {
 }
 
 /**
- * Returns operations that delete the `deleted` keys, by prefix where possible. The prefixes never match a `kept` key,
+ * Returns operations that delete the keys in `deleted`, by prefix where possible. No prefix matches a key in `kept`,
  * because etcd cannot delete and write the same key in one transaction.
  */
 function deleteAround(deleted: readonly string[], kept: readonly string[]): StrongOperation[] {

@@ -17,7 +17,7 @@ export interface KvEntry extends KvValue {
   readonly modifyIndex: number
 }
 
-/** The entries in a range, and the index for a blocking query on that range. */
+/** The entries in a key range, with the range's blocking query index (`X-Consul-Index`). */
 export interface Listing<T> {
   readonly entries: readonly T[]
   readonly index: number
@@ -33,8 +33,8 @@ export interface Watchable<T> {
 }
 
 /**
- * The first byte of an encoded value's header. It never occurs in UTF-8, so plain text that another program wrote is
- * not mistaken for a header.
+ * The first byte of an encoded value. This byte never occurs in UTF-8, so plain text from another program is never
+ * mistaken for an encoded value.
  */
 const MAGIC = 0xc1
 /**

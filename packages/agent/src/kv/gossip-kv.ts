@@ -13,8 +13,8 @@ export const KV_STORE = 'consul-kv'
 const SYNC_TIMEOUT_MS = 1000
 
 /**
- * Implements the KV API on a replicated store, without locks or transactions. The last writer wins. Indexes are times
- * in microseconds, and are valid only on this agent.
+ * Implements the KV API on a replicated store, without locks or transactions. The last writer wins. Consul indexes,
+ * such as `ModifyIndex`, are timestamps in microseconds and are valid only on this agent.
  */
 export class GossipKv implements Watchable<KvEntry> {
   readonly #openStore: () => Promise<ReplicatedStore>
@@ -45,8 +45,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Writes a key, even if its value is unchanged. Otherwise an older write from another agent could arrive later and
-   * win.
+   * Writes a key, even if its value is unchanged. If the write were skipped, an older write from another agent could
+   * arrive later and replace the value.
    */
   async put(key: string, value: Buffer, flags: bigint): Promise<void> {
     const store = await this.#open()

@@ -5,10 +5,7 @@ import type { StrongRange } from 'hearsay/plugins'
 import { decodeValue, encodeValue, type KvValue } from './entry.ts'
 
 const MAX_STORED_KEY_BYTES = 512
-/**
- * Matches the first 116 code points of a key. If a key is too long for the store, it is saved as these code points plus
- * a hash.
- */
+/** Matches the first 116 code points of a key. An overlong key is stored as this prefix plus a hash. */
 const HEAD = /^[^]{116}/u
 
 /**

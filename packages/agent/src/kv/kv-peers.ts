@@ -12,8 +12,8 @@ const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Warns when agents keep their KV data in different stores. Each agent with a strong store compares store ids with its
- * two neighbors in name order.
+ * Warns when agents keep their KV data in different stores. Each agent with a strong store compares its store id with
+ * two other agents: the previous and the next by name.
  */
 class KvPeers {
   readonly #context: PluginContext

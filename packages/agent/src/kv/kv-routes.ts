@@ -90,8 +90,8 @@ async function apply(target: KvTarget, operation: KvOperation): Promise<ConsulRe
 }
 
 /**
- * Reads a numeric parameter. A parameter with an empty value still counts as present, so that `?cas=` never becomes an
- * unconditional write.
+ * Reads a numeric parameter. An empty value is an error. If it were ignored, `?cas=` would turn a conditional write
+ * into an unconditional one.
  */
 function numberParam(request: ConsulRequest, name: string): bigint | undefined {
   const message = `Invalid ${name}: it must be a whole number from 0 to 18446744073709551615`

@@ -1,6 +1,9 @@
 import type { KvEntry } from './entry.ts'
 
-/** One step of a transaction, with Consul's verbs. `index` is a modify index. */
+/**
+ * One step of a transaction. `verb` is one of Consul's KV verbs. `index` is the modify index that a conditional verb
+ * expects the key to have.
+ */
 export interface KvOperation {
   readonly verb: string
   readonly key: string
@@ -113,8 +116,8 @@ function apply(operation: KvOperation, entries: Map<string, KvEntry>, revision: 
 }
 
 /**
- * Returns the entry that results from a write. As in Consul, a plain write keeps the lock but resets `lockIndex`, and a
- * write that changes nothing keeps the modify index.
+ * Returns the entry that results from a write, following Consul's rules. A write other than `lock` or `unlock` keeps
+ * the lock, but resets `lockIndex` to 0. A write that changes nothing returns `previous`.
  */
 function written(operation: KvOperation, previous: KvEntry | undefined, revision: number): KvEntry {
   const { verb, key, value = NO_VALUE, flags = 0n } = operation

@@ -9,8 +9,8 @@ const PRESENCE_INTERVAL_MS = 1500
 const RETRY_MS = 1000
 
 /**
- * Checks the node and the health checks that a session depends on. Returns the reason why the session must be
- * invalidated, or undefined if it is valid.
+ * Returns why a session must be invalidated, such as a missing node or a critical health check. Returns undefined if
+ * the session is valid.
  */
 export function bindingProblem(
   view: CatalogView,
@@ -35,8 +35,9 @@ export function bindingProblem(
  * Invalidates a session when its node is gone or one of its checks is critical. Also releases the locks of expired
  * sessions.
  *
- * Each agent monitors only its own sessions, and those of agents whose lease in the strong store has expired. Otherwise
- * a partitioned agent would see every other node as failed, and would end their sessions.
+ * Each agent monitors its own sessions. It monitors another agent's sessions only after that agent's lease in the
+ * strong store has expired. Without this rule, a partitioned agent would see all other nodes as failed and end their
+ * sessions.
  *
  * If this agent has never seen a session's node, it asks the strong store whether that node is gone.
  */
@@ -84,7 +85,7 @@ export class SessionMonitor {
     clearInterval(this.#timer)
   }
 
-  /** Writes the key that shows that this agent is running, and keeps renewing its lease. */
+  /** Writes this agent's presence key to the strong store, and keeps renewing the key's lease. */
   async announce(): Promise<void> {
     if (this.#signal.aborted) return
     this.#timer ??= setInterval(() => void this.#renew().catch(() => {}), PRESENCE_INTERVAL_MS).unref()
@@ -152,8 +153,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Polls the strong store to measure how long a node has been absent from the store. A failed read restarts the
-   * measurement, so a store outage does not count as absence.
+   * Polls the strong store to measure how long a node has been missing from it. A failed read resets the time, so a
+   * store outage does not count.
    */
   async #measureAbsence(node: string): Promise<void> {
     const ranges = [KEYS.presence, KEYS.external].map((folder) => ({ key: folder + node }))
@@ -171,7 +172,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Ends a session. For another agent's session, first waits a random time, so that agents do not all end it at once.
+   * Ends a session. If another agent created the session, waits a random time first, so that several agents do not end
+   * it at once.
    */
   async #end(session: Session): Promise<void> {
     const isOwn = session.agent === this.#agent

@@ -88,8 +88,8 @@ function readTtl(text: string): number {
 }
 
 /**
- * Returns the session that a request wants to change, after checking write permission. A token without any session
- * write rule is rejected before the lookup, so it cannot learn which ids exist.
+ * Looks up a session, and verifies that the client may change it. A client with no write access to any session is
+ * rejected first, so it cannot learn which ids exist.
  */
 async function findWritable(target: KvTarget, request: ConsulRequest): Promise<Session | undefined> {
   const id = idOf(request)

@@ -12,9 +12,9 @@ import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './stro
 export interface SessionSettings {
   readonly name: string
   readonly node: string
-  /** The agent that created the session, and that watches its node and checks. */
+  /** The agent that created the session. That agent monitors the session's node and health checks. */
   readonly agent: string
-  /** The time that the session's agent is allowed for a restart. */
+  /** How long the agent that created the session may be down for a restart. */
   readonly graceMs: number
   readonly behavior: 'release' | 'delete'
   readonly lockDelayNs: number
@@ -36,7 +36,7 @@ export interface Session extends SessionSettings {
 /** As in Consul, a session lasts for twice its TTL. Some clients, such as Patroni, rely on that. */
 const TTL_MULTIPLIER = 2
 const MAX_LOCK_DELAY_MS = 60_000
-/** The longest lock delay that is implemented with a sleep. Longer delays use a lease. */
+/** Lock delays up to this length are implemented by sleeping. Longer delays use a lease. */
 const MAX_SLEPT_DELAY_MS = 250
 const LOCKS_PER_TRANSACTION = 16
 
@@ -44,7 +44,7 @@ const LOCKS_PER_TRANSACTION = 16
  * The sessions in a strong store.
  *
  * A session ends in two steps. First its `valid` key is deleted, so it can take no more locks. Then its locks are
- * released, by any agent that finds one of them.
+ * released. Any agent that finds a lock of an invalid session performs the second step.
  */
 export class Sessions implements Watchable<Session> {
   readonly #store: StrongStore
@@ -103,8 +103,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases the locks that invalid sessions hold on `entries`. Returns true if there were any; the caller must then
-   * read the entries again.
+   * Releases each lock in `entries` whose session is invalid. Returns true if it found such a lock. The caller must
+   * then read the entries again.
    */
   async releaseInvalid(entries: readonly { readonly key: string; readonly session: string }[]): Promise<boolean> {
     const ids = [...new Set(entries.flatMap(({ session }) => (session === '' ? [] : session)))]
@@ -124,7 +124,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases the locks of all invalid sessions. Used for keys-only reads, which cannot see which sessions hold locks.
+   * Releases the locks of all invalid sessions. A keys-only read needs this, because its result does not name the lock
+   * holders.
    */
   async releaseAllInvalid(): Promise<void> {
     const { entries } = await readKeys(this.#store, { prefix: FOLDERS.session })
@@ -169,8 +170,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Tries to release a session's locks on `keys`. The same transaction starts the lock delays, so no client can take a
-   * lock before its delay starts.
+   * Tries to release a session's locks on `keys`. One transaction releases each lock and starts its lock delay, so no
+   * client can take the lock in between.
    */
   async #tryRelease({ id, behavior, delayMs }: ReleaseRules, keys: readonly string[]): Promise<true | undefined> {
     const { entries } = await readAll(

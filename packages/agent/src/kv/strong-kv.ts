@@ -13,8 +13,8 @@ const MAX_RUNNING = 32
 const MAX_WAIT_MS = 5000
 
 /**
- * Limits the number of concurrent requests to the strong store. An unlimited burst would time out, and would delay
- * session renewals.
+ * Limits the number of concurrent requests to the strong store. Without a limit, a burst of requests would cause
+ * timeouts and delay session renewals.
  */
 class ConcurrencyLimit {
   /** One function per waiting request, oldest first. Calling it lets the request start. */
@@ -61,8 +61,8 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #reader: StrongReader
   readonly #limit = new ConcurrencyLimit()
   /**
-   * The last queued transaction for each key. Transactions with the same first key run one at a time, to avoid
-   * conflicts.
+   * The last queued transaction for each key. To avoid conflicts, transactions whose first steps use the same key run
+   * one at a time.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 

@@ -9,8 +9,8 @@ export const FOLDERS = {
   /** The folder of the KV entries. It maps `KEY` to the encoded value. */
   kv: 'consul/kv/',
   /**
-   * The folder of the sessions. `ID` holds a session, and `ID/valid` exists until the session is invalidated. For
-   * `@AGENT`, see {@link judgeKey}.
+   * The folder of the sessions. The key `ID` holds a session. The key `ID/valid` exists until that session is
+   * invalidated. The keys `@AGENT` are described at {@link judgeKey}.
    */
   session: 'consul/session/',
   /**
@@ -21,12 +21,12 @@ export const FOLDERS = {
   delay: 'consul/delay/',
 } as const
 
-/** The maximum number of guards, and of operations, in a transaction of the strong store. */
+/** A strong store transaction may have at most this many guards and this many operations. */
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
 const KEYS_PER_PAGE = 20_000
-/** The number of maximum-length keys that fit into one response of the embedded store. */
+/** A smaller page size, at which even the longest keys fit into one response of the embedded store. */
 const LONG_KEYS_PER_PAGE = 3000
 
 /**
@@ -67,8 +67,8 @@ export class StrongReader {
   }
 
   /**
-   * Periodically checks that the store is reachable, and wakes the blocking queries if it is not. A watch alone stays
-   * silent during an outage, so a client would believe that it still holds its lock.
+   * Periodically checks that the store is reachable, and wakes the blocking queries if it is not. A watch does not
+   * report outages. Without this check, a client could lose its lock and keep waiting without noticing.
    */
   async #probe(): Promise<void> {
     this.#isProbing = true

@@ -22,7 +22,7 @@ export class LogOutput {
   #unwritten = Buffer.alloc(0)
   #isBusy = false
 
-  /** @param describeGap - Returns the line that replaces the dropped lines. */
+  /** @param describeGap - Returns a log line that reports how many lines were dropped. */
   constructor(describeGap: (lines: number) => string) {
     this.#describeGap = describeGap
     process.stderr.on('error', () => {})

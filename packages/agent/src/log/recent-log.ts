@@ -11,7 +11,7 @@ export interface LogLine {
   readonly fields: object
 }
 
-/** The number of recent lines that are retained, as in Serf. Each reader can also buffer this many lines. */
+/** The number of recent lines to retain, as in Serf. It is also the size of each reader's buffer. */
 const MAX_LINES = 512
 
 /** Options for following the log. */

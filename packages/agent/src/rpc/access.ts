@@ -17,7 +17,7 @@ export class RpcAccess {
     this.#agent = agent
   }
 
-  /** Authenticates the client without a key if it runs as the agent's OS user, and the agent allows that. */
+  /** Marks the client as authenticated if it runs as the agent's OS user and the agent trusts that user. */
   async identify(socket: Socket): Promise<void> {
     if (await this.#agent.trustsRpcClient(socket)) this.#isAuthenticated = true
   }

@@ -12,7 +12,7 @@ export interface StreamOutput {
 /** Opens a stream of items that ends when the signal aborts. */
 type Source<T> = (signal: AbortSignal) => AsyncIterable<T>
 
-/** A client's open streams, by the sequence number of the request that started each. */
+/** A client's open streams. The key is the sequence number of the request that opened the stream. */
 export class ClientStreams {
   readonly #output: StreamOutput
   readonly #open = new Map<number, AbortController>()

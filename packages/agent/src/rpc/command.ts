@@ -27,7 +27,10 @@ export interface RpcClient {
 export interface RpcResponse<Body> {
   /** An error message. Default: none. */
   readonly error?: string
-  /** The response body. Clients wait for a body even after an error, so it is always sent. Default: Go's zero value. */
+  /**
+   * The response body. If omitted, an empty body (Go's zero value) is sent, because clients expect a body even after an
+   * error.
+   */
   readonly body?: Body
   /** Runs after the response has been written. Start a stream here, so that its records follow the response. */
   readonly after?: () => void

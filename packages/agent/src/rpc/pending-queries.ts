@@ -1,9 +1,9 @@
 import type { ReceivedQuery } from 'hearsay'
 
-/** The maximum number of queries that can await a response from one client. Beyond it, the oldest are dropped. */
+/** The maximum number of unanswered queries to keep for one client. Beyond it, the oldest are dropped. */
 const MAX_OPEN = 1024
 
-/** The queries that a client has received and can respond to, by per-connection id. */
+/** The queries that one client can still respond to. Their ids are valid only on that client's connection. */
 export class PendingRpcQueries {
   readonly #open = new Map<number, ReceivedQuery>()
   #lastId = 0

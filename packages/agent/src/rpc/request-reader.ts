@@ -11,8 +11,8 @@ export interface RpcRequest {
   readonly name: string
   readonly seq: number
   /**
-   * The requested command, or undefined if it is unknown. An unknown command may or may not have a body, so parsing
-   * cannot continue after it.
+   * The requested command, or undefined if it is unknown. Parsing cannot continue after an unknown command, because the
+   * reader cannot tell whether a body follows.
    */
   readonly command: RpcCommand | undefined
   readonly body: object

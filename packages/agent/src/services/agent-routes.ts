@@ -17,8 +17,8 @@ const HEALTH_CODES = { passing: 200, warning: 429, critical: 503, maintenance: 5
 type Health = keyof typeof HEALTH_CODES
 
 /**
- * Empty values for a check's type and definition. Consul's `agent/health` responses include these fields, but never
- * fill them.
+ * Empty values for the fields of a check's definition. Consul's `agent/health` responses always leave these fields
+ * empty.
  */
 const NO_DEFINITION = {
   ...{ Interval: '0s', Timeout: '0s', DeregisterCriticalServiceAfter: '0s' },
@@ -176,8 +176,8 @@ export class ServiceRoutes {
   }
 
   /**
-   * Verifies that the client may read the target of an alias check. May attach the client's ACL rules to the returned
-   * check, in case the target changes later.
+   * Verifies that the client may read the target of an alias check, and returns the check. If the client may read only
+   * some services, its ACL rules are added to the check. The check can then enforce them if its target changes.
    */
   #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
     const { aliasService, aliasNode } = check

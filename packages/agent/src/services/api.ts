@@ -7,8 +7,9 @@ import type { HealthCheck, HealthStatus, Service } from 'hearsay/plugins'
  */
 export interface CheckDefinition {
   /**
-   * The check id, unique on this agent. Default: `name`. Within a service, the default is `service:ID`, or
-   * `service:ID:N` if the service has several checks.
+   * The check id, unique on this agent. Default: `name`. For a check inside a service definition, the default is
+   * `service:ID`, where `ID` is the service's id. If that service has several checks, they are numbered:
+   * `service:ID:N`.
    */
   readonly id?: string | undefined
   readonly name?: string | undefined
@@ -36,20 +37,23 @@ export interface CheckDefinition {
   readonly grpcUseTls?: boolean | undefined
   readonly tlsSkipVerify?: boolean | undefined
   readonly tlsServerName?: string | undefined
-  /** A program and its arguments, run without a shell. Exit code 0 is passing, and 1 a warning. Needs `scriptChecks`. */
+  /**
+   * A program and its arguments, run without a shell. Exit code 0 is passing, and exit code 1 is a warning. Needs the
+   * agent option `scriptChecks`.
+   */
   readonly args?: readonly string[] | undefined
   /** The check turns critical unless it is updated within this time, in milliseconds. */
   readonly ttlMs?: number | undefined
   /** The id of a service whose health the check mirrors. */
   readonly aliasService?: string | undefined
   /**
-   * The node whose health the check mirrors. With `aliasService`, this is the node on which to look for that service.
-   * Default: the local node.
+   * The node whose health the check mirrors. If `aliasService` is set, the check mirrors that service on the named node
+   * instead. Default: the local node.
    */
   readonly aliasNode?: string | undefined
   /**
-   * @internal The ACL rules of the token that registered this alias check. If the rules forbid reading the target
-   * service, the check treats that service as missing.
+   * @internal The ACL rules of the client that registered this alias check. If the rules deny access to `aliasService`,
+   * the check treats that service as missing.
    */
   readonly aliasRules?: readonly string[] | undefined
   /** The pause between runs, in milliseconds. Required for `http`, `tcp`, `grpc` and `args`. Minimum: 100. */
@@ -96,10 +100,14 @@ export interface ServiceOptions {
   readonly checks?: readonly CheckDefinition[] | undefined
   /**
    * Which checks may run programs. `'off'` (default): none. `'local'`: only checks in the `services` and `checks`
-   * options. `'all'`: any check, so every client that may register a service can run any program as the agent's user.
+   * options. `'all'`: any check. With `'all'`, a client that may register services can run any program as the agent's
+   * OS user.
    */
   readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
-  /** How often a check publishes new output while its status stays the same, in milliseconds. Default: 300000. */
+  /**
+   * How often a check publishes changes to its output, in milliseconds. A change of status is always published
+   * immediately. Default: 300000.
+   */
   readonly checkUpdateIntervalMs?: number | undefined
   /** This node's metadata in the catalog: at most 64 pairs. */
   readonly nodeMeta?: Readonly<Record<string, string>> | undefined

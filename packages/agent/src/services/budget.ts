@@ -23,13 +23,13 @@ const MAX_CHECKS = 10_000
 const NODE_BYTES = 1024
 /** The bytes reserved per catalog entry for fixed overhead and the node name. */
 const KEY_BYTES = 272
-/** The total size limit for check outputs and notes. They do not count toward the catalog's limit per node. */
+/** The limit on the total size of check outputs and notes. This space is in addition to `LIMITS.catalogBytes`. */
 const MAX_TEXT_BYTES = LIMITS.catalogBytes / 2
 const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
 
 /**
- * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so a check result
- * can never make it too large to publish. The id `''` stands for the node itself.
+ * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so it still fits
+ * after any check result. The id `''` stands for the node itself.
  */
 export class CatalogBudget {
   readonly #reservations = new Map<string, Reservation>()

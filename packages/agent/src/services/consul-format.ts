@@ -4,8 +4,8 @@ import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 
 /**
- * Where a definition came from. Unknown fields are an error in a file. They are allowed in a request, because the
- * client may be newer than the agent.
+ * Where a service or check definition came from. Unknown fields are rejected in a file, but allowed in a request,
+ * because the client may be newer than the agent.
  */
 export type Source = 'request' | 'file'
 

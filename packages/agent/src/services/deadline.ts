@@ -5,8 +5,9 @@ const LAG_MS = 250
 const GRACE_MS = 1000
 
 /**
- * Calls `callback` after a delay of any length. If the process was paused, first waits briefly so that pending input is
- * read. Otherwise a healthy service could time out while its response sits unread.
+ * Calls `callback` after `delayMs`, which may exceed the limit of `setTimeout`. If the timer fires late, the call is
+ * delayed briefly so that the process can read pending input. Otherwise a health check could time out although its
+ * response has arrived.
  *
  * @returns A function that cancels the call.
  */

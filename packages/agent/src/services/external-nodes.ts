@@ -13,8 +13,8 @@ import type { LocalService } from './api.ts'
 export type ExternalCheck = HealthCheck & { readonly serviceId: string }
 
 /**
- * An external node, split into the node, its services and its checks. Each is stored as a separate record, so that
- * agents can change them concurrently.
+ * An external node in three parts: the node itself, its services and its checks. Each service and check is a separate
+ * store record, so agents can change them concurrently.
  */
 export interface ExternalParts {
   node: Omit<NodeDescription, 'checks'> | undefined
@@ -30,8 +30,8 @@ const RETRY_MS = 2000
 const PEER_TIMEOUT_MS = 2000
 
 /**
- * The external nodes registered through `/v1/catalog/register`. They are kept in a replicated store, from which every
- * agent adds them to its catalog. The store is not opened until some agent uses it.
+ * The external nodes, which clients register through `/v1/catalog/register`. They are kept in a replicated store. Every
+ * agent copies them from that store to its own catalog. The store is opened only once some agent needs it.
  */
 export class ExternalNodes {
   readonly #node: AgentNode
@@ -187,7 +187,7 @@ function nameOf(key: string): string {
   return key.slice(0, key.indexOf('\n'))
 }
 
-/** Reads an external node with its services and checks. Omits services and checks whose parent has been removed. */
+/** Reads an external node with its services and checks. Skips the leftover records of a removed node or service. */
 function readParts(store: ReplicatedStore<unknown>, name: string): ExternalParts {
   const prefix = prefixOf(name)
   const node = store.get(`${prefix}node`)?.value as ExternalParts['node']

@@ -10,12 +10,12 @@ import type { Faults } from '../faults.ts'
  */
 const FORMAT = 1
 const RETRY_MS = 2000
-/** How far the journal may grow beyond twice its compacted size before it is compacted again. */
+/** The journal is compacted when it exceeds twice its last compacted size plus this many bytes. */
 const SLACK_BYTES = 1 << 20
 
 /**
  * A durable map, stored as an append-only file. Each line is a JSON object of changes, in which `null` deletes a key. A
- * crash can damage only the last line, which has not been acknowledged yet.
+ * crash can damage only the last line, whose changes were not yet reported as durable.
  */
 export class Journal {
   readonly #path: string
@@ -24,8 +24,8 @@ export class Journal {
   readonly #faults: Faults | undefined
   #changes = new Map<string, unknown>()
   /**
-   * How many more bytes may be appended before the whole file is rewritten. It is 0 at startup and after a failed
-   * write, because the last line may then be damaged.
+   * How many more bytes may be appended before the whole file is rewritten. At startup and after a failed write, the
+   * file's last line may be damaged. The value is then 0, which forces a rewrite.
    */
   #spareBytes = 0
   #latest: Promise<void> = Promise.resolve()

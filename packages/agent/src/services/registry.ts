@@ -24,7 +24,7 @@ export interface RegistryContext {
   readonly faults?: Faults
   /** Resolves when the strong store, if there is one, has all changes. */
   readonly confirmed?: () => Promise<void> | undefined
-  /** The path of the file of saved registrations, and the records that it held at startup. */
+  /** The file that holds the saved registrations: its path, and its records at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
 }
 
@@ -61,11 +61,11 @@ export class Registry {
   readonly #checks = new Map<string, RunningCheck>()
   /** The checks of each service. The node's own checks are under `''`. */
   readonly #checksByService = new Map<string, Set<RunningCheck>>()
-  /** The services whose results wait for the next batch. */
+  /** The services with check results that have not been published yet. */
   readonly #unpublished = new Set<string>()
   readonly #budget = new CatalogBudget()
   #nodeMeta: NodeMeta = {}
-  /** The journal keys of the records that could not be restored, by service. These records stay in the journal. */
+  /** The journal keys of saved records that failed to load at startup, by service id. These records are not deleted. */
   readonly #unrestored = new Map<string, readonly string[]>()
   #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
@@ -116,8 +116,8 @@ export class Registry {
   }
 
   /**
-   * Registers the configured services, and then the saved services that still fit in the catalog. Checks get their
-   * saved statuses.
+   * Registers the configured services, then as many saved services as fit in the catalog. Restores the saved status of
+   * each check.
    */
   restore(configured: Definitions, nodeMeta: NodeMeta): void {
     const records = this.#context.saved?.records ?? new Map<string, unknown>()
@@ -220,8 +220,8 @@ export class Registry {
   }
 
   /**
-   * @param listedMs - How long other members keep listing this agent's instances after the agent leaves. The saved
-   *   check statuses stay valid for that long.
+   * @param listedMs - How long other members will keep listing this agent's services after it leaves. If the agent
+   * restarts within that time, it can reuse the saved check statuses.
    */
   async close(listedMs?: number): Promise<void> {
     for (const check of this.#checks.values()) check.stop()

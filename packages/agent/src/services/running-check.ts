@@ -7,11 +7,11 @@ import type { Check } from './definitions.ts'
 import { type CheckResult, MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 import type { ProbeScheduler } from './probes/scheduler.ts'
 
-/** The state of a check that survives a restart. Times are values of {@link monotonicMs}. */
+/** The part of a check's state that is saved across restarts. Times are values of {@link monotonicMs}. */
 export interface SavedState extends CheckResult {
   readonly bootId?: string | undefined
   readonly ttlEndsAt?: number | undefined
-  /** When the other members stop listing the check's service. Set only after this agent has left the cluster. */
+  /** The time at which other members will stop listing the check's service. Set only if this agent left the cluster. */
   readonly listedUntil?: number | undefined
 }
 
@@ -29,7 +29,8 @@ export interface CheckHost {
 
 const MIN_DEREGISTER_MS = 60_000
 /**
- * The longest delay before a restored check first runs. The delay is capped because the saved status may be outdated.
+ * The longest delay before the first run of a check after a restart. It is short, because the check's saved status may
+ * be outdated.
  */
 const MAX_RESTORED_STAGGER_MS = 10_000
 const UNVERIFIED: CheckResult = { status: 'critical', output: 'No result since the host or the agent was down' }
@@ -45,7 +46,7 @@ export class RunningCheck {
   #published: CheckResult
   #publishedAt = performance.now()
   #ttlEndsAt: number | undefined
-  /** Whether the status dates from before an agent crash, and the check has had no result since. */
+  /** True if the status was saved before an agent crash, and no heartbeat or successful probe has replaced it. */
   #isFromCrash: boolean
   /** The number of consecutive successes. */
   #successes: number
@@ -96,7 +97,10 @@ export class RunningCheck {
       this.#cancel.run = scheduler.start(definition, staggerMs, (result) => this.#count(result))
   }
 
-  /** Resets the check if its status was saved before the agent crashed. The service may not have survived the crash. */
+  /**
+   * If the check's status was saved before an agent crash, marks the check as critical and restarts it. The service may
+   * have crashed too.
+   */
   discardCrashedStatus(): void {
     if (!this.#isFromCrash || this.#latest.status === 'critical') return
     this.#cancel.run?.()
@@ -129,8 +133,8 @@ export class RunningCheck {
   }
 
   /**
-   * Restarts the TTL timer. Does not extend `#ttlEndsAt`: otherwise repeated agent restarts could keep a check passing
-   * forever.
+   * Restarts the TTL timer, but keeps the saved deadline `#ttlEndsAt` if there is one. If each agent restart moved that
+   * deadline, a check could stay passing without any heartbeat.
    */
   #restartTtl(): void {
     const { ttlMs } = this.definition

@@ -33,7 +33,10 @@ export async function loadServices(options: AgentOptions): Promise<SavedServices
 export class ServiceFeature {
   readonly local: AgentServices
   readonly external: ExternalNodes
-  /** Functions that copy a change to the strong store before it is acknowledged. Undefined without a strong store. */
+  /**
+   * Functions that copy a change to the strong store before the client gets a response. Undefined without a strong
+   * store.
+   */
   writeThrough: { readonly local: () => Promise<void>; readonly external: ExternalNodes['update'] } | undefined
   readonly #node: AgentNode
 

@@ -9,8 +9,8 @@ export const KEYS = {
   /** The prefix of all keys that a consistent catalog read covers. */
   all: 'catalog/',
   /**
-   * A key that every catalog transaction writes. An agent reads this key to learn whether its local copy of the catalog
-   * is current.
+   * Every catalog transaction writes this key. An agent reads it to learn whether the agent's copy of the catalog is
+   * current.
    */
   version: 'catalog/version',
   /** `agent/NAME` is `alive` or `failed`. */
@@ -22,8 +22,8 @@ export const KEYS = {
   /** A marker key. It exists once the existing external nodes have been copied into this strong store. */
   externalCopied: 'consul/external-copied',
   /**
-   * The prefix of the keys that show which agents are running. `presence/AGENT` holds the boot id of the agent's host,
-   * and expires with the agent's lease.
+   * The prefix of the keys that show which agents are running. `presence/AGENT` expires with the agent's lease. Its
+   * value is the boot id of the agent's machine.
    */
   presence: 'presence/',
 } as const
@@ -48,7 +48,10 @@ export function removal(agent: string): StrongOperation[] {
   ]
 }
 
-/** Returns the time that this agent is allowed for a restart, and whether its services stay listed when it leaves. */
+/**
+ * Returns how long this agent may be down for a restart (`graceMs`), and whether it has announced a restart
+ * (`isAnnounced`). An announced restart keeps its services listed after it leaves.
+ */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
   const value = catalogHooks(catalog).ownEntries().entries.get('')?.value
   const record = value && decodeRecord('', textOf(value))

@@ -12,7 +12,7 @@ const RETRY_MS = 200
 /** The placeholder owner of external nodes, which clients register through `/v1/catalog/register`. */
 const EXTERNAL = ''
 
-/** One owner's registration of a node and its services. The owner is an agent or {@link EXTERNAL}. */
+/** A node and its services, as registered by one owner. The owner is an agent or {@link EXTERNAL}. */
 interface Claim {
   node: NodeDescription | undefined
   readonly services: Map<string, Service>
@@ -136,9 +136,7 @@ export class CatalogReader {
     stale.add(name)
   }
 
-  /**
-   * Updates the node `name` in the local catalog. If the node was registered several times, uses the best-ranked owner.
-   */
+  /** Updates the node `name` in the local catalog. If several owners registered the node, `rank` picks one of them. */
   #list(name: string): void {
     const rank = (owner: string): number =>
       owner === name ? 0 : owner === EXTERNAL ? 1 : this.#alive.has(owner) ? 2 : 3

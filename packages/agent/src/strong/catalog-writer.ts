@@ -19,7 +19,7 @@ const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432
 const RETRY_MS = 500
 
-/** This agent's data in the strong store, as last known. Discarded after a failed write. */
+/** The last known copy of this agent's data in the strong store. It is discarded after a failed write. */
 interface Stored {
   readonly entries: Map<string, string>
   /**
@@ -44,7 +44,7 @@ export class CatalogWriter {
   #confirmedVersion = 0
   #isCheckDue = false
   #problem: unknown = 'no response'
-  /** The keys that this agent wrote before it restarted. They are not deleted from the store before `until`. */
+  /** The keys that this agent wrote before it restarted. They stay in the store at least until the time `until`. */
   #inherited: { readonly keys: Set<string>; readonly until: number } | undefined
 
   constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {
@@ -94,7 +94,7 @@ export class CatalogWriter {
   }
 
   /**
-   * Stops the writer, and removes this agent from the store. If the agent is restarting, it instead stays listed as
+   * Stops the writer, and removes this agent from the store. A restarting agent is not removed: it stays listed as
    * alive for its restart grace period.
    */
   async leave(signal: AbortSignal): Promise<void> {
@@ -161,8 +161,8 @@ export class CatalogWriter {
   }
 
   /**
-   * Commits one batch of `pending`. Only the last batch marks the agent as alive. Otherwise readers would trust old
-   * check statuses that a later batch replaces.
+   * Commits one batch of `pending`. Only the last batch marks the agent as alive. Before that batch, the store may
+   * still hold outdated check statuses, which readers must not trust.
    */
   async #write(stored: Stored, pending: [string, string | undefined][]): Promise<void> {
     const { name } = this.#node

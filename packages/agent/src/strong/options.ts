@@ -8,8 +8,9 @@ import { embeddedStore } from 'hearsay/plugins'
 const FOLDER = '.strong-store'
 
 /**
- * Selects the agent's strong store. `embedded` names the agent that hosts it; `etcd` uses an etcd cluster, with the
- * default prefix `hearsay/DATACENTER/`. All agents of a datacenter need the same setting.
+ * Selects the agent's strong store. Set `embedded` to the name of the agent that hosts the store. Or set `etcd` to use
+ * an etcd cluster, where the default key prefix is `hearsay/DATACENTER/`. All agents of a datacenter need the same
+ * setting.
  */
 export type StrongStoreOptions = { readonly embedded: string } | { readonly etcd: EtcdOptions }
 

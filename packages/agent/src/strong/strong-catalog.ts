@@ -11,7 +11,9 @@ import { CatalogWriter } from './catalog-writer.ts'
 import { copyExternalNodes, writeExternalNode } from './external-writer.ts'
 
 const TICK_MS = 2500
-/** The average number of agents that scan the store for failed and departed agents in each timer interval. */
+/**
+ * How many agents, on average, scan the store on each timer tick. The scan looks for agents that have failed or left.
+ */
 const SWEEPERS = 3
 const LEAVE_TIMEOUT_MS = 1000
 
@@ -41,8 +43,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Connects the strong store to the Consul-compatible API. Registrations then wait for the store, and `?consistent`
-   * reads and `/v1/status` are answered from the store.
+   * Connects the strong store to the Consul-compatible API. After this call, a registration waits until the store has
+   * it. The store also answers `?consistent` reads and `/v1/status`.
    */
   attach(consul: ConsulApi, services: ServiceFeature): void {
     this.#services = services
@@ -90,8 +92,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Marks agents with expired leases as failed, and removes them once they are no longer cluster members. Also copies
-   * the external nodes into a new strong store.
+   * Marks agents with expired leases as failed, and removes them once they are no longer cluster members. If the strong
+   * store is new, also copies the external nodes into it.
    */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return

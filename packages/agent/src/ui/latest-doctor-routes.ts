@@ -11,14 +11,15 @@ export interface LatestDoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
-  /** Whether a member's status or the network partition state has changed since this `doctor` run started. */
+  /** True if a member's status, or the state of a network partition, has changed since this `doctor` run started. */
   readonly isOutdated: boolean
   readonly isRunning: boolean
 }
 
 const MAX_AGE_MS = 60_000
 /**
- * How long a `doctor` result that shows a problem is cached. It is short, because many problems resolve by themselves.
+ * How long to cache a `doctor` result that reports a problem. The time is short, because many problems resolve by
+ * themselves.
  */
 const MAX_AGE_OF_PROBLEM_MS = 15_000
 const MAX_AGE_AFTER_CHANGE_MS = 5000

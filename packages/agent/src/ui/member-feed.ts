@@ -19,13 +19,13 @@ export interface MemberChanges {
   /** Pass this as `since` in the next request. */
   readonly cursor: string
   /**
-   * True if the request's cursor was missing or has expired. If true, the client must discard the members and
-   * transitions that it has.
+   * True if the request had no cursor, or an expired one. The client must then discard its stored members and
+   * transitions.
    */
   readonly isReset: boolean
   /** Whether further changes did not fit into this response. */
   readonly hasMore: boolean
-  /** The number of members by status. It is current even if `hasMore` is true. */
+  /** The number of members with each status. It covers the whole member list, even if `hasMore` is true. */
   readonly counts: Readonly<Record<MemberStatus, number>>
   /** The members that are new or have changed. */
   readonly members: readonly Member[]

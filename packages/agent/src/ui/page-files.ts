@@ -59,7 +59,7 @@ export function servePage(request: IncomingMessage, response: ServerResponse): b
   return true
 }
 
-/** Responds with the page's file that the request URL refers to. */
+/** Responds with the requested file of `page`. */
 export function sendPageFile(page: Page, { headers, url = '' }: IncomingMessage, response: ServerResponse): void {
   const name = url.split('?', 1)[0]?.slice(page.path.length) || 'index.html'
   const common = { ...HEADERS, 'content-security-policy': [...POLICY, ...page.policy].join('; ') }

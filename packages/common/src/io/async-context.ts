@@ -6,8 +6,8 @@ type Listener = ((...args: unknown[]) => unknown) & { listener?: unknown }
 /** Node's `AsyncResource` class. Undefined in a browser. */
 const AsyncResource = globalThis.process?.getBuiltinModule?.('async_hooks')?.AsyncResource
 /**
- * The asynchronous context in which this module was loaded. It stands in for an empty context, which Node.js cannot
- * create.
+ * The asynchronous context in which this module was loaded. Node.js cannot create an empty context, so {@link detached}
+ * uses this one.
  */
 const root = AsyncResource && new AsyncResource('hearsay')
 
@@ -38,8 +38,8 @@ export function bindCallbacks<Options extends object>(options: Options): Options
 }
 
 /**
- * An `EventEmitter` whose listeners keep the asynchronous context that they were added in. A subclass may define
- * `wrapListener(event, listener)`; its wrapper runs in that context too.
+ * An `EventEmitter` that runs each listener in the asynchronous context in which the listener was added. A subclass may
+ * define `wrapListener(event, listener)` to wrap listeners. The wrapper runs in the listener's context.
  */
 export const ContextEmitter = class extends EventEmitter {
   override addListener(event: string | symbol, listener: Listener): this {
@@ -64,8 +64,8 @@ export const ContextEmitter = class extends EventEmitter {
 } as typeof EventEmitter
 
 /**
- * Binds a listener to the current asynchronous context. The wrapper's `listener` property lets `off()` and
- * `listeners()` find the original.
+ * Returns a wrapper that runs `listener` in the current asynchronous context. The wrapper's `listener` property lets
+ * `off()` and `listeners()` find the original function.
  */
 function bindListener(emitter: EventEmitter, event: string | symbol, listener: Listener, isOnce: boolean): Listener {
   if (typeof listener !== 'function') return listener // `EventEmitter` rejects it

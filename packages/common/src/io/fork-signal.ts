@@ -1,8 +1,9 @@
 const forks = new WeakMap<AbortSignal, AbortController[]>()
 
 /**
- * Returns a new signal that aborts when `signal` does. This avoids Node's warning about too many listeners on one
- * signal. `AbortSignal.any` would leak memory here, because its result is not garbage-collected while it has listeners.
+ * Returns a new signal that aborts when `signal` does. All forks share one listener on `signal`, which avoids Node's
+ * warning about too many listeners. Do not use `AbortSignal.any` instead: its result is not garbage-collected while it
+ * has listeners.
  */
 export function forkSignal(signal: AbortSignal): AbortSignal {
   if (signal.aborted) return AbortSignal.abort()

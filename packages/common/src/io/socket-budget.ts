@@ -11,8 +11,8 @@ export interface SocketLimits {
 }
 
 /**
- * The limits on inbound sockets whose peers have not authenticated yet. They leave room for a thousand members to
- * connect at once, and for the largest request (40 MiB).
+ * The limits on inbound sockets whose peers have not authenticated yet. The limits allow a thousand members to connect
+ * at once. They also allow the largest valid request (40 MiB).
  */
 export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   name: 'unauthenticated connections',
@@ -21,7 +21,10 @@ export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   maxBytes: 48 * 2 ** 20,
 }
 
-/** The memory use of a previously authenticated host is divided by this factor, so its sockets are evicted last. */
+/**
+ * When choosing a socket to evict, the memory use of a trusted host is divided by this factor. A host is trusted if it
+ * has authenticated before.
+ */
 const KNOWN_HOST_DISCOUNT = 1024
 const MAX_KNOWN_HOSTS = 4096
 
@@ -34,9 +37,9 @@ export interface Slot {
 }
 
 /**
- * Limits how many sockets clients can hold open, and how much memory those sockets use. When the budget is full, the
- * host that uses the most loses a socket. New sockets are never refused, so an attacker cannot lock members out by
- * filling the budget.
+ * Limits how many sockets clients can hold open, and how much memory those sockets use. When a limit is reached, the
+ * host with the highest usage has one socket closed. New sockets are never refused, so an attacker cannot lock members
+ * out by using up the budget.
  */
 export class SocketBudget {
   readonly #limits: SocketLimits
@@ -47,7 +50,7 @@ export class SocketBudget {
   #size = 0
   #bytes = 0
 
-  /** @param maxSockets - An extra cap on `limits.maxSockets`, based on the process's limit on open files. */
+  /** @param maxSockets - Lowers `limits.maxSockets`, to respect the process's limit on open files. */
   constructor(limits: SocketLimits, now: () => number, maxSockets: number = limits.maxSockets) {
     this.#limits = { ...limits, maxSockets: Math.min(limits.maxSockets, maxSockets) }
     this.#now = now

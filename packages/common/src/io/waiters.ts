@@ -39,8 +39,8 @@ export class Waiters {
   #cancelPoll: (() => void) | undefined
 
   /**
-   * @param options - With `pollMs`, conditions are checked at that interval as well as on `notify()`. With `isFifo`, a
-   *   condition is checked only when all earlier waits have ended.
+   * @param options - Conditions are always checked on `notify()`. `pollMs` also checks them at that interval. `isFifo`
+   * skips a condition until all earlier waits have ended.
    */
   constructor(host: Scheduler, options: { readonly pollMs?: number; readonly isFifo?: boolean } = {}) {
     this.#host = host
@@ -180,8 +180,8 @@ export class Waiters {
 /** The condition that one call of `ready()` waits for. */
 export interface ReadyCheck {
   /**
-   * Resolves when the object has caught up, so that reads from it are reliable. The signal aborts when the caller stops
-   * waiting.
+   * Resolves when the object that offers `ready()` has caught up, so that its reads are reliable. The signal aborts
+   * when the caller stops waiting.
    */
   catchUp(signal: AbortSignal): Promise<unknown>
   /** Describes what is still being waited for, and what the user can do about it. */
@@ -216,7 +216,7 @@ export async function awaitReady(
 }
 
 /**
- * Adds `timeoutMs` to an action that takes only a signal.
+ * Runs `action` with a signal that aborts after `timeoutMs`, or when the caller's `signal` aborts.
  *
  * @param call - Names the call in the error, such as `publish()`.
  * @throws {HearsayError} `ERR_TIMEOUT` if the timeout aborts the action.

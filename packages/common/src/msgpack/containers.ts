@@ -3,14 +3,14 @@ import type { GoCodec } from './go-codecs.ts'
 import { isMap, type MsgpackReader, truncated } from './reader.ts'
 
 /**
- * The empty list that stands for Go's nil slice. Unlike other empty lists, it is encoded as nil. An absent or nil field
- * decodes to it.
+ * Represents Go's nil slice. This list is encoded as nil, unlike other empty lists. It is also the decoded value of an
+ * absent or nil field.
  */
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**
- * The empty map that stands for Go's nil map. Unlike other empty maps, it is encoded as nil. An absent or nil field
- * decodes to it.
+ * Represents Go's nil map. This map is encoded as nil, unlike other empty maps. It is also the decoded value of an
+ * absent or nil field.
  */
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 
@@ -20,7 +20,9 @@ export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
  */
 export const MAX_ITEMS = 1_048_576
 
-/** Returns the codec for a Go slice. As in Go, a map is decoded as the list of its keys and values. */
+/**
+ * Returns the codec for a Go slice. Like Go, the codec also accepts a msgpack map and decodes it as `[key, value, …]`.
+ */
 export function listOf<T>(codec: GoCodec<T>): GoCodec<readonly T[]> {
   return {
     zero: NO_ITEMS,

@@ -48,11 +48,11 @@ export class ObjectScanner {
   }
 }
 
-/** The size of a value's length or count field, indexed by the value's first byte. */
+/** Maps a value's first byte to the number of bytes in its length or count field. */
 const SIZE_BYTES: Uint8Array = new Uint8Array(256)
-/** The length or count that a value's first byte implies, indexed by that byte. */
+/** Maps a value's first byte to its length or item count, for types that have no separate length field. */
 const FIXED_SIZE: Uint8Array = new Uint8Array(256)
-/** The number of nested values per entry, indexed by lead byte: 1 for arrays, 2 for maps and 0 for other types. */
+/** Maps a value's first byte to the number of values in each of its entries: 1 for arrays, 2 for maps, otherwise 0. */
 const VALUES_PER_UNIT: Uint8Array = new Uint8Array(256)
 
 fillTables()

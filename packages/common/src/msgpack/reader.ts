@@ -3,8 +3,8 @@ import { decodeUtf8 } from '../utf8.ts'
 import { BytesCache, TextCache } from './text-cache.ts'
 
 /**
- * The decoded value of an absent or nil bytes field. It is encoded as nil. Any other empty array is encoded as an empty
- * string.
+ * Represents Go's nil byte slice. This array is encoded as nil, whereas other empty arrays are encoded as an empty
+ * string. It is also the decoded value of an absent or nil field.
  */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 

@@ -3,8 +3,8 @@ import { badValue, isArray, NIL, type MsgpackReader } from './reader.ts'
 import { MsgpackWriter } from './writer.ts'
 
 /**
- * One field of a Go struct: its name, its codec, and whether it is omitted when empty. An `'extension'` field exists
- * only in hearsay. It is omitted when empty, and is never read from an array-encoded struct.
+ * One field of a Go struct: its name, its codec, and whether it is omitted when empty. `'extension'` marks a field that
+ * hearsay adds to the Go struct. Such a field is omitted when empty, and is not read if the struct arrives as an array.
  */
 export type StructField<T> = {
   [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty' | 'extension']

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 type Group = 'gossip' | 'handshakes' | 'anonymous' | 'authenticated' | 'checks'
 
 /**
- * The fraction of the process's open-file limit that each group of sockets may use. A quarter of the limit must remain
- * for member connections and files, even with two gossip ports.
+ * The fraction of the process's open-file limit that each group of sockets may use. The groups must leave a quarter of
+ * the limit free for member connections and files. This must hold even if the process listens on two gossip ports.
  */
 const SHARES: Record<Group, number> = {
   gossip: 1 / 24,

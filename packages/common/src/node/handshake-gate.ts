@@ -14,7 +14,10 @@ const WINDOW_MS = 1000
 export class HandshakeGate {
   readonly #budget: SocketBudget
   readonly #onRejected: (reason: string, host: string) => void
-  /** The running handshakes. They are keyed by address, so a TCP socket and its TLS socket find the same entry. */
+  /**
+   * The running handshakes. The key is the socket's address, because a TCP socket and the TLS socket that wraps it are
+   * different objects.
+   */
   readonly #slots = new Map<string, Slot>()
   readonly #failedHosts = new Set<string>()
   #failures = 0

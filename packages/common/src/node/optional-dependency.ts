@@ -6,7 +6,7 @@ import { HearsayError } from '../error-classes.ts'
  * Call it from the `catch` of a literal `import()`. Bundlers accept an unresolved import only if its error is caught.
  *
  * @param name - The npm package.
- * @param feature - The feature that needs the package, as the subject of a sentence.
+ * @param feature - The feature that needs the package. The error message starts with this text.
  * @param cause - The error that the import threw.
  * @returns `ERR_MISSING_DEPENDENCY` if the package is not installed, and otherwise `ERR_UNSUPPORTED`.
  */

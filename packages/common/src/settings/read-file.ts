@@ -8,7 +8,10 @@ const POLL_MS = 10
 const pipes = new Map<string, string>()
 let isRunning = false
 
-/** From now on, reading an uncached pipe fails. Such a read would block the running agent until the pipe is written. */
+/**
+ * Makes {@link readConfiguredFile} reject any pipe that it has not read before. Waiting for a pipe's writer would block
+ * the running agent.
+ */
 export function refuseNewPipes(): void {
   isRunning = true
 }

@@ -5,13 +5,13 @@ import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type Settings
 /** Matches a private key or a base64 cluster key. It must not match a path such as `run/secrets/key`. */
 const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
 
-/** The library's allowed values and defaults, against which settings are parsed. */
+/** The allowed values and the defaults of the node's options, for parsing settings. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
   Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
 
 /**
- * Converts the node's settings to options for `createNode()`. Their order matters: if validating option B needs
- * option A, then A must come first.
+ * Converts the node's settings to options for `createNode()`. The order of the returned keys matters, because
+ * `optionsFromEnv()` validates them one by one. List each option after the options that it depends on.
  * @throws {ConfigError}
  */
 export function readNodeSettings(settings: SettingsMap, known: KnownValues): Record<string, unknown> {
@@ -146,7 +146,10 @@ function readStrict(settings: SettingsMap): object | undefined {
   }
 }
 
-/** Reads the file that a setting names. Errors never quote the file's contents, or a private key given as the path. */
+/**
+ * Reads the file that a setting names. Error messages never reveal secrets, even if the user passed a private key
+ * instead of a path.
+ */
 function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
   const { value, origin = '' } = settings.get(key) ?? {}
   if (typeof value !== 'string') return undefined

@@ -19,7 +19,9 @@ export interface ClockOptions {
   readonly minMembers: number
 }
 
-/** How many times more often time requests are sent until every reference clock has been read. */
+/**
+ * While a reference member's clock has not been read yet, the interval between time requests is divided by this factor.
+ */
 const SPEEDUP = 5
 const MAX_FAST_ROUNDS = 50
 /** The resolution of `Date.now()`, which counts whole milliseconds. */
@@ -28,9 +30,9 @@ const RESOLUTION_MS = 1
 const MAX_TIME_MS = 8.64e15
 
 /**
- * Estimates the cluster time: the median wall clock of the reference members. These are the live members with the
- * lowest name hashes. Nodes relay their readings of these clocks to each other. In strict mode, nodes ask the reference
- * members directly, because a relayed reading could be forged.
+ * Estimates the cluster time, which is the median of the reference members' wall clocks. The reference members are the
+ * live members with the lowest name hashes. Nodes normally relay their clock readings to each other. In strict mode,
+ * nodes ask the reference members directly, because a relayed reading could be forged.
  */
 export class ClockLayer implements Layer<ClockMessage> {
   /** The members whose clocks define the cluster time, as a map from name hash to name. */

@@ -19,8 +19,8 @@ import { betterReading, type ClockReading, errorAt } from './reading.ts'
 export type { ClockOptions }
 
 /**
- * The clock error that is tolerated. A larger error in this node's wall clock is reported as a finding. The cluster
- * time jumps back only for a larger correction.
+ * If this node's wall clock is off by more than this, a diagnostic finding is reported. This is also the largest
+ * backward correction that pauses the cluster time instead of making it jump back.
  */
 const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -40,8 +40,8 @@ export interface ClusterTime extends ClockOffset {
   /** Milliseconds since the Unix epoch, with a fraction. */
   readonly timeMs: number
   /**
-   * Whether the estimate is up to date. If false, the time is extrapolated from the last synchronization. `errorMs`
-   * then does not cover later changes to the cluster time.
+   * Whether the estimate is up to date. If false, the time is extrapolated from the last synchronization. The cluster
+   * time may have been corrected since then, and `errorMs` does not include such corrections.
    */
   readonly isSynchronized: boolean
   /** The names of the members whose wall clocks define the cluster time. */
@@ -119,8 +119,8 @@ export class ClusterClock {
 
   /**
    * Returns the cluster time in milliseconds since the Unix epoch. Until {@link ready} resolves, it returns this node's
-   * wall clock. After that, a backward correction of up to a second pauses the time. Only a larger correction makes the
-   * time jump back.
+   * wall clock. After that, the result decreases only if the cluster time is corrected backward by more than a second.
+   * After a smaller correction, the result stays constant until the cluster time catches up.
    *
    * @example
    * const deadline = node.clock.now() + 5000

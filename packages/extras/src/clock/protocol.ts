@@ -7,7 +7,10 @@ export const MAX_REFERENCES = 31
 /** The message types of the clock protocol. */
 export const CLOCK_TAGS = { request: 0, response: 1 } as const
 
-/** A reading of a reference member's wall clock, as of the moment when the response is sent. */
+/**
+ * A reading of a reference member's wall clock, relayed in a response. It refers to the moment when the response is
+ * sent.
+ */
 export interface RelayedReading {
   /** The hash of the reference's name. */
   readonly key: number

@@ -8,7 +8,9 @@ export interface ClockReading {
   readonly errorMs: number
   /** The monotonic time at which this node took or received the reading. */
   readonly takenAt: number
-  /** The earliest time at which the other clock may have been read, on this node's monotonic clock. */
+  /**
+   * When the other clock was read, on this node's monotonic clock. The exact time is unknown, so this is a lower bound.
+   */
   readonly readAt: number
 }
 
@@ -18,8 +20,8 @@ export function errorAt({ errorMs, takenAt }: ClockReading, now: number): number
 }
 
 /**
- * Returns the reading with the smaller error bound (the minimum-delay filter). If the two readings contradict each
- * other, the clock has jumped, so the more recent reading wins.
+ * Returns the reading with the smaller error bound (the minimum-delay filter). If the readings differ by more than
+ * their error bounds allow, the measured clock must have jumped. In that case, returns the more recent reading.
  */
 export function betterReading(held: ClockReading | undefined, received: ClockReading): ClockReading {
   if (held === undefined) return received

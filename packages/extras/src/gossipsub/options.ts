@@ -44,7 +44,10 @@ export interface GossipsubSettings {
   readonly topicScoreOf: (topic: string) => TopicScoreOptions
 }
 
-/** Overrides for libp2p's topic score defaults, which would penalize the mesh peers of a topic with little traffic. */
+/**
+ * Overrides for libp2p's topic score defaults. Those defaults would penalize mesh peers when a topic has little
+ * traffic.
+ */
 const TOPIC_SCORE: Partial<TopicScoreOptions> = {
   timeInMeshWeight: 1 / 1800,
   timeInMeshQuantumMs: 1000,

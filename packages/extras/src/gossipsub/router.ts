@@ -39,9 +39,7 @@ import { topicQueue } from './protocol/protocol.ts'
 import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
 
 const MAX_PUBLISHERS = 4096
-/**
- * The maximum number of sequence number ranges per publisher. Beyond that, all of the publisher's ranges are forgotten.
- */
+/** Received sequence numbers are stored as ranges. If a publisher has more ranges than this, its ranges are cleared. */
 const MAX_RUNS = 256
 /**
  * The size of the counter at the end of a message id, in bytes. The bytes before it identify the publisher's instance.
@@ -195,8 +193,9 @@ export class Gossipsub {
   }
 
   /**
-   * Returns this node's score for each other member that has the plugin, by name. Scores start at 0. A member with a
-   * negative score is removed from the meshes. A member below `score.graylistThreshold` (default: -80) is ignored.
+   * Returns this node's scores for the other members, keyed by member name. Only members with the plugin are included.
+   * Scores start at 0. A member with a negative score is removed from the meshes. A member below
+   * `score.graylistThreshold` (default: -80) is ignored.
    *
    * @example
    * for (const [name, score] of node.gossipsub.scores()) if (score < 0) console.warn(`${name} misbehaves`)
@@ -206,11 +205,7 @@ export class Gossipsub {
     return new Map(peers.neighbors.map((peer) => [nameOf(this.#context, peer), layer.scoreOf(peer)]))
   }
 
-  /**
-   * @internal Called by the GossipSub layer to validate a message. The application's validator runs asynchronously.
-   * @internal Called by the GossipSub layer to validate a message. The application's validator runs later, after the
-   * layer has returned.
-   */
+  /** @internal Called by the GossipSub layer to validate a message. The application's validator runs asynchronously. */
   validate(
     { topic = '', data = EMPTY, from = EMPTY, hops = 1 }: PubSubMessage,
     id: MessageId,

@@ -19,7 +19,7 @@ export interface GossipsubMessage<T = Uint8Array> {
   readonly payload: Uint8Array
   /** The payload as decoded by the subscription's codec. */
   readonly value: T
-  /** The name of the publisher. Messages are not signed, so any member could forge it. */
+  /** The name of the publisher. Messages are not signed, so any member could forge this name. */
   readonly from: string
   /** The name of the member that this copy came from. */
   readonly via: string

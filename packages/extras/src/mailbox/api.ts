@@ -13,9 +13,9 @@ export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'sign
   /** The default and maximum time to live of a message, in milliseconds. Default: 7 days. */
   readonly ttlMs?: number | undefined
   /**
-   * How long a message's id is remembered after the message's expiry time, in milliseconds. This detects a retried
-   * `send()` of an acknowledged or discarded message. It must exceed the senders' retry period plus the clock skew
-   * between nodes. Default: 1 day.
+   * How long the mailbox remembers a message's id after its expiry time, in milliseconds. During this time, a retried
+   * `send()` is recognized as a duplicate, even if the message was acknowledged or discarded. Set it higher than the
+   * senders' retry period plus the clock skew between nodes. Default: 1 day.
    */
   readonly dedupeMs?: number | undefined
   /** The maximum payload size in bytes, up to 1 MiB. Default: 64 KiB. */
@@ -30,9 +30,9 @@ export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'sign
 export interface MailboxWriteOptions {
   /** Overrides {@link MailboxOptions.replicas} for this call. */
   readonly replicas?: number | undefined
-  /** How long to wait for the replicas, in milliseconds. The call is not undone on timeout. Default: 30,000. */
+  /** How long to wait for the replicas, in milliseconds. A timeout does not undo the write. Default: 30,000. */
   readonly timeoutMs?: number | undefined
-  /** Aborting this signal stops the wait for the replicas. The call is not undone. */
+  /** Aborting this signal stops the wait for the replicas, but does not undo the write. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -67,7 +67,10 @@ export interface MailboxMessage<T = Uint8Array> {
   readonly value: T
   /** The payload, decoded as UTF-8. */
   readonly text: string
-  /** When the message was sent, in milliseconds since the Unix epoch, by the clock of the node that accepted it. */
+  /**
+   * When the message was sent, in milliseconds since the Unix epoch. The time comes from the node on which `send()` was
+   * called.
+   */
   readonly sentAt: number
   /** `sentAt` plus the time to live. */
   readonly expiresAt: number

@@ -46,18 +46,18 @@ export type MailboxSettings = Readonly<
 type Abortable = { readonly signal?: AbortSignal | undefined }
 
 /**
- * How often to check for expired messages. Polling still works when the wall clock jumps, unlike a timer per message.
+ * How often to check for expired messages. A timer per message would fire at the wrong time if the wall clock jumped.
  */
 const EXPIRY_POLL_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
-/** An expired message is reported as a finding if the application has not discarded it after this long. */
+/** The mailbox reports a problem if a message is still not discarded this long after it expired. */
 const OVERDUE_MS = 600_000
 
 /**
  * Holds messages for recipients that are often offline, until each message is acknowledged. Every node that opens the
  * mailbox has all messages, so a recipient can use any node.
  *
- * `close()` waits until a peer confirms that it has all messages. If no peer confirms, the result lists the mailbox's
+ * `close()` waits until a peer confirms that it has all messages. If no peer confirms, `close()` reports the mailbox's
  * store as unconfirmed.
  *
  * @example
@@ -72,7 +72,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
   readonly #settings: MailboxSettings
   readonly #codec: Codec<T>
   readonly #index = new PendingIndex()
-  /** One function per open iterator, which ends that iterator. */
+  /** Holds a function for each open iterator. Calling the function ends the iterator. */
   readonly #streams = new Set<() => void>()
 
   private constructor(
@@ -168,9 +168,10 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Iterates over a recipient's stored messages, oldest first, and then over new ones as they arrive. Each iterator
-   * yields every unacknowledged, unexpired message once, so a new iterator repeats them. Iteration starts when the
-   * mailbox is {@link ready}, and rejects if `ready()` rejects. It ends when the signal aborts or the mailbox closes.
+   * Iterates over a recipient's stored messages, oldest first, and then over new ones as they arrive. An iterator
+   * yields each message once, and skips acknowledged and expired messages. A new iterator yields the unacknowledged
+   * messages again. Iteration starts when the mailbox is {@link ready}, and rejects if `ready()` rejects. It ends when
+   * the signal aborts or the mailbox closes.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION`
    * @example
@@ -261,8 +262,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Deletes a message that {@link expired} has yielded on this node. Its status stays `expired`. It does nothing if
-   * the id is unknown or acknowledged. Resolves and throws like {@link ack}.
+   * Deletes a message that {@link expired} has yielded on this node. The message's status stays `expired`. The call
+   * does nothing if the id is unknown or the message was acknowledged. Resolves and throws like {@link ack}.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` if the message has not expired by this node's clock.
    */
@@ -289,8 +290,9 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Resolves when this node has joined the cluster and caught up with the mailbox. Syncing with one complete replica is
-   * enough. Otherwise, the node must hear from every member that may have a replica.
+   * Resolves when this node has joined the cluster and caught up with the mailbox. The node has caught up once it has
+   * synced with one complete replica. If it finds no complete replica, it must hear from every member that may have a
+   * replica.
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */
@@ -355,7 +357,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Removes a leftover copy of an acknowledged or discarded message. Errors are ignored, because peers remove it too.
+   * Removes a leftover copy of an acknowledged or discarded message. Errors are ignored, because peers make the same
+   * repair.
    */
   #repair(key: string): void {
     const entry = this.#tryGet(key)
@@ -430,7 +433,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 }
 
 /**
- * Returns whether a key holds a message that is already acknowledged or discarded. A retried `send()` can cause this.
+ * Returns whether a key holds both a pending message and the receipt that should have replaced it. A retried `send()`
+ * can cause this.
  */
 function hasStaleCopy(entry: StoredEntry<MailboxRecord> | undefined): boolean {
   const copies = entry?.values.filter(({ state }) => state === 'pending').length ?? 0

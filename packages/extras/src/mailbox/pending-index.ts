@@ -1,7 +1,7 @@
 import { KeyedListeners } from 'hearsay-common'
 import type { MessageRecord } from './records.ts'
 
-/** A pending message without its payload. The object's identity stays the same while the message is pending. */
+/** A pending message without its payload. The index keeps the same object for as long as the message is pending. */
 export interface PendingEntry {
   readonly key: string
   readonly to: string
@@ -11,10 +11,7 @@ export interface PendingEntry {
 
 const NONE: ReadonlySet<PendingEntry> = new Set()
 
-/**
- * An index of the local messages that are neither acknowledged nor discarded, so that they can be found without a full
- * scan.
- */
+/** An in-memory index of this node's pending messages: those that are neither acknowledged nor discarded. */
 export class PendingIndex {
   /** Listeners by recipient. They are called when a message for that recipient is added or updated. */
   readonly listeners: KeyedListeners<string> = new KeyedListeners()

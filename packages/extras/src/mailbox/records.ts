@@ -2,12 +2,17 @@ import type { Codec } from 'hearsay'
 import { checkName, isUint8Array } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from 'hearsay/plugin-api'
 
-/** A stored message. It is stored without a TTL, so that the store cannot delete it before its expiry is reported. */
+/**
+ * A stored message. The record has no TTL in the store. With a TTL, the store could delete the message before the
+ * application learns that it expired.
+ */
 export interface MessageRecord {
   readonly state: 'pending'
   readonly expiresAt: number
   readonly sentAt: number
-  /** The sort key. It is `sentAt`, raised if necessary to sort after the recipient's earlier messages. */
+  /**
+   * The sort key. It equals `sentAt`, unless a higher value is needed to sort after the recipient's earlier messages.
+   */
   readonly position: number
   readonly to: string
   readonly id: string
@@ -66,7 +71,8 @@ export function keyOf(to: string, id: string): string {
 
 /**
  * Returns the winner among concurrent records. An acknowledgment beats an expiry, and an expiry beats a message. Of two
- * messages, the one that expires first wins. Records from an earlier use of the same id are ignored.
+ * messages, the one that expires first wins. If an id was reused after `dedupeMs`, the old message's records are
+ * ignored.
  */
 export function prevailing(records: readonly MailboxRecord[], dedupeMs: number): MailboxRecord {
   const isOutdated = (record: MailboxRecord): boolean =>

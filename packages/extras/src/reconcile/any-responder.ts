@@ -32,5 +32,5 @@ export class AnyResponder implements Responder {
   }
 }
 
-/** The maximum size of a message in range-based reconciliation: 4 MiB. Ranges that do not fit are requested again. */
+/** The maximum size of a message in range-based reconciliation: 4 MiB. */
 export const FRAME_BYTES = 4_194_304

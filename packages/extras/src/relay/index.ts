@@ -36,9 +36,12 @@ export interface RelayApi {
   readonly relay: Relay
 }
 
-/** The protocol of the relay's own overlay. The node's shared overlay would include members that do not relay items. */
+/**
+ * The protocol of the relay's overlay network. The relay cannot use the node's shared overlay, which includes members
+ * that do not relay items.
+ */
 const OVERLAY_PROTOCOL = { ...HYPARVIEW_PROTOCOL, id: 24, name: 'relay-overlay' }
-/** The overlay options. There are eight neighbors, as Bitcoin Core makes eight outbound connections. */
+/** The overlay options. Eight neighbors match Bitcoin Core's eight outbound connections. */
 const OVERLAY = { activeSize: 8, maxShuffleIntervalMs: 600_000 }
 
 /**
@@ -104,7 +107,8 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
 }
 
 /**
- * Runs an application's validator. Only `true` passes, so that an async validator cannot accept everything by mistake.
+ * Runs an application's validator, and returns whether it returned exactly `true`. A truthiness test would let an async
+ * validator accept everything, because a promise is truthy.
  */
 function passes(context: Context, option: string, validate: () => unknown): boolean {
   return guarded(context, option, false, () => {

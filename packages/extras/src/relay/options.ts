@@ -6,8 +6,9 @@ import { MAX_BATCH_BYTES, MAX_ITEM_BYTES } from './protocol/protocol.ts'
 import { type StemOptions, stemOptions } from './protocol/stem/options.ts'
 
 /**
- * Options for `relay()`. Unlike in Bitcoin, `trickleMs` defaults to 100. Set `reconcileMs` to replace most
- * announcements with set reconciliation. `maxPayloadBytes` can be at most 1 MiB, and should be the same on all members.
+ * Options for `relay()`. `trickleMs` defaults to 100, which is shorter than Bitcoin's delay. Set `reconcileMs` to
+ * replace most announcements with set reconciliation. `maxPayloadBytes` can be at most 1 MiB, and should be the same on
+ * all members.
  */
 export interface RelayPluginOptions extends Partial<AnnounceOptions> {
   /**
@@ -27,8 +28,8 @@ export interface RelayPluginOptions extends Partial<AnnounceOptions> {
   readonly validateBatchItems?: (header: Uint8Array, items: readonly Uint8Array[]) => boolean
   /**
    * Whether to hide the origin of this node's items (Dandelion++). Each item first follows a random path, called the
-   * stem, and is then broadcast. Pass an object to configure the stem. The node takes part in other members' stems even
-   * if this option is off. Default: `false`.
+   * stem, and is then broadcast. Pass an object to configure the stem. Even with this option off, the node forwards
+   * other members' items along their stems. Default: `false`.
    */
   readonly stem?: boolean | Partial<Omit<StemOptions, 'maxPayloadBytes'>>
   /** The limits and timing of batches. `maxBatchBytes` can be at most 4 MiB. */

@@ -17,7 +17,8 @@ import type { BatchEvent } from './protocol/batch/messages.ts'
 import type { StemRelay } from './protocol/stem/stem-relay.ts'
 
 /**
- * How long a leaving node waits at most for neighbors to fetch its items. Keep it well below the default leave timeout.
+ * The maximum time that a leaving node waits for neighbors to fetch its items. Keep this value well below the default
+ * leave timeout.
  */
 const MAX_LINGER_MS = 4000
 
@@ -112,7 +113,7 @@ export class Relay extends ContextEmitter<RelayEvents> {
    * Announces an item, and resolves with its id. Publishing the same payload again creates another item.
    *
    * Publishing is rate limited, because an item must stay in memory until members have fetched it. Per second, a node
-   * may publish a quarter of `maxRetainedBytes` (4 MiB) and half of `maxAnnounced` (2500 items). Further calls wait.
+   * may publish 4 MiB (a quarter of `maxRetainedBytes`) and 2500 items (half of `maxAnnounced`). Further calls wait.
    * The rate is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 1 MiB).
@@ -129,9 +130,9 @@ export class Relay extends ContextEmitter<RelayEvents> {
   }
 
   /**
-   * Sends an ordered list of items, and resolves with the id of the batch. Each item is sent as a 6-byte id, and
-   * members fetch only the items that they lack. Publishing an identical batch again has no effect. A node may publish
-   * 5 batches per second (half of `batch.maxRetained`). Further calls wait.
+   * Sends an ordered list of items, and resolves with the id of the batch. The batch carries only a 6-byte id for each
+   * item. Members then fetch the items that they lack. Publishing an identical batch again has no effect. A node may
+   * publish 5 batches per second (half of `batch.maxRetained`). Further calls wait.
    *
    * @param header - At most `batch.maxHeaderBytes` (default: 256).
    * @param items - At most `batch.maxItems` (65,536), of `batch.maxBatchBytes` (4 MiB) in total.
@@ -205,7 +206,7 @@ class Pacer {
     this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
   }
 
-  /** @param share - The fraction of a window's capacity that the call uses. */
+  /** @param share - How much of the rate limit this call uses. 1 is the allowance for a whole time window. */
   run(
     protocol: Parameters<PublishQueue['publish']>[0],
     share: number,

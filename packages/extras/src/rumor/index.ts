@@ -34,8 +34,9 @@ export interface RumorPluginOptions extends Partial<RumorOptions> {
   /** The fraction of partners chosen regardless of `weight`, so that every member is reached. Default: 0.2. */
   readonly uniformShare?: number
   /**
-   * Returns whether this node spreads a rumor that it has received. The rumor is delivered in either case, and a node
-   * always spreads its own rumors. An exception counts as `true`, and emits an `ERR_CALLBACK` warning. Default: always.
+   * Decides whether this node passes a received rumor on to other members. Local listeners get the rumor in either
+   * case. A node always spreads its own rumors. If the function throws, the rumor is passed on and the node emits an
+   * `ERR_CALLBACK` warning. Default: every rumor is passed on.
    */
   readonly forward?: (payload: Uint8Array) => boolean
 }
@@ -58,7 +59,7 @@ export interface RumorEvents {
 
 /** The fields that {@link rumor} adds to `node.stats()`. */
 export interface RumorStats {
-  /** The counters since the node started, and the number of rumors that it is spreading now. */
+  /** Rumor counters since the node started. `active` is the number of rumors that the node is spreading now. */
   readonly rumor: Readonly<RumorCounters> & { readonly active: number }
 }
 

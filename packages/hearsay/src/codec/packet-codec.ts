@@ -87,8 +87,8 @@ export class PacketCodec {
   }
 
   /**
-   * Returns the size of a message or packet in a datagram, before compression, label and encryption. The size includes
-   * the type byte, and the prefix byte (8) of a user message.
+   * Returns the encoded size of a message or packet, without compression, label or encryption. The size includes the
+   * type byte, and a user message's extra prefix byte.
    * @throws RangeError if the message cannot be sent in a datagram
    */
   sizeOf(message: Message): number {
@@ -116,8 +116,8 @@ export class PacketCodec {
   }
 
   /**
-   * Like `encode`, but pads the datagram to `bytes` bytes. The padding follows a compound message, where receivers
-   * ignore it.
+   * Like `encode`, but pads the datagram to a length of `bytes`. The message is wrapped in a compound message, because
+   * receivers ignore any bytes after a compound.
    */
   encodePadded(message: Message, bytes: number, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
     const writer = this.#writer
@@ -233,7 +233,10 @@ export class PacketCodec {
   }
 }
 
-/** Returns whether a message needs a checksum. Only a {@link Packet} for a peer with checksum support does. */
+/**
+ * Returns whether a message needs a checksum. This is true only for a {@link Packet} whose recipient supports
+ * checksums.
+ */
 function needsChecksum(message: Message): boolean {
   return message.tag === PACKET && (message as Packet).allowsChecksum
 }

@@ -28,7 +28,7 @@ export class PacketReader {
   readonly #verifies: boolean
   readonly #messages: MessageReader
   readonly #reader = new MsgpackReader()
-  /** How many more bytes the current datagram may decompress to. */
+  /** The number of decompressed bytes that the current datagram may still produce. */
   #inflateBudget = 0
   /** The messages decoded so far from the current compound. */
   #parts: Message[] = []
@@ -113,7 +113,7 @@ export class PacketReader {
   }
 }
 
-/** Throws if a datagram looks encrypted. It is called only when no key is configured. */
+/** Throws if a datagram looks encrypted. Used only when this node has no encryption key. */
 function rejectEncrypted(bytes: Uint8Array): Uint8Array {
   const looksEncrypted =
     bytes.length >= MIN_ENCRYPTED_BYTES && (bytes[0] as number) <= 1 && !beginsStruct(bytes[1] as number)

@@ -180,7 +180,7 @@ function writeRecord(record: Readonly<Record<string, PlainValue>>, into: ByteWri
   }
 }
 
-/** Reads a list. It does not preallocate, because forged lengths could exhaust memory. */
+/** Reads a list. The array is not preallocated, because a forged length could exhaust memory. */
 function readList(from: ByteReader, nesting: number): PlainValue {
   const items: PlainValue[] = []
   for (let left = from.count('items'); left > 0; left--) items.push(readValue(from, nesting + 1))

@@ -97,7 +97,7 @@ const KINDS = { packet: 0, request: 1, response: 2, envelope: 3 } as const
 /** Placeholder bytes for an envelope's checksum and type byte. The transport's own headers are not simulated. */
 const ENVELOPE_HEADER = new Uint8Array(CHECKSUM_SIZE + 1)
 
-/** Encodes and decodes envelopes. It can decode a protocol only after it has encoded an envelope of that protocol. */
+/** Encodes and decodes envelopes. It learns protocols in `encode`, so it can only decode those that it has encoded. */
 class EnvelopeCodec {
   readonly #addresses: Addresses
   readonly #protocols = new Map<number, Protocol>()

@@ -37,8 +37,8 @@ export class StreamCodec {
   }
 
   /**
-   * Encodes everything that one side of a stream sends. The dialer's data starts with the label header. If compression
-   * is enabled, it is applied even when it saves nothing, as in memberlist.
+   * Encodes everything that one side of a stream sends. The dialer's data starts with the label header. As in
+   * memberlist, enabled compression is applied even when it saves no bytes.
    * @param cipher - Overrides the default cipher. For a response, pass the request's `responseCipher`.
    * @throws RangeError for a version list that does not have six entries, more than 20 MiB of encrypted data, or a
    *   datagram-only message

@@ -25,7 +25,7 @@ export interface WireCipher {
   decrypt(encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
   /**
    * A cipher for replying to the most recently decrypted message. It uses that message's key, because the sender may
-   * lack this node's primary key. If this cipher is absent, responses use the primary key.
+   * lack this node's primary key. Default: responses use the primary key.
    */
   readonly responseCipher?: WireCipher
 }

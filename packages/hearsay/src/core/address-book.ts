@@ -8,15 +8,14 @@ export interface Address {
   readonly port: number
 }
 
-/** Keeps peer ids from being reassigned. See {@link AddressBook.pin}. */
+/** The methods that stop a peer id from being reassigned to another address. See {@link AddressBook.pin}. */
 export type PeerPins = Pick<AddressBook, 'pin' | 'unpin'>
 
 /**
  * Maps addresses to {@link PeerId}s and back.
  *
- * Addresses arrive from the network, so the book is bounded: once it holds `maxTransient` unpinned ids, the least
- * recently used id is reassigned to the next new address. Code that keeps an id after its handler returns (a member
- * table, an open connection) must pin it.
+ * Peers can send any number of addresses, so the book holds at most `maxTransient` unpinned ids. When it is full, a new
+ * address takes over the least recently used id. Pin any id that you store, for example in a member table.
  */
 export class AddressBook {
   readonly #v4 = new Map<number, PeerId>()

@@ -38,8 +38,8 @@ export interface Env<M extends Message = Message, E extends LayerEvent = LayerEv
   /** The bytes available for messages in one datagram, after encryption and label overhead. */
   readonly packetBudget: number
   /**
-   * True while the node is overloaded with traffic. Layers should reduce their optional traffic while it is set, but
-   * failure detectors ignore it.
+   * True while the node is overloaded with traffic. Layers should then reduce their optional traffic. Failure detectors
+   * ignore this flag.
    */
   readonly isOverloaded?: boolean
   /** Returns the monotonic time (real or virtual) in fractional milliseconds. */
@@ -60,8 +60,8 @@ export interface Env<M extends Message = Message, E extends LayerEvent = LayerEv
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
   /**
-   * Emits an event. The layers that listen to this layer receive it first, followed by the plugin that mounted this
-   * layer.
+   * Emits an event. The layers that listen to this layer receive the event first. Then the plugin that mounted this
+   * layer receives it.
    */
   emit(event: E): void
 }

@@ -2,8 +2,8 @@ import type { Message } from './message.ts'
 import type { PeerId } from './peer-id.ts'
 
 /**
- * An infrequent notification, such as a member joining or a message being delivered. For frequent communication, layers
- * use messages and direct calls instead.
+ * A notification that a layer emits, such as a member joining or a message being delivered. For frequent communication,
+ * layers use messages and direct calls instead of events.
  */
 export interface LayerEvent {
   readonly type: string
@@ -34,8 +34,8 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
 }
 
 /**
- * Emitted by the runtime when a peer opens or closes a connection to this node. This node should send the peer's
- * packets over that connection until UDP is known to work.
+ * Emitted by the runtime when a peer opens or closes a connection to this node. While the connection is open, this node
+ * should use it for packets to that peer, until UDP is known to work.
  */
 export interface ConnectionEvent extends LayerEvent {
   readonly type: 'connection'

@@ -180,8 +180,8 @@ function writeUint(sink: Sink, value: number): void {
 }
 
 /**
- * The largest integer that is accepted when reading. It is below the maximum safe integer, so a received number can
- * still be incremented.
+ * The largest integer that is accepted when reading. It leaves room to increment a received number without losing
+ * precision.
  */
 const MAX_UINT = Number.MAX_SAFE_INTEGER - 0x100000
 

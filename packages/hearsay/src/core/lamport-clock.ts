@@ -1,17 +1,17 @@
-/** The highest time that a Lamport clock adopts from a peer: 2^52, half of the range of exact integers. */
+/** The highest time that a Lamport clock accepts from a peer: 2^52, half of the safe integer range. */
 export const MAX_WITNESSED_TIME = 0x10000000000000
-/** How far unsolicited input may advance a clock: 2^20. */
+/** How far a Lamport clock may jump because of a message that this node did not request: 2^20. */
 export const MAX_TIME_STEP = 0x100000
 
 /**
- * Returns the highest acceptable Lamport time: 2^50, plus one per microsecond since 1970. The limit must keep rising,
+ * Returns the highest acceptable Lamport time: 2^50 plus the microseconds since 1970. The limit rises over time,
  * because a clock that reached a fixed limit could never advance again.
  */
 export function maxLamportTime(wallMs: number): number {
   return Math.min(0x4000000000000 + 1000 * Math.floor(Math.max(0, wallMs)), MAX_WITNESSED_TIME)
 }
 
-/** A Lamport clock (Lamport, CACM 1978) with Serf's conventions: it starts at 1 and holds the next time to use. */
+/** A Lamport clock (Lamport, CACM 1978). As in Serf, it starts at 1, and its value is the time of the next event. */
 export class LamportClock {
   readonly #wallClock: () => number
   #time = 1

@@ -5,7 +5,7 @@ export interface Message {
 
 /** A stream message that the peer answers on the same stream. */
 export interface StreamRequest extends Message {
-  /** Whether the sender waits for a reply, so that the simulator keeps the stream open. The flag is not transmitted. */
+  /** Whether the sender waits for a reply. If so, the simulator keeps the stream open. The flag is not transmitted. */
   readonly expectsReply?: boolean
 }
 

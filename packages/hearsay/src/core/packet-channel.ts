@@ -2,8 +2,8 @@ import type { Channel, Env } from './env.ts'
 import type { Message } from './message.ts'
 
 /**
- * Chooses the channel for a best-effort message: a datagram if the message fits, otherwise a connection. Connections
- * stay open, so using them for all gossip would soon connect every pair of members.
+ * Chooses the channel for a best-effort message: a datagram if the message fits, otherwise a connection. Datagrams are
+ * preferred because connections stay open, and gossip would soon open one between every pair of members.
  */
 export function packetChannel<M extends Message>(env: Env<M>, message: M): Extract<Channel, 'datagram' | 'connection'> {
   return env.sizeOf(message) <= env.packetBudget ? 'datagram' : 'connection'

@@ -7,7 +7,7 @@ import type { PeerId } from './env.ts'
  * constructor, so using any other port is a compile error.
  */
 
-/** The priority of a piggybacked broadcast. Lower lanes are packed first. */
+/** The priority of a message that is piggybacked on gossip. Lower numbers go into a packet first. */
 export type Lane = 0 | 1 | 2 | 3
 
 /** The membership layer's record of one member. */
@@ -35,8 +35,8 @@ export interface Membership {
   /** Exchanges member tables with a peer. The result is a {@link JoinedEvent} or a {@link JoinFailedEvent}. */
   join(peer: PeerId): void
   /**
-   * Fetches a peer's member table without revealing this node's table. If `shouldMerge` returns true for the peer's
-   * table, the two nodes merge their tables.
+   * Fetches a peer's member table without sending this node's table. If `shouldMerge` then returns true, the two nodes
+   * merge their tables.
    */
   pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void
   /** Sends one ping to whichever node is at an address. `onAck` is called if that node answers. */
@@ -53,8 +53,8 @@ export interface Membership {
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
   /**
-   * Counts an input that was discarded. The code `ERR_TOO_FAR_AHEAD` suggests that this node has fallen behind, so that
-   * code also triggers a state exchange with a member.
+   * Records that input from a peer was discarded. For `ERR_TOO_FAR_AHEAD`, it also starts a state exchange with a
+   * member, because this node may have fallen behind.
    */
   reject(from: PeerId, code: RejectionCode): void
   /**
@@ -71,8 +71,8 @@ export interface Membership {
    */
   broadcast(message: Message, lane: Lane, onSent?: () => void): void
   /**
-   * Immediately sends a message once to every other live member. If there are more than `maxPeers` members, a random
-   * `maxPeers` of them get the message.
+   * Sends a message to every other live member, immediately and only once. If there are more than `maxPeers` members,
+   * it picks `maxPeers` of them at random.
    */
   sendToAll(message: Message, maxPeers: number): void
   /** Immediately sends a message once to one peer, over whichever transport currently works. */
@@ -113,7 +113,7 @@ export interface PeerSampler {
   includes?(peer: PeerId): boolean
   /**
    * Reports that a peer treats this node as a neighbor. If the peer is not in `neighbors`, the sampler tells the peer
-   * so.
+   * to drop this node.
    */
   reportActive?(peer: PeerId): void
 }
@@ -132,15 +132,15 @@ export interface Peers extends PeerSampler {
 }
 
 /**
- * A short-lived lease granted by a majority of the voters. Two nodes can hold leases at once, but then at least one
- * holder knows about the other.
+ * A short-lived lease, granted by a majority of the voting members. It is not exclusive. If two nodes hold leases at
+ * once, at least one of them knows about the other.
  */
 export interface QuorumLease {
   /**
    * The lease's term number. It is 0 while this node has no lease, and changes each time the node regains the lease.
    */
   readonly term: number
-  /** Whether this node has a lease and sees every other possible lease holder as a live member. */
+  /** Whether this node has a lease, and all other nodes that might have one are live in its member list. */
   readonly knowsAllHolders: boolean
 }
 
@@ -151,8 +151,7 @@ export interface MemberLocation {
 }
 
 /**
- * Finds the members that share an interest, such as a topic or store that only some members use. A hash identifies the
- * interest.
+ * Finds the members that share an interest. An interest is a hash that identifies a resource, such as a topic or store.
  */
 export interface PeerDiscovery {
   /** Returns whether a peer supports discovery. */
@@ -169,8 +168,8 @@ export interface PeerDiscovery {
   /**
    * Starts a search for the members that share a registered interest. Progress and results are reported as {@link
    * PeersFoundEvent}s.
-   * @param maxAsked - The maximum number of members to ask. Default: all, the only way to prove that no further member
-   *   has the interest.
+   * @param maxAsked - The maximum number of members to ask. Default: all. With a limit, the search may miss members
+   *   that have the interest.
    */
   search(interest: Uint8Array, maxAsked?: number): PeerSearch
 }
@@ -187,8 +186,8 @@ export interface PeerSearch {
    */
   readonly missing: readonly string[]
   /**
-   * Sends the search's next queries. As long as you need more peers, call it after each {@link PeersFoundEvent} and a
-   * few times a second.
+   * Sends the search's next queries. While you need more peers, call it a few times a second, and also after each
+   * {@link PeersFoundEvent}.
    */
   poll(): void
 }
@@ -373,7 +372,7 @@ export interface StateEvent extends LayerEvent {
   readonly type: 'state'
   readonly from: PeerId
   readonly join: boolean
-  /** Whether this node started the exchange, which means that it chose the peer itself. */
+  /** Whether this node, rather than the peer, started the state exchange. */
   readonly isSolicited: boolean
   /**
    * Whether an attacker may have replayed the message. True if the peer started the exchange and the message lacks this
@@ -389,11 +388,11 @@ export interface StateEvent extends LayerEvent {
  * - `ERR_TOO_LARGE`: a name, metadata, an event, a query or a response is larger than this node would be allowed to
  *   send.
  * - `ERR_OUT_OF_RANGE`: an incarnation or a Lamport time is above its ceiling.
- * - `ERR_TOO_FAR_AHEAD`: unsolicited input would advance an incarnation or a Lamport clock by more than one step.
+ * - `ERR_TOO_FAR_AHEAD`: unsolicited input would advance an incarnation or a Lamport clock too far at once.
  * - `ERR_TOO_OLD`: an event or a query is from before this node joined, or is too old for the deduplication buffer.
  * - `ERR_TABLE_FULL`: the table that would hold the input is full.
  * - `ERR_UNKNOWN_MESSAGE`: a user message or a peer's state is not valid in Serf's format.
- * - `ERR_UNPROVEN_MEMBERS`: a sender announces more members than this node can challenge.
+ * - `ERR_UNPROVEN_MEMBERS`: a sender announces new members faster than this node can check that they exist.
  * - `ERR_BAD_RELAY`: the destination of a relayed response is not a member.
  */
 export type RejectionCode =
@@ -413,8 +412,8 @@ export interface InputRejectedEvent extends LayerEvent {
 }
 
 /**
- * Emitted when the member list may contain fake members, because many have never answered this node. From then on, a
- * member must answer before this node counts it.
+ * Emitted when many members have never answered this node, which suggests that they are fake. From then on, this node
+ * counts a member only after that member has answered.
  */
 export interface AdmissionRestrictedEvent extends LayerEvent {
   readonly type: 'admission-restricted'
@@ -442,7 +441,10 @@ export interface ProbedEvent extends LayerEvent {
   readonly payload: Uint8Array
 }
 
-/** Emitted when the membership layer starts or stops using the address of a non-member. */
+/**
+ * Emitted when the membership layer starts or stops holding the peer id of a non-member. The runtime must not reassign
+ * the id while it is held.
+ */
 export interface AddressEvent extends LayerEvent {
   readonly type: 'address-retained' | 'address-released'
   readonly peer: PeerId

@@ -12,7 +12,7 @@ export const DEFAULT_MAX_MESSAGE_BYTES = 131_072
 
 /**
  * The priority of a message on a connection. `control` is sent before `messages`, and `messages` before `bulk`. Failure
- * detection has its own class, above all three.
+ * detection traffic is sent before all three.
  */
 export type TrafficClass = 'control' | 'messages' | 'bulk'
 
@@ -40,8 +40,8 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
   /** The largest encoded message that is sent or accepted, in bytes. Default: 131072. */
   readonly maxMessageBytes?: number
   /**
-   * Returns the priority of a message on a connection. Any other result makes `send` throw a `RangeError`. Default:
-   * `'messages'`.
+   * Returns the priority of a message on a connection. If the result is not a {@link TrafficClass}, `send` throws a
+   * `RangeError`. Default: `'messages'`.
    */
   trafficClass?(message: M): TrafficClass
   /**
@@ -65,9 +65,9 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   readonly bypassesQuarantine?: boolean
   /**
-   * Returns whether a message speaks only for its sender, and not for other members. Implement this method if a message
-   * contains its sender's name. In strict mode, a message that fails the check is dropped and counted as
-   * `ERR_WRONG_SENDER`. The layer never sees that message. Default: every message passes.
+   * Checks that a message makes claims only on behalf of its sender. Implement this method if a message contains its
+   * sender's name. In strict mode, a message that fails the check is dropped before it reaches the layer, and counted
+   * as `ERR_WRONG_SENDER`. Default: every message passes.
    */
   isFirstHand?(message: M, sender: Pick<Signer, 'name' | 'instance'>): boolean
   /** A placeholder that lets TypeScript infer the event type `E`. It is never set. */
@@ -108,8 +108,8 @@ export function defineProtocol<M extends Message, E extends LayerEvent = never>(
 }
 
 /**
- * Wraps a protocol's message for the stack and the transport. The envelope's tag combines the protocol id and the
- * message's tag, and is always above 255. Memberlist and Serf messages use the lower tags and have no envelope.
+ * A protocol's message, wrapped for the stack and the transport. The envelope's tag combines the protocol id and the
+ * message's tag, and is always above 255. Memberlist and Serf messages use tags up to 255 and have no envelope.
  */
 export interface Envelope extends Message {
   readonly protocol: Protocol

@@ -21,7 +21,7 @@ export interface RecordStorage {
   /**
    * Returns the entries whose key is not less than `from`, ordered by the `<` operator (UTF-16 code units). `from` may
    * be any string. Read lazily, because the caller often stops early. No write occurs during iteration.
-   * @param to - A hint that the caller ignores the entries from this key on, so they may be omitted.
+   * @param to - A hint: the caller ignores keys at or above `to`, so you may omit those entries.
    */
   entries(from: string, to?: string): Iterable<readonly [key: string, record: Uint8Array]>
   /** Applies the batch atomically and in order, and calls `onDurable` once it would survive a crash. */

@@ -24,8 +24,8 @@ export interface Signer {
 export type Verification = Signer | 'invalid' | 'untrusted'
 
 /**
- * A member's claim about the content of one of its streams, from position `first` to `last`. Signing two conflicting
- * statements for the same position and instance id is called equivocation.
+ * A member's claim about what it wrote to a stream, such as a topic, at positions `first` to `last`. A member
+ * equivocates if it signs conflicting statements for one position under the same instance id.
  */
 export interface Statement {
   /** A name that is unique among all protocols, such as `topic:orders`. */
@@ -54,13 +54,13 @@ export interface Signatures {
    */
   sign(purpose: string, content: Uint8Array): Uint8Array
   /**
-   * Signs several contents for the cost of one signature, and returns a signature for each. Each signature can be
-   * verified on its own, and grows by 32 bytes for each doubling of the batch size.
+   * Returns a signature for each item in `contents`, at the CPU cost of signing once. Each signature can be verified on
+   * its own. Doubling the batch size adds 32 bytes to each signature.
    */
   signBatch(purpose: string, contents: readonly Uint8Array[]): Uint8Array[]
   /**
-   * Checks a signature. Recent results are cached, so it is cheap to check a duplicate, or another signature from the
-   * same batch.
+   * Checks a signature. Recent results are cached, so checking the same signature again is cheap. So is checking
+   * further signatures from the same {@link signBatch} call.
    */
   verify(purpose: string, content: Uint8Array, signature: Uint8Array | undefined): Verification
   signStatement(statement: Statement): Uint8Array

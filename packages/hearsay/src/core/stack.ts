@@ -6,7 +6,7 @@ import { type Message, PACKET, type Packet } from './message.ts'
 import { type Envelope, envelope, isEnvelope, type Protocol } from './protocol.ts'
 import { WrappedEnv } from './wrapped-env.ts'
 
-/** A callback that receives a layer's events instead of the layers above it. */
+/** A callback that receives a layer's events. The layers above then do not receive them. */
 type EventSink = (event: LayerEvent) => void
 
 /**
@@ -28,7 +28,7 @@ export class Stack implements Layer {
   /** Maps memberlist and Serf tags to the layers that own them. The bottom layer's tags are not included. */
   #byTag: Map<number, Layer> | undefined
   #byProtocol: Map<number, Layer> | undefined
-  /** A cache of the indexes of the layers that listen to each event type. */
+  /** Caches, for each event type, the indexes of the layers that listen to it. */
   #listeners: Map<string, readonly number[]> | undefined
 
   constructor(env: Env) {
@@ -112,8 +112,8 @@ export class Stack implements Layer {
   }
 
   /**
-   * Tells the layers that a message could not be delivered. Protocols that did not send the message get only an
-   * `unreachable` event.
+   * Tells the layers that a message could not be delivered. The sending protocol gets `event`, and the other protocols
+   * get an `unreachable` event.
    */
   #onUndeliverable(event: UndeliverableEvent, byProtocol: ReadonlyMap<number, Layer>): void {
     const wrapped = isEnvelope(event.message) ? event.message : undefined

@@ -13,7 +13,10 @@ export interface Host {
   wallClock(): number
   /** Returns a monotonic time in fractional milliseconds. It excludes time during which the node could not run. */
   now(): number
-  /** Returns a monotonic time in milliseconds that also advances while a handler runs, for time budgets. */
+  /**
+   * Returns a monotonic time in milliseconds, for measuring how long work takes. Unlike `now()`, it advances while a
+   * handler runs.
+   */
   elapsed(): number
   /**
    * Checks whether the process has just resumed from a pause, and if so, sends the layers a `lag` event at once.

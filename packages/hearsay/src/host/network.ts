@@ -6,7 +6,7 @@ import type { PeerId } from '../core/env.ts'
  * A host's UDP socket and TCP port. It moves bytes and knows nothing about messages or members.
  *
  * No method calls a listener synchronously. Bytes passed in either direction are never modified afterwards. They are
- * plain `Uint8Array`s rather than `Buffer`s, whose `slice()` does not copy.
+ * plain `Uint8Array`s, never `Buffer`s. Callers expect `slice()` to copy, and a `Buffer`'s `slice()` does not.
  */
 export interface Network {
   readonly book: AddressBook
@@ -21,8 +21,8 @@ export interface Network {
   /** Problems with the TLS files that have not been fixed yet. */
   readonly findings?: readonly (NodeWarning & { readonly advice: string })[] | undefined
   /**
-   * The maximum number of inbound sockets per group, such as unauthenticated connections. Set only if the host limits
-   * open files.
+   * The maximum number of inbound sockets in each category. Unauthenticated connections are one such category. Set only
+   * if the host limits open files.
    */
   readonly maxSocketsPerGroup?: number
   /** Starts delivering input. */

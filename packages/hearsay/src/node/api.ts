@@ -29,9 +29,12 @@ export interface Member {
   readonly tags: Readonly<Record<string, string>>
   /** SWIM's incarnation number. A member increments it to refute a suspicion or to publish new tags. */
   readonly incarnation: number
-  /** The member's protocol versions: the minimum, maximum and current version of memberlist, and then of Serf. */
+  /**
+   * The member's six protocol versions: memberlist's minimum, maximum and current version, followed by the same three
+   * for Serf.
+   */
   readonly versions: readonly number[]
-  /** The Lamport time of the member's last join or leave intent. */
+  /** The Lamport time of the member's last announcement that it is joining or leaving (a Serf intent). */
   readonly statusLtime: number
   /**
    * Whether datagrams (UDP) and streams (TCP) from this node reach the member. A transport that has not been tried is
@@ -163,11 +166,11 @@ export interface BaseNodeOptions {
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
   /**
-   * The longest pause that a member survives, in milliseconds. A pause can be a blocked event loop, a frozen host or a
-   * network outage. A member that stays silent for longer is declared failed. With the `lan` profile, all members
-   * detect the failure within another 2 s, whatever the cluster size. Use the same value on all members. The option has
-   * no effect while a Serf or memberlist agent is a member. Default: 4000 with the `lan` profile, 30,000 with `wan` and
-   * 3000 with `local`.
+   * The longest time that a member can stay silent without being declared failed, in milliseconds. The cause can be a
+   * blocked event loop, a frozen host or a network outage. With the `lan` profile, all members detect a failure at most
+   * 2 s after this time, whatever the cluster size. Use the same value on all members. The option has no effect while a
+   * Serf or memberlist agent is a member. Default: 4000 with the `lan` profile, 30,000 with `wan` and 3000 with
+   * `local`.
    */
   readonly pauseToleranceMs?: number | undefined
   /** Overrides for individual SWIM settings of the profile. */
@@ -187,9 +190,9 @@ export interface BaseNodeOptions {
    */
   readonly dialect?: Dialect | undefined
   /**
-   * Whether to defend against fake members. A member is unproven until it has answered this node. The node pings a
-   * sample of the unproven members. If most of the sample stays silent, the node ignores each unproven member until it
-   * answers. Members that never answer are then removed. Only known members can confirm a suspicion. Default: `true`.
+   * Whether to defend against fake members. The node pings a sample of the members that have never answered it. If most
+   * of the sample stays silent, the node ignores all such members until they answer. It removes those that never do.
+   * Also, only known members can confirm a suspicion. Default: `true`.
    */
   readonly admission?: boolean | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
@@ -231,7 +234,7 @@ export interface ProtocolStatus {
   readonly version: number
   /** The names of the members that speak a compatible version. */
   readonly compatible: readonly string[]
-  /** The names of the members that run an incompatible version, or use this protocol's id for another protocol. */
+  /** The names of the members that run an incompatible version, or run a different protocol under the same id. */
   readonly incompatible: readonly string[]
   /** The names of the members that do not have the protocol. */
   readonly missing: readonly string[]

@@ -11,12 +11,12 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   /**
    * Resolves when this node is in a cluster.
    *
-   * A node is in a cluster once it has joined a ready member, or a ready member has joined it. A node without seeds is
-   * ready once it has tried the members in its snapshot, if any.
+   * A node becomes ready when it joins a member that is already ready, or when such a member joins it. A node without
+   * seeds becomes ready once it has tried to contact the members in its snapshot, if any.
    *
    * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). It does so only if each
-   * other seed is also new, refuses the connection, or has a nonexistent host name. If a seed is unreachable but might
-   * be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
+   * other seed is also starting up, refuses the connection, or has a nonexistent host name. If a seed is unreachable
+   * but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -28,8 +28,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   ready(options?: WaitOptions): Promise<void>
   /**
-   * Resolves when this node has joined another node, or has tried each seed once. The members known at that point were
-   * in the cluster before this node.
+   * Resolves when this node has joined another node, or has tried each seed once. Any member that this node knows by
+   * then was in the cluster first.
    */
   readonly seedsTried: Promise<void>
   /** This node's name, unique in the cluster. */
@@ -62,7 +62,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * Returns all known members, sorted by name. Includes this node, and failed or departed members that have not been
    * reaped yet.
    *
-   * The result is a snapshot. Members are frozen objects that keep their identity until they change.
+   * The result is a snapshot. Each member is a frozen object, and later calls return the same object until that member
+   * changes.
    *
    * @example
    * const workers = node.members().filter(({ status, tags }) => status === 'alive' && tags['role'] === 'worker')

@@ -5,8 +5,8 @@ import { instanceIn, readCluster } from './metadata.ts'
 import type { AnyPlugin } from './plugin.ts'
 
 /**
- * Tracks the name of a node's cluster. A node without a configured name adopts the name that other members advertise.
- * This keeps the node from merging two clusters. The adopted name is dropped when no remaining member advertises it.
+ * Tracks the name of a node's cluster. A node without a configured name adopts one from another member, so that it
+ * cannot join a second cluster and merge the two. It forgets the name when no member advertises it any more.
  */
 export class ClusterName {
   /** The cluster name that a plugin has configured for this node. */
@@ -25,8 +25,8 @@ export class ClusterName {
   }
 
   /**
-   * Returns the cluster name in a member's metadata. For a Consul agent, this is the `dc` tag, but only if this node
-   * has a configured cluster name. A node without one may be in a WAN pool, where the `dc` tags differ.
+   * Returns the cluster name in a member's metadata. A Consul agent's `dc` tag counts as its cluster name only if this
+   * node has a configured name. Otherwise this node may be in a Consul WAN pool, which spans several `dc` values.
    */
   of(meta: Uint8Array): string | undefined {
     if (this.own === undefined || instanceIn(meta) !== undefined) return readCluster(meta)

@@ -49,15 +49,12 @@ interface Instance {
 /** A set of live members that advertise the same protocols. */
 interface Group {
   readonly advertised: Uint8Array
-  /** Whether quarantine separates this node from the group's members. */
+  /** Whether the group's members and this node are cut off from each other by a quarantine. */
   readonly isExcluded: boolean
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
-  /**
-   * Why this node cannot use a protocol with the group, by protocol id. Lists only protocols that both sides have
-   * mounted.
-   */
+  /** The reason for each incompatibility between this node's protocols and the group's, by protocol id. */
   readonly mismatches: ReadonlyMap<number, string>
   readonly peers: PeerId[]
 }
@@ -77,7 +74,7 @@ export class MemberDirectory {
   readonly #byPeer: (Instance | undefined)[] = []
   /** A cache of the instances that have sent traffic. */
   readonly #senders = new Map<number, Instance>()
-  /** Members that have lost their address or instance id to another member, but are still listed as live. */
+  /** Live members whose address or instance id another member has taken over. */
   readonly #displaced = new Map<string, Instance>()
   readonly #excluded = new Set<string>()
   #groups: readonly Group[] = []
@@ -153,7 +150,7 @@ export class MemberDirectory {
     else this.#notify(after, { type: 'member-joined', member }, before)
   }
 
-  /** Returns whether quarantine separates this node from the latest member at an address. */
+  /** Returns whether the most recent member at an address is cut off from this node by a quarantine. */
   isExcluded(peer: PeerId): boolean {
     const instance = this.#byPeer[peer]
     return instance !== undefined && this.#excluded.has(instance.name)
@@ -196,7 +193,7 @@ export class MemberDirectory {
 
   /**
    * Looks up the sender of authenticated traffic by its instance id. The instance may be live or failed.
-   * @param mayRestore - Whether an instance that has lost its address to another member gets it back.
+   * @param mayRestore - If another member has taken over the instance's address, whether to give the address back.
    */
   findSender(id: number, mayRestore = true): { readonly peer: PeerId; readonly isLive: boolean } | undefined {
     let instance = this.#senders.get(id)

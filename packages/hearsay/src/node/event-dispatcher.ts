@@ -41,7 +41,7 @@ export class EventDispatcher {
     return this.#streams.size > 0 || this.#emitter.listenerCount(type) > 0
   }
 
-  /** Emits an event. Its properties other than `type` are the listener's arguments, in order. */
+  /** Emits an event. The listeners receive the values of all properties except `type` as arguments, in order. */
   dispatch<E extends PluginEvent>({ type, ...fields }: E): void {
     const event = { type, at: this.#clock(), ...fields } as unknown as BaseNodeEvent
     for (const listener of this.#plugins) {

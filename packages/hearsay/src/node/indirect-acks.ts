@@ -17,8 +17,9 @@ const MAX_PROBES = 2048
  * Accepts an ack only if it comes from the ping's target, so that no other member can answer for a crashed one.
  *
  * In an indirect probe, a helper pings the target for the prober. The helper puts a challenge in the ping's
- * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. This class
- * relies on SWIM sending each of these messages synchronously, while it handles the previous one.
+ * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. The challenge
+ * and the signature are kept only while a received message is being handled, so SWIM must send its next message
+ * synchronously.
  */
 export class IndirectAcks {
   readonly #signatures: Signatures

@@ -37,7 +37,10 @@ export interface UnconfirmedState {
 export interface Drain {
   /** Aborted when the time is up. The hook must then report what is still unconfirmed, and return. */
   readonly signal: AbortSignal
-  /** Adds an entry to the result of `leave()`, and emits it as the warning `ERR_UNCONFIRMED`. */
+  /**
+   * Reports state that no peer confirmed. The state is added to the result of `leave()`, and emitted as the warning
+   * `ERR_UNCONFIRMED`.
+   */
   readonly report: (state: UnconfirmedState) => void
 }
 
@@ -56,8 +59,8 @@ export interface Lifecycle {
 }
 
 /**
- * Returns the {@link Lifecycle} of a node. It is stored on the node object, so that all bundled copies of this module
- * share it.
+ * Returns the {@link Lifecycle} of a node. The node object itself stores it, so duplicate copies of this module see the
+ * same state.
  */
 export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')

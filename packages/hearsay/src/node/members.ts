@@ -24,7 +24,7 @@ export class Members {
   readonly #isRelayed: (name: string) => boolean
   /** A cache of the `Member` objects given to the application. Each is frozen, and reused until its member changes. */
   readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
-  /** The latest member at each address, by peer id. */
+  /** The name of the most recent member at each address, by peer id. */
   readonly #names: (string | undefined)[] = []
   readonly #roundTrips = new DurationHistogram()
 
@@ -119,7 +119,8 @@ export class Members {
   }
 
   /**
-   * Unpins the members' addresses in the address book. On a virtual network, the book is shared and outlives this node.
+   * Lets the address book free the members' addresses. This matters on a virtual network, where all nodes share one
+   * book.
    */
   close(): void {
     for (const { peer } of this.#layers.serf.layer.members()) this.#book.unpin(peer)

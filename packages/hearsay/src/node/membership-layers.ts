@@ -12,8 +12,7 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   /** This node's incarnation number. */
   readonly incarnation: number
   /**
-   * Whether the first peer that this node contacted did not know this node, or listed it as dead. Undefined before the
-   * first contact.
+   * Whether this node was missing or marked dead in its first peer's member table. Undefined until that table arrives.
    */
   readonly wasAbsent: boolean | undefined
   /** The shortest pause after which this node may have been declared dead, in milliseconds. */
@@ -61,7 +60,7 @@ export interface SerfLayer extends Layer<SerfMessage> {
    */
   remove(node: string, prune: boolean, onSent: () => void): void
   /**
-   * Restores the Lamport clocks of this node's previous instance. Events and queries up to the times in `seen` count as
+   * Restores the Lamport clocks from before a restart. Events and queries with times up to `seen` count as already
    * delivered.
    */
   resume(seen: SerfClocks): void

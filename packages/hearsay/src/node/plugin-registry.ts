@@ -40,8 +40,8 @@ export class PluginRegistry {
   readonly #closingHandles = new ClosingHandles()
   #onClosed = (): void => {}
   /**
-   * Resolves when the node closes. A closed node's timers never fire, so each wait for a hook also ends on this
-   * promise.
+   * Resolves when the node closes. Waits for hooks race against this promise, because their timeouts never fire on a
+   * closed node.
    */
   readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
   readonly #stats: (() => object)[] = []

@@ -76,8 +76,9 @@ export interface AnyPlugin {
 }
 
 /**
- * An event that a plugin adds to the node: a `type` and exactly one other property, such as `{ type: 'tick', count: 3 }`.
- * `node.on('tick', …)` receives the value of that property, and `node.events()` yields the whole event with its time.
+ * An event that a plugin adds to the node, such as `{ type: 'tick', count: 3 }`. It has a `type` and exactly one other
+ * property. In this example, a `node.on('tick', …)` listener receives `3`. `node.events()` yields the whole event with
+ * its time.
  */
 export interface PluginEvent {
   readonly type: string
@@ -158,7 +159,10 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   hook(phase: 'drain', action: (drain: Drain) => void | Promise<void>): void
   /** Emits an event on the node. An exception in a listener does not reach the caller. */
   emit(event: E): void
-  /** Adds a listener for all of the node's events, as `node.events()` yields them. Applications cannot remove it. */
+  /**
+   * Adds a listener for all of the node's events, in the format of `node.events()`. Applications cannot remove the
+   * listener.
+   */
   onEvent(listener: (event: BaseNodeEvent) => void): void
   /** Logs and emits a `warning`, at most once a minute per code and peer. */
   warn(warning: NodeWarning): void
@@ -214,9 +218,9 @@ export interface MountedProtocol<L, E extends LayerEvent>
    * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at most. Await it after each
    * message of a burst: a queue that is full drops messages. It never rejects.
    *
-   * It waits for slow peers, but not for failed peers. If `to` is omitted, it also skips stalled peers. A peer stalls
-   * when it reads nothing for about a second, or for a tenth of `swim.streamTimeoutMs` if that is longer. The stall
-   * ends when the peer handles a message. Messages that do not fit in a stalled peer's queue are reported as
+   * It waits for slow peers, but not for failed peers. Without `options.to`, it does not wait for stalled peers either.
+   * A peer stalls when it reads nothing for about a second, or for a tenth of `swim.streamTimeoutMs` if that is longer.
+   * The stall ends when the peer handles a message. Messages that do not fit in a stalled peer's queue are reported as
    * `undeliverable`.
    */
   drained(options?: DrainOptions): Promise<void>
@@ -253,13 +257,16 @@ export interface PluginMembership {
   /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
   readonly serf: Mounted<SerfLayer, SerfEvent>
   /**
-   * Converts between peer ids and addresses, for codecs. An id may be reassigned once no listed member has its address.
-   * To prevent that, `pin` the id, and `unpin` it when you no longer need it.
+   * Converts between peer ids and addresses, for codecs. A peer id may be reused once no listed member has that id's
+   * address. To prevent reuse, `pin` the id, and `unpin` it when you no longer need it.
    */
   readonly addresses: Addresses & PeerPins
   /** The configured seeds, as sources of addresses. */
   readonly seeds: readonly SeedSource[]
-  /** Returns this node's current alive record, in a form that another node in this process can gossip. */
+  /**
+   * Returns this node's current alive record. Another node in the same process can gossip the result on this node's
+   * behalf.
+   */
   ownRecord(): Alive
   /** Returns the name of the member with the given peer id, regardless of the member's status. */
   nameOf(peer: PeerId): string | undefined
@@ -272,8 +279,8 @@ export interface PluginMembership {
   /**
    * Adds addresses that the node tries along with its seeds. After this call, the node's first join also replays missed
    * user events. Call it during `setup`.
-   * @param next - Returns the `host:port` addresses for one attempt, given the addresses of the live members
-   *   (`undefined` while the node is alone).
+   * @param next - Returns the `host:port` addresses for one join attempt. It receives the addresses of the live
+   *   members, or `undefined` while the node is alone.
    */
   addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
   /**

@@ -3,11 +3,14 @@ import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
 
-/** How long a starting node still waits for its seeds' member lists after it first meets another member. */
+/** How long a starting node waits for its seeds' member lists, counted from its first contact with any member. */
 export const MEMBER_LIST_WAIT_MS = 500
 /** The number of seeds that a warning lists. */
 const MAX_LISTED_SEEDS = 5
-/** The longest allowed chain of nodes that each wait for their seed. A longer chain counts as a cycle. */
+/**
+ * A starting node waits for its seed, which may wait for its own seed, and so on. A chain longer than this counts as a
+ * cycle.
+ */
 const MAX_CHAIN = 8
 /** How many times, and at what interval, a node polls its seeds after its {@link Readiness.distance} has risen. */
 const POLLS = { count: 10, intervalMs: 100 }
@@ -40,7 +43,7 @@ export interface ReadinessContext {
  * allowed to start a new cluster.
  *
  * A node may start a cluster if it lists itself as a seed and no seed is unreachable. Two seeds that start together
- * still find each other, because each listens before it dials.
+ * cannot miss each other, because each opens its port before it contacts the other.
  *
  * Nodes that list only each other as seeds could wait forever. To detect such a cycle, the nodes exchange their
  * {@link distance} values, which keep rising in a cycle.
@@ -57,7 +60,10 @@ export class Readiness {
   readonly #waiting = new Map<PeerId, number>()
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
-  /** The highest {@link distance} so far. It starts at 2, because only a distance above 2 suggests a cycle of seeds. */
+  /**
+   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. Distances up to 2 are
+   * normal.
+   */
   #maxDistance = 2
   #cancelPoll: (() => void) | undefined
   #resolveReady: () => void = () => {}
@@ -78,9 +84,9 @@ export class Readiness {
   }
 
   /**
-   * How far this node is from the cause of its wait, in hops from seed to seed. It is 0 if this node is ready. It is 1
-   * if this node lists itself as a seed, or cannot reach enough seeds. Otherwise it is one more than the lowest
-   * distance of its seeds.
+   * The length of the chain in which this node waits for a seed, which waits for its own seed, and so on. It is 0 if
+   * this node is ready. It is 1 if this node lists itself as a seed, or cannot reach enough seeds. Otherwise it is the
+   * lowest distance of its seeds, plus 1.
    */
   get distance(): number {
     if (this.isReady || this.#hasMetReadyMember) return 0
@@ -89,7 +95,7 @@ export class Readiness {
     return 1 + Math.min(MAX_CHAIN, ...seeds)
   }
 
-  /** Whether this node must ask its seeds to learn whether it may start a cluster. */
+  /** Whether this node needs answers from its seeds to decide if it may start a cluster. */
   get dependsOnSeeds(): boolean {
     return this.distance > 0 && this.#count('self') === 0
   }

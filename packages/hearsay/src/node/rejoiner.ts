@@ -14,8 +14,8 @@ const MIN_RETRY_MS = 500
 /** The longest delay between join attempts while the node is alone. */
 const MAX_RETRY_MS = 15_000
 /**
- * How long this node waits to rejoin after it finds its name in use at another address. This is roughly the time needed
- * to detect a failure.
+ * How long this node waits to rejoin after it finds its own name at another address. If the name's holder has crashed,
+ * the cluster needs about this long to notice.
  */
 const RECLAIM_DELAY_MS = 5000
 /** The longest delay between seed checks once the node is in a cluster. */

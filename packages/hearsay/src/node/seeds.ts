@@ -125,8 +125,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Joins a member that has probed this node while it was alone. This lets a restarted node without seeds rejoin its
-   * cluster quickly.
+   * Joins the cluster through a member that probed this node while this node knew no members. A restarted node can then
+   * rejoin quickly, even without seeds.
    */
   joinProber(prober: PeerId): void {
     const now = this.#host.now()
@@ -195,7 +195,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Pings the next unjoined seed. Join attempts back off, so a ping notices sooner that a seed has become reachable.
+   * Pings the next seed that has not been joined. Pings are more frequent than join attempts, so they notice sooner
+   * when a seed comes up.
    */
   #pingNext(): void {
     const { membership } = this.#context

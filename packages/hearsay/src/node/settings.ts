@@ -26,7 +26,7 @@ import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type StrictSettings, strictSettings } from './identity.ts'
 import { checkLocation } from './location.ts'
 
-/** The maximum of the `eventBuffer` option. It is limited because every push-pull carries the whole buffer. */
+/** The maximum of the `eventBuffer` option. Every push-pull carries the whole buffer, so it must stay small. */
 const MAX_EVENT_BUFFER = 65_536
 /** The default port of memberlist and Serf. */
 export const DEFAULT_PORT = 7946

@@ -47,7 +47,7 @@ export interface SignedMembershipOwner {
   readonly transport: NodeTransport
   swim(): Swim
   directory(): MemberDirectory
-  /** Returns a member's last record, if SWIM has dropped the member but the node still lists it. */
+  /** Returns the last record of a member that is gone from SWIM's table but is still in the node's member list. */
   formerRecord(name: string): Pick<MemberView, 'meta'> | undefined
   /** Passes a message to the layers. */
   readonly deliver: (from: PeerId, message: Message) => void
@@ -56,17 +56,17 @@ export interface SignedMembershipOwner {
 
 const PURPOSE = 'membership'
 /**
- * Limits how often one member may report failures. The limit depends on the accused: this node (`self`), this node's
- * previous instance (`earlier`), or any other member (`others`).
+ * Rate limits for one member's failure reports. `self` applies to reports about this node, `earlier` to reports about
+ * this node's previous instance, and `others` to the rest.
  */
 const ACCUSATIONS = {
   self: { burst: 8, intervalMs: 1000 },
   earlier: { burst: 4, intervalMs: 600_000 },
   others: { burst: 8, intervalMs: 10_000 },
 }
-/** Limits how often this node pings a member to verify its claim to another member's address. */
+/** The rate limit for pings that check whether a member has really taken over another member's address. */
 const ADDRESS_CHECKS = { burst: 2, intervalMs: 1000 }
-/** The size limit of a signed message. If a datagram holds more, the datagram size is the limit. */
+/** The size limit of a signed message. If the maximum datagram size is larger, that size applies instead. */
 const MAX_SIGNED_BYTES = 4096
 /** The message types that can be signed. Compressed messages are excluded, to prevent decompression bombs. */
 const SIGNED_TYPES: readonly unknown[] = [WIRE_IDS.alive, WIRE_IDS.suspect, WIRE_IDS.dead, WIRE_IDS.user]
@@ -94,8 +94,8 @@ export class SignedMembership {
   /** The signed leaves, by name. */
   readonly #leaves = new BoundedMap<string, Signed>(MAX_REMEMBERED)
   /**
-   * Alive records that claim another live member's address, by member name. A record waits here until its member
-   * answers at the address, or the other member is gone.
+   * Alive records that claim another live member's address, by claimant name. A record waits here until the claimant
+   * answers at that address, or the current holder is gone.
    */
   readonly #contested = new BoundedMap<string, Alive>(MAX_REMEMBERED)
   readonly #rates = new RateLimiter<string>(MAX_REMEMBERED)
@@ -136,7 +136,10 @@ export class SignedMembership {
     if (parts.length > 0) transport.send(to, parts.length === 1 ? (parts[0] as Message) : packet(parts), channel)
   }
 
-  /** Returns this node's record for a hello or a push-pull, with the record's signed form in the `meta` field. */
+  /**
+   * Returns a copy of this node's record for a hello or a push-pull. The copy's `meta` field holds the whole record,
+   * encoded and signed.
+   */
   pack(record: Alive): Alive {
     return { ...record, meta: this.#sign(record) }
   }
@@ -208,8 +211,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the {@link Statement} that a message makes. Statements reveal a member that signs two different records for
-   * one incarnation.
+   * Returns the {@link Statement} to sign for an alive message. Comparing statements exposes a member that has signed
+   * two different records for one incarnation.
    */
   #statementOf(message: Message, bytes: Uint8Array): Statement | undefined {
     if (message.tag !== SWIM_TAGS.alive) return undefined
@@ -393,8 +396,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns a leave message if the leaving member's current instance signed it. Always returns a leave that names this
-   * node, so that this node can refute it.
+   * Accepts a leave message only if the member's current instance signed it. A leave that names this node is always
+   * accepted, so that this node can refute it.
    */
   #checkLeave(signed: Signed): Dead | undefined {
     const { name, instance } = signed.signer

@@ -59,7 +59,10 @@ const LEAVE_TIMEOUT_MS = 15_000
  */
 const FIRST_NODE_GRACE_PROBES = 2
 
-/** The shortest pause that can make a node recheck all its members. */
+/**
+ * After a long pause, a node pings all members again to check that they still exist. Shorter pauses than this never
+ * count as long.
+ */
 const MIN_LONG_PAUSE_MS = 60_000
 
 /** A node's settings and plugins: everything needed to start the node except its host. */

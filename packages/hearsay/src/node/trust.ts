@@ -29,7 +29,8 @@ const STEP_BYTES = 1 + HASH_BYTES
 /** The maximum depth of a signed Merkle tree. A batch of more than 2^10 items is signed as several trees. */
 const MAX_DEPTH = 10
 /**
- * The range of the random part of an instance id (the low 28 bits). The next 20 bits are a hash of the member's name.
+ * The number of possible values in the random part of an instance id (its low 28 bits). The next 20 bits are a hash of
+ * the member's name.
  */
 const INSTANCE_RANGE = 2 ** 28
 const MAX_CACHED = 4096
@@ -42,7 +43,9 @@ const slab = new Slab()
 interface Identity {
   readonly header: Uint8Array
   readonly verify: Verifier
-  /** The verified signer. Undefined if neither a certificate nor the allow-list binds the key to the name. */
+  /**
+   * The verified signer. Undefined unless a certificate or the allow-list confirms that the key belongs to the name.
+   */
   readonly signer: Signer | undefined
 }
 

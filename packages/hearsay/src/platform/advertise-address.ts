@@ -7,8 +7,8 @@ import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-com
 import { lookUpHost } from './discovery/look-up-host.ts'
 
 /**
- * The target addresses for finding the default route. They are reserved for documentation (RFC 3849, RFC 5737), so only
- * the default route matches them.
+ * Addresses whose route is looked up to find the default route. They are reserved for documentation (RFC 3849, RFC
+ * 5737), so no other route matches them.
  */
 const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
 /** Matches link-local addresses (fe80::/10 and 169.254.0.0/16), which are valid only on one network segment. */

@@ -14,7 +14,7 @@ import type { PacketFilter } from './packet-filter.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
-/** The codes of the warnings that need an operator, because the node cannot get into its cluster by itself. */
+/** The codes of the warnings that mean that the node cannot join its cluster without an operator's help. */
 const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**

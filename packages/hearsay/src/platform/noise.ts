@@ -87,8 +87,8 @@ export class NoiseHandshake implements Handshake {
   }
 
   /**
-   * The ephemeral key pair. It is generated on first use, so that a peer without the pre-shared key cannot cause this
-   * expensive work.
+   * The ephemeral key pair. Generating it is expensive, so that is postponed until first use. A peer without the
+   * pre-shared key never triggers it.
    */
   get #e(): KeyPair {
     this.#keyPair ??= generateKeyPairSync('x25519')
@@ -150,8 +150,8 @@ class CipherState {
   }
 
   /**
-   * Counts a record's bytes, and calls Rekey (sections 4.2 and 11.3) at the limit. Both sides count the same bytes, so
-   * they change keys after the same record.
+   * Counts a record's bytes, and changes the key after `REKEY_BYTES` (Rekey, sections 4.2 and 11.3). Both sides count
+   * the same bytes, so they change keys after the same record.
    */
   #count(bytes: number): void {
     increment(this.#nonce)

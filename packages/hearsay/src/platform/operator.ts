@@ -26,9 +26,9 @@ export function createRevocation(request: { readonly publicKey: string; readonly
 }
 
 /**
- * Signs a change of the cluster's keys. No running node is needed. To apply the change, call the matching method of
- * `node.keys` within 10 minutes. Pass that method the cluster key from `change`, and pass the returned text as
- * `authorization`.
+ * Signs a change of the cluster's keys, and returns an authorization text. No running node is needed. To apply the
+ * change, call the matching method of `node.keys` within 10 minutes. Pass the same cluster key as in `change`, and pass
+ * the text as `authorization`.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  * @example

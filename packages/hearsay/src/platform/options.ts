@@ -33,8 +33,8 @@ export interface SocketOptions {
   readonly bind?: string | undefined
   /**
    * How many consecutive ports to try, starting with the port of `bind`. This lets several processes on a host share
-   * one configuration. The node binds the first free port, and joins the node that listens on the port of `bind`. If
-   * the node binds a higher port, the port of `advertise` rises by the same amount.
+   * one configuration. Each node binds the first free port, and joins the node on the starting port. The advertised
+   * port shifts by the same offset as the bound port.
    *
    * Default: 1. The default is 64 in a `node:cluster` worker and under pm2. It is also 64 if the node has no `name` and
    * one of its seeds has the same port as `bind`.
@@ -74,7 +74,8 @@ export interface SocketSettings {
   /** How many consecutive ports to try. */
   readonly portCount: number
   /**
-   * The address to advertise if the node gets the port in `bind`. Port 0 means the port that the node actually binds.
+   * The address to advertise, before any port offset from `portCount` is added. Port 0 stands for the port that the
+   * node binds.
    */
   readonly advertise: HostPort
   readonly transport: Transport
@@ -90,7 +91,7 @@ export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
   readonly seeds: readonly HostPort[]
 }
 
-/** The default of `portCount` for a configuration that several processes share. */
+/** The default `portCount` when several processes appear to share one configuration. */
 const SHARED_PORT_COUNT = 64
 const MAX_PORT = 65_535
 

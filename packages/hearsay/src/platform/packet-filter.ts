@@ -18,8 +18,8 @@ export type PacketFilter = (address: string, direction: 'in' | 'out', transport:
 const RETRY_MS = 20
 
 /**
- * Maps each outbound connection to the advertised address of the node that opened it. The key is the source port and
- * the target address.
+ * Maps each outbound connection, identified by source port and target address, to the advertised address of the node
+ * that opened it.
  */
 const dialers = new Map<string, string>()
 

@@ -7,8 +7,8 @@ import type { NodeOptions } from './options.ts'
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
- * How often a replica checks that it has joined the replica on the first port. The check must come before a new replica
- * on that port starts its own cluster.
+ * How often a replica checks that it is connected to the replica on the range's first port. Keep it short, or that
+ * replica may start a separate cluster after a restart.
  */
 const FIRST_PORT_CHECK_MS = 500
 /** How long the port search waits for each port to respond, and how long it pauses after trying all ports. */
@@ -52,8 +52,8 @@ export function replicaOptions(
 }
 
 /**
- * Returns a plugin that tries to join the other ports in each seed's port range, until the node is ready. A reload can
- * leave the first port unused on every host. The plugin tries no ports unless the application has set `portCount`.
+ * Returns a plugin that tries each seed host's higher ports until the node is ready. After a reload, the first port may
+ * be unused on every host. The plugin does nothing unless the application has set `portCount`.
  */
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
@@ -79,8 +79,8 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
 }
 
 /**
- * Returns a plugin that keeps joining the replica on the first port. After a restart, that replica does not know the
- * other replicas' ports.
+ * Returns a plugin that rejoins the replica on the range's first port whenever it is missing. That replica cannot
+ * reconnect by itself after a restart, because it does not know the other ports.
  */
 function firstPortWatcher(firstAddress: string): Plugin {
   return {

@@ -13,11 +13,14 @@ import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
 import { TlsStreams } from './tls/tls-streams.ts'
 import { UdpSocket } from './udp-socket.ts'
 
-/** How many times to try binding port 0. The OS picks a free UDP port, but the same TCP port may be taken. */
+/**
+ * How many times to try binding port 0. Retries are needed because the OS picks a free UDP port, which may be taken for
+ * TCP.
+ */
 const BIND_TRIES = 16
 /**
- * The hard limit on inbound sockets, above which connections are refused. Lower limits per kind of socket normally
- * apply first.
+ * The limit on all inbound sockets, above which connections are refused. It is a last resort, because each kind of
+ * socket has its own lower limit.
  */
 const MAX_INBOUND_SOCKETS = 10_240
 /**
@@ -213,8 +216,8 @@ export class SocketNetwork implements Network {
 }
 
 /**
- * Returns the local address for an outbound connection, so that connections and datagrams have the same source address.
- * Returns `undefined` to let the OS choose, if `bindHost` cannot reach `target` or the OS would choose it anyway.
+ * Returns the local address to bind an outbound connection to, so that TCP and UDP have the same source address.
+ * Returns `undefined` if binding is unnecessary, or if `bindHost` cannot reach `target`.
  */
 export function sourceAddress(bindHost: string, target: Uint8Array): string | undefined {
   const bound = parseIp(bindHost)

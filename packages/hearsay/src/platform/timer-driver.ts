@@ -29,14 +29,12 @@ export class TimerDriver {
   readonly #timers = new TimerHeap()
   readonly #clock: PausableClock
   #target: TimerTarget | undefined
-  /** The error handler. It stays set after a stop, because callbacks still run while a node closes. */
+  /** The error handler. It is not cleared when the driver stops, because callbacks still run while a node closes. */
   #onError: (error: unknown) => void = rethrowLater
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
-  /**
-   * The latest time that `now()` has returned. The clock never pauses at an earlier time, so `now()` never goes back.
-   */
+  /** The latest value that `now()` has returned. It keeps the time from going backward when the clock is paused. */
   #reportedAt = 0
   /** Whether a handler is running. The clock stands still during a handler. */
   #isHandling = false
@@ -182,7 +180,7 @@ export class TimerDriver {
 
 /**
  * A monotonic clock that stops while the process cannot run: during a blocked event loop, SIGSTOP or machine
- * suspension. The node therefore does not time out on responses that it could not read.
+ * suspension. Such a pause therefore does not cause timeouts.
  */
 export class PausableClock {
   readonly #read: () => number
@@ -204,8 +202,8 @@ export class PausableClock {
   }
 
   /**
-   * Pauses the clock at `time`, which may be in the recent past. Returns the real milliseconds that have passed since
-   * `time`.
+   * Stops the clock and sets it to `time`, which may be slightly in the past. Returns the real milliseconds that have
+   * passed since `time`.
    */
   pauseAt(time: number): number {
     this.#pausedAt ??= time

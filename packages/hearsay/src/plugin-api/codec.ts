@@ -72,8 +72,8 @@ export type Decoded<C> = C extends 'bytes'
       : unknown
 
 /**
- * The type of the values that can be sent with a codec for `T`. The `'bytes'` codec also accepts a string, and sends it
- * as UTF-8.
+ * The type that can be sent when a codec decodes to `T`. This is `T`, except that the `'bytes'` codec also accepts a
+ * string and sends it as UTF-8.
  */
 export type Encodable<T> = [T] extends [Uint8Array] ? T | string : T
 

@@ -50,10 +50,7 @@ export function nameOf({ membership }: Context, peer: PeerId): string {
   return membership.nameOf(peer) ?? membership.addressOf(peer)
 }
 
-/**
- * Watches for live members that speak an incompatible version of a protocol. Calls `listener` when the first one
- * appears, and when the last one is gone.
- */
+/** Calls `listener` when the cluster starts or stops having live members with an incompatible version of a protocol. */
 export function watchIncompatible({ membership }: Context, peers: ProtocolPeers, listener: () => void): void {
   let isMixed = false
   for (const type of ['member-joined', 'member-updated', 'member-gone'] as const)

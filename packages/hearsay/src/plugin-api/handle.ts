@@ -207,8 +207,8 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Subscribes the handle to the node's warnings and to its closing. Do not call this before it is needed: the
-   * subscription keeps the handle from being garbage collected.
+   * Subscribes the handle to the node's warnings and close event. Call it as late as possible, because a subscribed
+   * handle cannot be garbage collected.
    */
   #observe(): void {
     this.#stopObserving ??= this.#context.use(observers).observe(this.#subject, {
@@ -228,7 +228,10 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
   readonly #remove: () => void
   #running = 0
 
-  /** @param register - Registers the function that it is given. Returns a function that unregisters it. */
+  /**
+   * @param register - Called with a request handler. It must register the handler, and return a function that
+   * unregisters it.
+   */
   constructor(
     context: Context,
     { kind, name, signal }: { readonly kind: string; readonly name: string; readonly signal?: AbortSignal | undefined },

@@ -3,7 +3,10 @@ import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io
 import type { PluginContext } from '../node/plugin.ts'
 import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
 
-/** What a node needs to write a file. Its `port` makes the temporary file's name unique among the nodes on one host. */
+/**
+ * The parts of a node that are needed to write a file. `port` goes into temporary file names, so that nodes on one host
+ * do not collide.
+ */
 export interface FileWriter {
   readonly files: FileSystem
   readonly port: number

@@ -6,8 +6,8 @@ import type { BaseNode } from '../node/base-node.ts'
 interface BaseOperation {
   readonly node: BaseNode
   /**
-   * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, set
-   * it in a subscriber to the `start` channel, and hearsay sends it along.
+   * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, your
+   * `start` channel subscriber can set it, and hearsay then sends it to the receiver.
    */
   traceContext?: TraceContext | undefined
   /**
@@ -22,7 +22,7 @@ interface BaseOperation {
 }
 
 /**
- * The objects that hearsay publishes on the tracing channels of `node:diagnostics_channel`, by channel.
+ * Maps each `node:diagnostics_channel` tracing channel to the type of object that hearsay publishes on it.
  *
  * @example
  * import { subscribe } from 'node:diagnostics_channel'

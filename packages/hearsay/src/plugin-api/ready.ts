@@ -40,7 +40,7 @@ export function replicaCheck(context: Pick<Context, 'joined'>, replica: Syncing)
   }
 }
 
-/** Returns findings if a replica is waiting for missing members. */
+/** Returns diagnostic findings if a replica's sync is waiting for suspected or failed members. */
 export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 'missing'>): Finding[] {
   if (missing.length === 0) return []
   const names = escapeForTerminal(missing.slice(0, 10).join(', '))

@@ -29,7 +29,7 @@ export class PublishQueue {
   }
 
   /**
-   * Waits in the queue until `hasRoom()` is true, and calls `send`. Then waits until the protocol has drained.
+   * Waits in the queue until `hasRoom()` is true, and calls `send`. Then waits for `protocol.drained()`.
    * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED`, `ERR_TIMEOUT`, `ERR_BUSY` or `ERR_CLOSED`: nothing was sent.
    */
   async publish<T>(

@@ -5,8 +5,8 @@ const MAX_NESTING = 64
 /** The maximum number of digits in a bigint. Parsing a longer one would block the event loop. */
 const MAX_BIGINT_DIGITS = 1024
 /**
- * Strings of at least this length are encoded with the native UTF-8 encoder, which is faster for long strings although
- * it allocates.
+ * Strings of at least this length use the native UTF-8 encoder. It allocates memory, so it is faster only for long
+ * strings.
  */
 const NATIVE_TEXT_LENGTH = 128
 

@@ -4,8 +4,8 @@ import type { Host } from '../host/host.ts'
 /** How long a loop of awaited calls may run before it yields to the event loop. */
 const TURN_MS = 5
 /**
- * The maximum number of steps per event loop turn. In virtual time, steps take no time, so a time limit alone would
- * never end a turn.
+ * The maximum number of steps per event loop turn. A time limit is not enough, because a simulation's clock stands
+ * still while steps run.
  */
 const MAX_STEPS = 256
 

@@ -103,10 +103,7 @@ export class Coalescer {
     this.#events.end()
   }
 
-  /**
-   * Keeps a user event if it is the latest with its name. Events with the same Lamport time are concurrent, so all of
-   * them are kept.
-   */
+  /** Keeps only the latest user event of each name. Events that tie on Lamport time are all kept. */
   #keepLatest({ at, event }: { readonly at: number; readonly event: UserEventDelivery }): void {
     const known = this.#latest.get(event.name)
     const ltime = known?.[0]?.event.ltime ?? -1

@@ -29,8 +29,8 @@ export interface DefaultPluginOptions
    */
   readonly broadcasts?: boolean | Overrides<RetentionOptions> | undefined
   /**
-   * Whether to quarantine a member when this node keeps rejecting its messages. Pass an object to tune when that
-   * happens. With `false`, only an operator can quarantine a member. Default: `true`.
+   * Whether to quarantine a member when this node keeps rejecting that member's messages. Pass an object to tune when
+   * that happens. With `false`, only an operator can quarantine a member. Default: `true`.
    */
   readonly reputation?: boolean | Overrides<ReputationOptions> | undefined
 }

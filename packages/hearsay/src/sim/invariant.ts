@@ -1,7 +1,7 @@
 /** The kind of an invariant. Violations are identified by kind and name. */
 export type InvariantKind = 'always' | 'never' | 'eventually' | 'sometimes'
 
-/** A property that must be true throughout a run or by its end. `S` is the simulation type. */
+/** A property that must hold during a run, or by the end of the run. `S` is the simulation type. */
 export interface Invariant<S> {
   /** The invariant's name. Keep it stable, because violations are identified by this name. */
   readonly name: string

@@ -5,7 +5,7 @@ interface Globals {
   readonly process?: { getBuiltinModule?(id: 'timers/promises'): { scheduler: { yield(): Promise<void> } } }
 }
 
-/** Node's `scheduler.yield()` is like `setImmediate`, but fake timers do not replace it. */
+/** Node's `scheduler`. Its `yield()` works like `setImmediate`, even while fake timers are installed. */
 const scheduler = (globalThis as Globals).process?.getBuiltinModule?.('timers/promises').scheduler
 
 /** How many macrotasks are scheduled at once. Batching saves turns of the event loop. */

@@ -139,7 +139,7 @@ const PAGE_BYTES = 4096
 
 /** The folder of a durable store. */
 interface StorageFolder {
-  /** The folder's most recently opened storage, which holds its records. */
+  /** The storage that last opened this folder. It holds the folder's records. */
   storage: FolderStorage | undefined
   /** The size of the committed keys and records. */
   bytes: number
@@ -197,7 +197,9 @@ class Volume {
   }
 }
 
-/** A sparse file. It keeps both its current contents and its contents at the last sync. Unchanged pages are shared. */
+/**
+ * A sparse file. It keeps its current contents, and a version as of the last sync. The two share their unchanged pages.
+ */
 class File {
   size = 0
   readonly #id: string
@@ -438,8 +440,8 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   #isClosed = false
 
   /**
-   * Opens the folder with a copy of its committed records. The copy keeps a killed process from changing the records
-   * through its old storage object.
+   * Opens the folder and copies its committed records. A killed process may still write to its old storage object, and
+   * must not affect this one.
    */
   constructor(volume: Volume, folder: StorageFolder, onFailure: (error: Error) => void) {
     super()

@@ -90,8 +90,8 @@ function longTag(key: Uint8Array, message: Uint8Array, length: number): Uint8Arr
 }
 
 /**
- * Creates the cipher for one end of a connection. One end numbers its records with even numbers, and the other with odd
- * numbers. A sender therefore rejects its own record if it is echoed back.
+ * Creates the cipher for one end of a connection. One end uses even record numbers, and the other uses odd ones. Each
+ * end therefore rejects its own records if they are echoed back.
  */
 function recordCipher(key: Uint8Array, isInitiator: boolean): RecordCipher {
   let sent = isInitiator ? 0 : 1
@@ -120,7 +120,7 @@ function counterBytes(value: number): Uint8Array {
   return counterView
 }
 
-/** Computes an authentication tag over `message` from `start` on, and writes it into the last bytes of `message`. */
+/** Writes an authentication tag into the last bytes of `message`. The tag covers the message from offset `start`. */
 function sign(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: number): Uint8Array {
   const end = message.length - TAG_BYTES
   message.set(tagOf(key, aad, message, start, end), end)

@@ -13,13 +13,13 @@ import { VirtualCrypto } from './virtual-crypto.ts'
 import { type Datagram, datagram, type VirtualMachine, type VirtualWorld } from './virtual-machine.ts'
 import { type TcpProcess, VirtualSocket } from './virtual-tcp.ts'
 
-/** A timer that fires more than this many milliseconds late indicates a blocked event loop, as on Node.js. */
+/** If a timer fires more than this many milliseconds late, the event loop counts as blocked. Real nodes do the same. */
 const LAG_THRESHOLD_MS = 50
 /** As in libuv, one turn of the event loop reads at most this many datagrams before it runs timers again. */
 const MAX_INPUTS_PER_TURN = 32
 /**
- * The virtual time that one turn of the event loop takes. It must be above 0, or an endless chain of deferred actions
- * would stop the clock.
+ * The virtual time that one turn of the event loop takes. If it were 0, an endless chain of deferred actions would stop
+ * virtual time.
  */
 const TURN_MS = 0.01
 /** The minimum delay of `setTimeout` on Node.js. */
@@ -68,10 +68,16 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #isBlocked = false
   /** The input that arrived while the process was blocked. */
   readonly #backlog = new Fifo<() => void>()
-  /** The total time for which the process was blocked. `now` excludes this time. */
+  /**
+   * The offset that `now` subtracts from the clock. Blocking the process increases it, and `fastForward()` decreases
+   * it.
+   */
   #skippedMs = 0
   #unreportedMs = 0
-  /** The time skipped by `fastForward()`. It is subtracted from the next lag report, because a skip is not real lag. */
+  /**
+   * The time that `fastForward()` has skipped. The simulator reports a skip as a pause, so this time is subtracted from
+   * the next lag report.
+   */
   #excusedMs = 0
   #peakLagMs = 0
   #lastNow = 0
@@ -126,7 +132,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     this.#env.emit(event)
   }
 
-  /** Releases what the operating system releases when a process ends. */
+  /** Releases the process's resources, as the operating system does on exit. */
   onExit(): void {
     this.#isRunning = false
     this.#wasKilled = !this.#hasStopped

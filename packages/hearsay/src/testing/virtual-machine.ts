@@ -66,7 +66,7 @@ export class VirtualWorld {
   readonly machines: VirtualMachine[] = []
   /** The machines by host name. A machine's host name is the name of its node. */
   readonly hostNames: Map<string, VirtualMachine> = new Map()
-  /** A promise that settles when all work passed to {@link track} has settled. Undefined if no work is pending. */
+  /** Settles when all promises passed to {@link track} have settled. Undefined if none is pending. */
   external: Promise<unknown> | undefined
   readonly #byAddress = new Map<PeerId, VirtualMachine>()
 

@@ -51,8 +51,8 @@ export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []>
    */
   readonly strict?: boolean
   /**
-   * Plugins to install on every node. A node's own `plugins` are installed afterward, and replace network plugins with
-   * the same name. Default: none.
+   * Plugins to install on every node. Each node's own `plugins` are installed afterward. If a name appears in both
+   * lists, the node's own plugin is used. Default: none.
    */
   readonly plugins?: P
 }
@@ -79,14 +79,14 @@ export interface VirtualMachineOptions {
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /**
- * The type of the node that results from restarting or replacing node `N` with options `O`. It has the plugins in `O`,
- * or those of `N` if `O` specifies none.
+ * The type of the node that `restart()` or `replace()` returns for node `N` and options `O`. If `O` lists plugins, the
+ * new node has those. Otherwise it has the same type as `N`.
  */
 export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] }
   ? Extended<Base, P>
   : N
 
-/** The type of a node that has both its network's plugins (from `Base`) and its own plugins `P`. */
+/** A node type with the network's plugins (from `Base`) and the node's own plugins `P`. */
 type Extended<Base, P extends readonly AnyPlugin[]> = HearsayNode extends Base
   ? HearsayNode<P>
   : P extends readonly []
@@ -169,7 +169,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   readonly #plugins: readonly AnyPlugin[]
   #namesUsed = 0
   /**
-   * Errors from protocol bugs and from failed scheduled restarts. A method such as `advance()` throws them to the test.
+   * Errors that no caller is waiting for: protocol bugs and failed scheduled restarts. `advance()` and similar methods
+   * rethrow them.
    */
   readonly #failures: unknown[] = []
 
@@ -248,8 +249,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Creates a node on a new machine. `join` accepts the names of other nodes as well as addresses, and takes effect when
-   * time advances. The default name is `node-1`, `node-2` and so on.
+   * Creates a node on a new machine. The `join` option accepts node names as well as addresses. The node joins when
+   * virtual time next advances. The default names are `node-1`, `node-2` and so on.
    *
    * @throws {HearsayError} For invalid options, like the top-level `createNode()`.
    * @example
@@ -262,10 +263,11 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Creates nodes that already know each other. This is much faster than joining, and takes no virtual time. If one of
-   * these nodes restarts without a `join` option, it uses the first three nodes as its seeds.
+   * Creates nodes that already know each other. This is much faster than joining, and takes no virtual time. After a
+   * restart, such a node rejoins through the first three nodes, unless it has a `join` option.
    *
-   * @param options - The options of all nodes, or a function that returns them for the positions 0, 1, 2 and so on.
+   * @param options - The options of all nodes, or a function that returns each node's options from its index (0, 1, 2
+   *   and so on).
    * @throws {HearsayError} For invalid options, like {@link createNode}.
    * @example
    * const nodes = await net.createCluster(100, (i) => ({ zone: `zone-${i % 3}` }))
@@ -332,10 +334,11 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. The
-   * skipped time counts toward the nodes' clocks and timeouts, unlike in a {@link pause}. When time next advances, each
-   * overdue timer of a node fires once. A probe that was in flight can therefore time out. Your own timers fire on
-   * time.
+   * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. Unlike a
+   * {@link pause}, the skip advances the nodes' clocks and counts toward their timeouts. When time next advances, each
+   * overdue node timer fires once, so a probe that was in flight can time out.
+   *
+   * Timers created with {@link setTimeout} or {@link setInterval} still fire during the skip, at their scheduled times.
    *
    * @throws {RangeError} If `ms` is negative.
    * @example
@@ -688,9 +691,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Schedules faults, such as the results of `randomSchedule()` or `poissonChurn()` from `hearsay/unstable`. A fault
-   * identifies machines by {@link indexOf}, and its times are values of {@link now}. A crashed node restarts as with
-   * {@link restart}; use {@link onNode} to get the new node. The keys of a trigger's `events` are node event types.
+   * Schedules faults, such as those from `randomSchedule()` or `poissonChurn()` in `hearsay/unstable`. Faults identify
+   * machines by {@link indexOf}, and use the same clock as {@link now}. When a fault restarts a node, it acts like
+   * {@link restart}; use {@link onNode} to get the new node. A fault's trigger can wait for node events: use the event
+   * types as keys in `events`.
    *
    * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
    * @throws {RangeError} If a fault is invalid. In that case, no fault is scheduled.

@@ -39,8 +39,8 @@ const MAX_SYN_RETRIES = 6
 const MAX_RETRANSMIT_MS = 120_000
 const MAX_RETRIES = 15
 /**
- * Each packet's sequence number selects its random delay. TCP segments are numbered from this value, so they never
- * share a number with a datagram.
+ * The first sequence number for TCP segments. A packet's number selects its random delay, so segments start high to
+ * avoid the numbers of datagrams.
  */
 const FIRST_ORDINAL = 0x100000
 
@@ -56,10 +56,7 @@ export class VirtualTcp {
   readonly segmentBytes: number
   readonly ordinals: SendOrdinals = new SendOrdinals()
 
-  /**
-   * @param hasBandwidthLimit - If true, segments are small, so that one transfer does not block other traffic.
-   * @param hasBandwidthLimit - Selects small segments, so that a transfer shares the link with other traffic.
-   */
+  /** @param hasBandwidthLimit - If true, segments are small, so that one transfer does not block other traffic. */
   constructor(sim: Simulation, windowBytes: number, hasBandwidthLimit: boolean) {
     this.sim = sim
     this.windowBytes = windowBytes
@@ -93,9 +90,9 @@ export class VirtualSocket implements Socket {
   #rest: Uint8Array | undefined
   readonly #inFlight = new Fifo<{ readonly segment: Segment; readonly sentTick: number; readonly dueMs: number }>()
   #isDelivering = false
-  /** Sent bytes that the peer has not reported as read. */
+  /** The number of bytes that this socket has sent and the peer has not yet reported reading. */
   #unreadBytes = 0
-  /** Read bytes that have not been reported to the peer. */
+  /** The number of bytes that this socket's process has read since the last report to the peer. */
   #readBytes = 0
   readonly #inbox = new Fifo<SocketInput>()
   #sending: 'open' | 'ending' | 'ended' = 'open'

@@ -21,8 +21,8 @@ interface Waiter {
 /** Lets senders wait until congested send queues drain. A queue is congested while it is above its high-water mark. */
 export class Backpressure {
   /**
-   * How often congested peers are checked for progress, in milliseconds. A busy receiver reports its progress equally
-   * often.
+   * How often congested peers are checked for progress, in milliseconds. A busy receiver uses the same interval to
+   * report its progress.
    */
   readonly checkMs: number
   readonly #host: Pick<Host, 'schedule' | 'defer'>
@@ -51,22 +51,22 @@ export class Backpressure {
   }
 
   /**
-   * Forgets a queue whose messages were dropped. Waiting senders resume asynchronously, so that they hear about the
-   * drop first.
+   * Forgets a queue whose messages were dropped. Senders that wait for the queue resume asynchronously, so that the
+   * drop is reported to them first.
    */
   remove(queue: QueueAddress): void {
     if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /**
-   * Counts a peer's reading as progress, unless the peer is already stalled. A stalled peer must deliver messages to
-   * recover.
+   * Records that a peer is reading from its socket. This counts as progress unless the peer is already stalled. A
+   * stalled peer recovers only by passing messages to their handlers.
    */
   onReading(peer: PeerId): void {
     if (!this.#isStalled(peer)) this.reset(peer)
   }
 
-  /** Stops treating a peer as stalled. Called when the peer has delivered messages or is no longer a member. */
+  /** Stops treating a peer as stalled. Called when the peer has handled messages or is no longer a member. */
   reset(peer: PeerId): void {
     this.#silentChecks.delete(peer)
   }

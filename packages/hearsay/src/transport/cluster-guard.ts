@@ -11,8 +11,8 @@ const CODE = 'ERR_FOREIGN_CLUSTER'
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
- * Drops incoming traffic from other clusters, and adds this cluster's name to outgoing messages. Serf and memberlist
- * ignore the name, so members that send no name are accepted. See docs/decisions/0024.
+ * Drops incoming traffic from other clusters, and adds this cluster's name to outgoing messages. Members that send no
+ * cluster name are accepted, because Serf and memberlist agents never send one. See docs/decisions/0024.
  */
 export class ClusterGuard {
   readonly #options: Pick<TransportOptions, 'directory' | 'host'>
@@ -50,8 +50,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns a refusal if a stream message comes from another cluster. Also logs a warning if the peer has refused this
-   * node.
+   * Returns a refusal to send if a stream message comes from another cluster. Logs a warning if the message is itself
+   * such a refusal.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
     const { reason } = message as Partial<Refusal>
@@ -69,8 +69,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns whether one message of a packet may be delivered. Serf drops the cluster name when it forwards a query, so
-   * a member's query needs no cluster name.
+   * Returns whether one message of a packet may be delivered. A query from a known member is accepted without a cluster
+   * name, because Serf agents strip the name when they forward queries.
    */
   #admits(from: PeerId, part: Stamped, isStamped: boolean): boolean {
     const { directory } = this.#options

@@ -20,8 +20,8 @@ import { readResumption, TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
 /** The maximum number of inbound persistent connections. Without UDP, this also caps the cluster size. */
 const MAX_INBOUND = 2048
 /**
- * The limits on inbound connections that are between their handshake and their hello message. Many members may share
- * one host, so the per-host limit is high.
+ * The limits on inbound connections that have finished the handshake but have not sent their hello message yet. The
+ * per-host limit is high, because many members may share one host.
  */
 const HANDSHAKE_LIMITS: SocketLimits = {
   name: 'unfinished handshakes',
@@ -29,11 +29,14 @@ const HANDSHAKE_LIMITS: SocketLimits = {
   maxSocketsPerHost: MAX_INBOUND,
   maxBytes: 0,
 }
-/** How many handshakes are remembered to detect replays. A detected replay costs no key exchange. */
+/** How many handshakes are remembered, so that a replay is rejected before the costly key exchange. */
 const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
-/** Added to the token in a hello message. Instance ids are always smaller, so the receiver can tell the two apart. */
+/**
+ * A hello message starts with either a token or an instance id. This value, which exceeds any instance id, is added to
+ * a token to mark it as one.
+ */
 const TOKEN_MARKER = 2 ** 48
 const ADDRESS_IN_USE = 'another member has this address'
 
@@ -158,7 +161,7 @@ export class ConnectionPool implements SessionPool {
     return connection.socket
   }
 
-  /** Ends the session at the address `peer`, unless the session's peer has not become a member yet. */
+  /** Ends the session at the address `peer`. Does nothing if the node at the other end has not become a member yet. */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.backpressure.reset(peer)
     const session = this.#sessions.get(peer)
@@ -268,7 +271,7 @@ export class ConnectionPool implements SessionPool {
     })
   }
 
-  /** Registers a connection that has no session yet. From now on, the connection counts only against `budget`. */
+  /** Registers a connection that has no session yet. Counts it against `budget` instead of any previous budget. */
   #addPending(connection: Connection, budget: SocketBudget): void {
     this.#removePending(connection)
     const slot = budget.add(connection.remoteHost, (reason) => this.#refuse(connection, reason))

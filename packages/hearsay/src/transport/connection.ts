@@ -65,8 +65,8 @@ export interface Failure extends SocketError {
 }
 
 /**
- * Receives the events of a {@link Connection}. The optional callbacks are not needed until an inbound connection has
- * received the peer's hello.
+ * Receives the events of a {@link Connection}. An inbound connection's listener may omit the optional callbacks until
+ * the peer's hello arrives.
  */
 export interface ConnectionListener {
   /**
@@ -113,7 +113,10 @@ export class Connection implements ResumableListener {
   isWritable = true
   /** Whether the connection has ever been in the state `open`. */
   wasOpen = false
-  /** Whether the handshake has progressed so far that the peer may have sent messages. */
+  /**
+   * Whether this node has accepted the inbound connection by sending its hello. From then on, the peer may send
+   * messages.
+   */
   wasAccepted = false
   partials: PartialMessages | undefined
   /** In strict mode, the signer of the peer's hello. */
@@ -123,8 +126,8 @@ export class Connection implements ResumableListener {
   #handshake: Handshake | undefined
   #cipher: RecordCipher | undefined
   /**
-   * The hash of the handshake. In strict mode, it is signed with the hello, so the hello is valid only on this
-   * connection.
+   * The hash of the handshake. In strict mode, a hello's signature also covers this hash, so the hello is valid only on
+   * this connection.
    */
   #binding = ''
   #cancelDeadline: (() => void) | undefined

@@ -25,8 +25,8 @@ interface Queue extends DeliveryQueue {
 
 /**
  * Queues the messages from datagrams until they are delivered, with one queue per sender. All queues share one memory
- * limit. A queue may grow only while it is smaller than the remaining free space, so one sender cannot take all of it
- * (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+ * limit. A queue may grow only while it is smaller than the remaining free memory, so no sender can fill the memory
+ * alone (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
  */
 export class DatagramQueues {
   readonly #context: TransportContext
@@ -72,7 +72,10 @@ export class DatagramQueues {
   }
 }
 
-/** Returns a message's cost against the byte limit. There is a minimum cost, which also caps the number of messages. */
+/**
+ * Returns how many bytes a message counts against the memory limit. Even a tiny message has a minimum cost, so the
+ * limit also caps the number of messages.
+ */
 function costOf(size: number): number {
   return Math.max(size, MAX_WAITING_BYTES / MAX_WAITING)
 }

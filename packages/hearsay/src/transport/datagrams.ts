@@ -23,8 +23,8 @@ const MAX_HELD = 256
  */
 const WINDOW = 1024
 /**
- * A counter more than this far above the sender's highest counter is an outlier. A few outliers do not move the replay
- * window.
+ * The largest jump in a sender's counter that moves the replay window at once. Counters that jump further are stored
+ * separately, as outliers.
  */
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
@@ -34,7 +34,8 @@ type SenderKey = number | string
 
 /**
  * Rejects replayed datagrams, using a sliding window over each sender's counters. A counter far above the window is
- * stored separately. If it moved the window, the sender's next datagrams would look like replays.
+ * stored separately instead of moving the window. Otherwise, one such counter would make the sender's normal datagrams
+ * look like replays.
  */
 export class ReplayFilter {
   /**
@@ -113,11 +114,14 @@ export class NativeDatagrams {
   readonly #deliver: Deliver
   readonly #replays = new ReplayFilter()
   /**
-   * A separate replay filter for memberlist packets. Non-members can send these packets, and must not evict members
-   * from the filter for envelopes.
+   * The replay filter for memberlist packets, which non-members can also send. It is separate so that non-members
+   * cannot push members out of the filter for envelopes.
    */
   readonly #packetReplays = new ReplayFilter()
-  /** The last counter sent to each recent receiver. Other receivers start above `#sent`, so no counter is reused. */
+  /**
+   * The last datagram counter used for each recent receiver. A receiver without an entry starts above `#sent`, the
+   * total of all datagrams, so it never gets a counter twice.
+   */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
   #held = 0

@@ -5,7 +5,10 @@ import type { Finding } from './ports.ts'
 const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
-/** The error codes that indicate a misconfiguration. A single drop with such a code is reported for `MISMATCH_MS`. */
+/**
+ * The error codes that indicate a misconfiguration. Even one drop with such a code causes a finding, which lasts for
+ * `MISMATCH_MS`.
+ */
 const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
 const MISMATCH_MS = 600_000
 

@@ -10,7 +10,9 @@ export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4, ack: 5 }
 export const MAX_RECORD_BYTES: number = 65_535 - 16
 /** The flow-control window of a queue. The queue starts no new message while this many bytes are in flight. */
 export const WINDOW_BYTES: number = 512 * 1024
-/** Each message counts as this many extra bytes, so that a byte limit also limits the number of messages. */
+/**
+ * The overhead in bytes that is added to each message's size, so that a byte limit also limits the number of messages.
+ */
 export const MESSAGE_COST = 256
 
 /** The traffic classes by priority. */

@@ -61,7 +61,7 @@ export class Keyring implements WireCipher {
     return this.#lastDecryptionKey
   }
 
-  /** A cipher for responding to the last decrypted message, with that message's key. */
+  /** A cipher that encrypts with the key of the last decrypted message. Use it to respond to that message. */
   get responseCipher(): WireCipher {
     const key = this.#lastDecryptionKey
     return key === undefined || key === this.#keys[0] ? this : new Keyring([key], this.#host)

@@ -32,7 +32,10 @@ export class ReceiveBudget {
     return this.#waiting.size > 0
   }
 
-  /** Requests `bytes` of memory for a peer. If `account.granted` stays below `account.needed`, the peer must wait. */
+  /**
+   * Requests `bytes` of memory for a peer. If `account.granted` is still below `account.needed` afterwards, reading
+   * from the peer must pause.
+   */
   request(account: ReceiveAccount, bytes: number): void {
     account.needed = Math.max(0, bytes - ALLOWANCE_BYTES)
     if (account.needed === 0 && account.granted === 0 && !this.#waiting.has(account)) return
@@ -91,7 +94,7 @@ export class SendBudget {
   }
 }
 
-/** Returns the extra bytes that are charged when a message is added to one more queue. */
+/** Returns how much of the send budget it takes to add a message to one more queue. */
 function costOf({ size, queues }: Outgoing): number {
   return MESSAGE_COST + (queues === 0 ? size : 0)
 }

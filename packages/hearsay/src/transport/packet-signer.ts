@@ -17,7 +17,10 @@ export interface PacketSignatures {
 export interface Sender {
   readonly signer: Signer
   readonly channel: Channel
-  /** Whether the message was signed for this node's address. False after NAT or for a replayed message. */
+  /**
+   * Whether the sender signed the message for this node's address. False if NAT changed the address, or if the message
+   * is a replay of one sent to another node.
+   */
   readonly isForThisAddress: boolean
 }
 
@@ -27,7 +30,7 @@ const RECEIVER_BYTES = 8
 const HEADER_BYTES = 3
 /** The maximum size of a signature, including a certificate and the longest possible member name. */
 const MAX_PACKET_SIGNATURE_BYTES = 297
-/** The rate limit for sending envelopes as datagrams. It limits the CPU time spent on signing each datagram. */
+/** The rate limit for sending envelopes as datagrams. Each datagram needs its own signature, which costs CPU time. */
 const DATAGRAMS = { burst: 50, intervalMs: 20 }
 /** A buffer allocator that all nodes in the process share. */
 const slab = new Slab()
@@ -50,9 +53,7 @@ export class PacketSigner {
     this.#ownAddress = this.#hashAddress(network.self)
   }
 
-  /**
-   * The bytes to leave free in a datagram. Another member may forward the contents, and its signature may be longer.
-   */
+  /** The bytes to leave free in a datagram, because a member that forwards the contents may have a longer signature. */
   get reservedBytes(): number {
     return MAX_PACKET_SIGNATURE_BYTES - this.#signatures.signatureBytes
   }

@@ -11,8 +11,8 @@ export const MIN_DATAGRAM_BYTES = 548
 /** The smaller datagram sizes to use when large datagrams are lost. The first fits IPv6's minimum MTU of 1280 bytes. */
 const FALLBACK_BYTES = [1232, MIN_DATAGRAM_BYTES]
 /**
- * A path is assumed to drop large datagrams once this many small pings, but no large pings, are answered. Random loss
- * causes this in fewer than one in a million checks.
+ * How many small pings must be answered, with no large ping answered, to conclude that a path drops large datagrams.
+ * Random loss gives that result in fewer than one in a million checks.
  */
 const CONCLUSIVE_ACKS = 20
 const RETRY_MS = 250

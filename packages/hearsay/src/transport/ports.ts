@@ -65,8 +65,8 @@ export interface Directory {
   /** Returns the name of the live hearsay member at an address. */
   liveNameAt(peer: PeerId): string | undefined
   /**
-   * Returns the address of a live instance, or `undefined` if it is not live. Call it only for authenticated traffic.
-   * If the instance was declared failed, it is notified, so that it can refute the failure.
+   * Returns the address of an instance, or `undefined` if the instance is not live. As a side effect, tells an instance
+   * that was declared failed, so that it can refute the failure. Call this method only for authenticated traffic.
    */
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
@@ -86,7 +86,8 @@ export interface TransportListener {
    */
   onMessage(from: PeerId, message: Message, sender?: Sender): void
   /**
-   * Returns steps that check a large envelope's or a stream message's signatures before `onMessage`. Strict mode only.
+   * Returns steps that check a message's signatures a few at a time, before `onMessage` is called. Used in strict mode,
+   * for large envelopes and for stream messages.
    */
   prepare?(from: PeerId, message: Message): Steps | undefined
   onEvent(event: RuntimeEvent): void

@@ -193,7 +193,7 @@ export class ReceiveQueues implements ReceiveAccount {
     }
   }
 
-  /** Continues delivery after the recipient has held messages back. */
+  /** Resumes delivery after `mayDeliver` has returned false. */
   resume(): void {
     for (const queue of this.#queues.values()) this.#schedule(queue)
   }

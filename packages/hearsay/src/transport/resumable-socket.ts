@@ -89,8 +89,8 @@ export class ResumableSocket implements Socket {
   readonly #isDialer: boolean
   #tcp: Socket | undefined
   /**
-   * The stream's previous TCP socket. It stays open, because the peer may still read it and would take a close as the
-   * end of the stream.
+   * The stream's previous TCP socket. It stays open because the peer may still be reading from it. If it closed, the
+   * peer would think that the stream had ended.
    */
   #previousTcp: Socket | undefined
   /** The listener of the TCP socket that is in use. Events from any other socket are ignored. */
@@ -193,8 +193,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Stops searching for a relay, and reports the TCP socket's earlier error. Called when the peer is directly reachable
-   * again.
+   * Gives up on a stream whose TCP socket has failed, and reports that socket's error. Called when the peer turns out
+   * to be directly reachable, so that a relay would not help.
    */
   fail(): void {
     const error = this.#failure?.error
@@ -203,8 +203,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Continues the stream through a tunnel. The TCP socket stays open until the peer has moved too, because the peer
-   * would otherwise see an error.
+   * Continues the stream through a tunnel. The TCP socket stays open until the peer has also switched, because closing
+   * it earlier would give the peer an error.
    */
   moveTo(route: Route): void {
     this.#epoch = this.#nextEpoch
@@ -406,8 +406,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Switches to `route` and resends all unacknowledged bytes. Sending starts slowly, because congestion may have caused
-   * the stall.
+   * Switches to `route` and resends all unacknowledged bytes. Sending starts slowly, in case the old path stalled
+   * because of congestion.
    */
   #useRoute(route: Route): void {
     for (const chunk of this.#unsent) this.#inFlight.push(chunk)

@@ -27,7 +27,10 @@ const CHECKS_TO_RETURN = 2
 /** How many members are probed in the first round of a search for a relay. Each further round doubles the number. */
 const FIRST_ROUND_PROBES = 4
 const MAX_PROBES_PER_TICK = 32
-/** The timing of probe rounds in a search for a relay: one per tick for `after` rounds, then one every `intervalMs`. */
+/**
+ * The pace of a search for a relay. The first `after` rounds of probes run one tick apart, and later rounds run
+ * `intervalMs` apart.
+ */
 const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 
 const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
@@ -61,7 +64,10 @@ class Search {
   isBroken = false
   round = 0
   nextRoundAt = 0
-  /** The relays of a multi-relay route that was found. Each is probed separately, in case one relay is enough. */
+  /**
+   * If the search has found a route through several relays, those relays. Each is then probed alone, in case one relay
+   * is enough.
+   */
   shortcuts: Route | undefined
 
   constructor(nonce: number) {
@@ -125,8 +131,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Handles a new TCP socket on which a peer moves its connection back to the direct path. Returns the socket's
-   * listener.
+   * Handles an inbound TCP socket that a peer has opened to move a tunneled connection back to the direct path. Returns
+   * the socket's listener.
    */
   resume(tcp: Socket, host: string, resumption: Resumption): SocketListener {
     const socket = this.#sockets.get(resumption.token)
@@ -185,10 +191,7 @@ export class Router implements SocketRouter {
     this.#endSearch(socket)
   }
 
-  /**
-   * Closes an unused TCP socket after a delay. The delay gives the peer time to switch to the path that this node has
-   * chosen.
-   */
+  /** Closes an unused TCP socket after a delay, so that the peer has time to switch to the path that this node uses. */
   #closeLater(tcp: Socket, host: string): void {
     const { unauthenticated } = this.#context
     const slot = unauthenticated.add(host, (reason) => {
@@ -239,8 +242,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Sends a message to the next member on its route. If that hop needs relays itself, adds them to the route instead of
-   * nesting tunnels. Probes are sent as datagrams, so that they open no connections.
+   * Sends a message to the next member on its route. If this node reaches that member only through relays, inserts
+   * those relays into the route. Probes are sent as datagrams, so that they open no connections.
    */
   #forward(message: TunnelMessage, position: number): boolean {
     const relays = this.#listener.routeTo(message.route[position + 1] as PeerId)?.slice(1, -1) ?? []
@@ -304,8 +307,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Sends one round of probes to find a relay. Prefers relays that are already in use. The first round skips the
-   * stalled relay.
+   * Sends one round of probes to find a relay. Prefers members that already relay for this node. The first round skips
+   * the socket's current relay, which has stalled.
    */
   #probe(socket: ResumableSocket, peer: PeerId, search: Search, now: number): void {
     const { nonce, round } = search

@@ -10,12 +10,15 @@ const BUDGET_MS = 4
 const FAST_MS = 0.25
 const FAST_STRIDE = 4
 /**
- * The handler time that each sender gets per turn. A message costs at least 1/64 of it. Otherwise a turn would never
- * end in a simulation, where handlers take no time.
+ * The handler time that each sender gets per turn. Each message counts as at least 1/64 of this time, so that turns
+ * also end in a simulation, where handlers take no time.
  */
 const QUANTUM_MS = 0.25
 const MIN_MESSAGE_MS = QUANTUM_MS / 64
-/** The cap on one measurement of a sender's handler time. A longer time may be due to a process pause. */
+/**
+ * The most handler time that one measurement can count against a sender. A longer measurement may include a pause of
+ * the whole process.
+ */
 const MAX_CHARGE_MS = 50
 /** How often to check whether rate-limited senders have tokens again. */
 const THROTTLE_MS = 10
@@ -62,7 +65,7 @@ export class DeliveryLoop {
     sender.queues.add(queue, queue.trafficClass)
   }
 
-  /** Sets the traffic class of the current queue, overriding the sender's choice. */
+  /** Overrides the traffic class that the sender chose for the queue that is being delivered. */
   classify(trafficClass: number): void {
     if (this.#serving !== undefined && this.#options.storm !== undefined) this.#serving.trafficClass = trafficClass
   }
@@ -153,8 +156,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Yields to the event loop. If datagrams are piling up, delivery then runs only as long as the yield took. This
-   * leaves time to read the UDP socket, so that probes are not lost.
+   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next delivery run lasts only as
+   * long as the yield did. This leaves time to read the UDP socket, so that probes are not lost.
    */
   #yield(): void {
     const { host } = this.#options

@@ -28,7 +28,9 @@ const QUIET_MS = 20
  */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
-/** A receiver that has sent nothing recently reports its progress after reading this many bytes. */
+/**
+ * After reading this many bytes, a receiver reports its progress to the sender, unless it has sent something recently.
+ */
 const PROGRESS_BYTES = 16_384
 
 /** The record that is being assembled. Shared by all nodes in the process. */
@@ -101,7 +103,7 @@ export class Session implements ConnectionListener, Recipient {
   /** Whether the peer sends its memberlist packets over a connection that it dialed, instead of as datagrams. */
   #isFallback = false
   #wasRelayed = false
-  /** Set to force another dial, over `route`, even if there is nothing to send. */
+  /** If set, the session must dial the peer again over `route`, even if there is nothing to send. */
   #nextDial: { readonly route?: Route | undefined } | undefined
   #isFlushScheduled = false
   #flushedAt = Number.NEGATIVE_INFINITY
@@ -112,7 +114,10 @@ export class Session implements ConnectionListener, Recipient {
   /** The ticks since the peer last confirmed that it is reading, or -1 if there is nothing to confirm. */
   #stalledTicks = -1
   #idleTicks = 0
-  /** How many ticks the peer has held receive memory that other peers need, without completing a message. */
+  /**
+   * The number of ticks for which the peer has occupied receive memory without completing a message. Counts only while
+   * other peers wait for memory.
+   */
   #hoardingTicks = 0
   #ticks = 0
 
@@ -499,8 +504,8 @@ export class Session implements ConnectionListener, Recipient {
   }
 
   /**
-   * Answers the peer's dial, or dials the peer if there is something to send. If both nodes dial at once and both have
-   * sent a hello, the lower instance id wins. The losing connection carries no messages.
+   * Accepts the peer's inbound connection, or dials the peer if there is something to send. If both nodes have dialed
+   * and sent a hello, the connection from the lower instance id wins. The other connection carries no messages.
    */
   #connect(): void {
     const { context } = this.#pool

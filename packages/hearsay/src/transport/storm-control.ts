@@ -16,12 +16,12 @@ const WINDOWS = { toStart: 2, toEnd: 4 }
 /** A measurement window counts as overloaded if the node spent this fraction of it handling received messages. */
 const MAX_LOAD = 0.7
 /**
- * The milliseconds per second that the node may spend on incoming packets, excluding queued messages. Beyond that, each
- * sender is limited to an equal share.
+ * The milliseconds per second that the node may spend on incoming packets. Beyond that, each sender is limited to an
+ * equal share. Handling the messages that were queued from these packets does not count.
  */
 const PACKET_MS_PER_SECOND = 500
 /**
- * The most time that one packet can count against its sender. A longer time is due to a process pause or a slow
+ * The most time that one packet can count against its sender. Any excess is blamed on a process pause or a slow
  * listener.
  */
 const MAX_PACKET_MS = 10
@@ -156,7 +156,7 @@ export class StormControl {
     this.#type.messages++
   }
 
-  /** Attributes the following handler time to the message type `tag`. */
+  /** Counts the handler time from now on toward the message type `tag`. */
   resume(tag: number): void {
     this.#type = this.#usageOf(tag)
   }

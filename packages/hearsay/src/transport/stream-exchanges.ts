@@ -17,8 +17,8 @@ import { CLASSES } from './frames.ts'
  */
 const ANSWERING_LIMITS: SocketLimits = { ...UNAUTHENTICATED_LIMITS, name: 'unread responses', maxSockets: 1024 }
 /**
- * The limits on outbound streams. Discovery may return an untrusted host, and its response is buffered in full before
- * it is authenticated.
+ * The limits on outbound streams. They are needed because discovery may return an untrusted host, and a response is
+ * buffered in full before it can be authenticated.
  */
 const DIAL_LIMITS: SocketLimits = {
   ...UNAUTHENTICATED_LIMITS,

@@ -92,8 +92,8 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 ])
 
 /**
- * In strict mode, signature checks are spread over time if an envelope exceeds `bytes`, or a packet exceeds `parts`
- * messages.
+ * In strict mode, the limits on how much is verified at once. Signature checks are spread over time for an envelope
+ * larger than `bytes`, or a packet with more than `parts` messages.
  */
 const MAX_AT_ONCE = { bytes: 4096, parts: 32 }
 
@@ -398,8 +398,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a packet, split into several if it is too large for the path. A single oversized message uses the peer's
-   * connection instead, if there is one.
+   * Sends a packet, split into several if it is too large for the path. If one message alone is too large, it is sent
+   * over the peer's connection, if there is one.
    */
   #sendPacket(to: PeerId, message: Message): void {
     const { paddedBytes } = message as Ping
@@ -471,8 +471,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether a message declares this node suspect or dead. A restarted node accepts such messages to its
-   * previous instance, so that it can refute them.
+   * Returns whether a message declares this node suspect or dead. A restarted node accepts such a message even if it
+   * was addressed to the previous instance, so that the node can refute it.
    */
   #accusesThisNode(part: Message): boolean {
     const content = part.tag === SWIM_TAGS.userData ? detachSignature((part as UserData).payload)?.content : undefined
@@ -574,8 +574,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether `signer` is the member at `from`, and the message speaks only for `signer`. `from` alone can be
-   * forged.
+   * Returns whether `signer` is the member at `from`, and the message makes no claims on behalf of other members. The
+   * address `from` is not enough, because it can be forged.
    */
   #speaksForItself(signer: Signer, from: PeerId, { protocol, message }: Envelope): boolean {
     const { directory } = this.#context
@@ -633,8 +633,8 @@ function isRepeatable(message: Message): boolean {
 }
 
 /**
- * Returns a message's tag. For a signed message, returns the tag of the message inside. A signed query response gets
- * the tag of a query.
+ * Returns a message's tag. For a signed message, returns the tag of the message inside. Signed query responses count as
+ * queries.
  */
 function tagOf(message: Message): number {
   if (message.tag !== SWIM_TAGS.userData) return message.tag

@@ -33,7 +33,10 @@ export interface Segment {
   readonly route: Route
   /** The connection's random id. */
   readonly token: number
-  /** A sequence number that increases with every route change. Both ends use the route with the highest number. */
+  /**
+   * The sequence number of this segment's route. It increases with every route change, and both ends use the route with
+   * the highest number.
+   */
   readonly epoch: number
   readonly offset: number
   /**

@@ -1,7 +1,7 @@
 import type { EvaluatedClaim } from './evaluate-claims.ts'
 import type { Provenance } from './experiment.ts'
 
-/** A group of claims with similar provenance, with the title and explanation that a report shows for it. */
+/** A section of a report: claims with similar provenance, plus a title and an explanation. */
 export interface ClaimGroup {
   readonly title: string
   readonly explanation: string

@@ -5,8 +5,8 @@ import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 
 /**
- * A function that runs one experiment once, in this thread or another. It reports a progress of 0 when the experiment
- * starts. Callers may call it concurrently; the function itself limits how many experiments run at once.
+ * Runs one experiment once, in this thread or a worker thread. It reports a progress of 0 when the experiment starts.
+ * It is safe to call concurrently, because it limits how many experiments run at once.
  */
 export type ExperimentRunner = (experiment: Experiment, context: RunContext) => Promise<Measurements>
 
@@ -14,7 +14,8 @@ export type ExperimentRunner = (experiment: Experiment, context: RunContext) => 
 export interface RunExperimentsOptions {
   readonly seed: number
   /**
-   * The fraction of each experiment's full size to run, above 0 and at most 1. Claims are expected to pass only at 1.
+   * Scales each experiment down to this fraction of its full size, above 0 and at most 1. Claims may fail at any scale
+   * below 1.
    */
   readonly scale: number
   /** How many times each experiment is repeated, each time with a different seed. */

@@ -33,7 +33,7 @@ export function addAccrual(
   return heartbeats
 }
 
-/** Lists the other live members. `nameOf` knows only the peers from the latest read of `neighbors`. */
+/** Lists the other live members. Read `neighbors` before calling `nameOf`, because that read refreshes the names. */
 function liveMembers(membership: Membership): MemberSource['peers'] {
   const names = new Map<PeerId, string>()
   return {

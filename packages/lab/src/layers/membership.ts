@@ -30,7 +30,10 @@ export interface SwimSetup {
   readonly accrual?: Partial<AccrualOptions> | undefined
   /** The protocol versions to advertise. Default: Serf's. */
   readonly versions?: Versions
-  /** Returns the wall-clock time. Setting it turns on hearsay's tolerance of process pauses, which memberlist lacks. */
+  /**
+   * Returns the wall-clock time. If this option is set, the node tolerates process pauses, as hearsay does and
+   * memberlist does not.
+   */
   readonly wallClock?: () => number
 }
 

@@ -16,7 +16,7 @@ const envelope = v.object({
 /** The fields that a message must have so that it can be answered. */
 const replyable = v.object({ src: identity, dest: v.nullish(identity), body: v.object({ msg_id: messageId }) })
 
-/** A message body: its type, its id if a reply is expected, and the fields specific to the type. */
+/** A message body. It has a type, the fields of that type, and an id if the sender expects a reply. */
 export interface Body {
   readonly type: string
   readonly msg_id?: number
@@ -31,7 +31,7 @@ export interface Envelope {
   readonly body: Body
 }
 
-/** A line that is not a valid message. It includes the address for an error reply, if known. */
+/** A line that is not a valid message. It says where to send the error reply, if the sender is known. */
 export interface MalformedLine {
   readonly reason: string
   readonly replyTo?: { readonly src: string; readonly dest: string | undefined; readonly msgId: number }

@@ -14,8 +14,9 @@ import { type NodeOptions, nodeOptions } from './options.ts'
 import { UpdateLayer, type UpdateListener } from './update-layer.ts'
 
 /**
- * Repair settings for Maelstrom. Retention is long, because partitions can last minutes. Digests are rare, because an
- * intact star overlay loses no messages. Requests are delayed, because a missing message is often still in flight.
+ * Repair settings for Maelstrom. Retention is long, because partitions can last minutes. Digests are infrequent,
+ * because the star overlay loses no messages while it is intact. Requests are delayed, because a missing message is
+ * often still in flight.
  */
 const REPAIR: Partial<RepairOptions> = {
   exchangeIntervalMs: 3000,

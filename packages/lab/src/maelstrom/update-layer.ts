@@ -4,8 +4,8 @@ import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'
 
 /**
- * The rate limit for publishing, in messages. Repair can recover only the latest 4096 messages. At ten per second, that
- * covers a six-minute partition.
+ * The rate limit for publishing: `BURST` messages at once, and then `PER_SECOND`. Repair can recover only the latest
+ * 4096 messages. At this rate, 4096 messages last through a six-minute partition.
  */
 const BURST = 50
 const PER_SECOND = 10

@@ -4,7 +4,7 @@ import type { Arrival, Spread } from './spread.ts'
 
 /** The seconds that a time series shows. */
 const WINDOW_SECONDS = 120
-/** The number of population model runs. Their median is plotted as the theoretical curve. */
+/** How many times the population model is run. The median of the runs is plotted as the theoretical curve. */
 const MODEL_RUNS = 15
 const MAX_ROUNDS = 60
 
@@ -66,7 +66,7 @@ interface SpreadAxis {
   readonly step?: number
   /** The expected number of informed nodes at each position on the x axis. */
   readonly theory: readonly number[]
-  /** The current position on the x axis. There are no measurements beyond it. */
+  /** How far along the x axis the run has progressed. Later positions have no measurements yet. */
   readonly current: number
   positionOf(arrival: Arrival): number
 }

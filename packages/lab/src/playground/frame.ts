@@ -79,9 +79,9 @@ export interface Frame {
   /** Indexes into {@link NODE_STATES}. */
   readonly states: Uint8Array
   /**
-   * Each node's state as other nodes see it, as indexes into {@link OPINIONS}. If an observer is selected, only its
-   * view counts. Otherwise, `failed` and `left` need a majority of the running nodes, and `quarantined` and `suspect`
-   * need one node.
+   * Each node's state as other nodes see it, as indexes into {@link OPINIONS}. If an observer is selected, these are
+   * the observer's opinions. Otherwise, a node is `failed` or `left` if a majority of the running nodes say so. It is
+   * `quarantined` or `suspect` if any one of them says so.
    */
   readonly opinions: Uint8Array
   /** Indexes into {@link HOLDINGS}. */

@@ -17,8 +17,8 @@ import type { Edge, Model, ModelView, Scene } from './scene.ts'
 type Settings = { readonly degree: number; readonly scoring: boolean }
 
 /**
- * The topic's score settings. Only invalid messages count, because the playground has too little traffic to score
- * deliveries.
+ * The topic's peer score settings. Only invalid messages affect a score. The playground has too little traffic to score
+ * peers by their deliveries.
  */
 const SCORES = topicScoreOptions({
   timeInMeshWeight: 0,

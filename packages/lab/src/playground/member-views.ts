@@ -21,7 +21,10 @@ const [UNKNOWN, ALIVE, SUSPECT, FAILED, LEFT, QUARANTINED] = [0, 1, 2, 3, 4, 5]
 const STEP_MS = 250
 const MAX_STEPS = 480
 
-/** A member's crash, and how many milliseconds each observer took to suspect the member and to declare it failed. */
+/**
+ * A member's crash, with each observer's detection times: the milliseconds until suspicion, and until the member was
+ * declared failed.
+ */
 interface Detection {
   readonly member: number
   readonly at: number

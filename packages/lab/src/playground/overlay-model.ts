@@ -11,7 +11,7 @@ import type { Edge, ModelView, Scene } from './scene.ts'
 /** The number of messages shown in the cost chart. */
 const MAX_COSTS = 40
 
-/** An `Env` that drops forwarded payloads while its node has the `withhold` lie. */
+/** An `Env` that forwards no payloads while its node is set to misbehave with `withhold`. */
 export class WithholdingEnv extends WrappedEnv {
   readonly #scene: Scene
 
@@ -83,7 +83,8 @@ export abstract class OverlayModel<L> extends LayerModel<L> {
   protected abstract linksOf(node: number, isObserver: boolean): Edge[]
 
   /**
-   * Sends `peers` an event about their connection to `node`. The event arrives before any packet that `node` sends now.
+   * Tells `peers` about a change in their connection to `node`. The event arrives ahead of any packet that `node` sends
+   * from now on.
    */
   protected notify(node: number, peers: readonly number[], event: LayerEvent): void {
     const { sim, scene } = this

@@ -68,8 +68,8 @@ export class Playground {
   }
 
   /**
-   * Advances to the next log entry, hop of the latest message, or round, whichever comes first. With rumors, it always
-   * advances to the next round.
+   * Advances until the log gets a new entry, the latest message makes another hop, or the round ends. The `rumor`
+   * protocol always advances to the end of the round.
    */
   step(): Promise<void> {
     return this.#enqueue(() => {

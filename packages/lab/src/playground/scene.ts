@@ -34,7 +34,10 @@ export interface Model {
   send?(node: number, payload: Uint8Array): void
   /** Called for each packet that is sent. `dueAt` is the packet's arrival time, or `Infinity` if the packet is lost. */
   onSend?(from: number, to: number, content: PacketContent, dueAt: number): void
-  /** Makes a node send a false accusation. Called every half second for each node whose lie is `accuse`. */
+  /**
+   * Makes a node send a false accusation. Called every half second for each node that is set to misbehave with
+   * `accuse`.
+   */
   accuse?(node: number): void
   /** Called every second, to record time series. */
   sample?(): void
@@ -87,7 +90,7 @@ export class Scene {
     return this.sim?.nodes[node]?.state === 'up' && !this.left.has(node)
   }
 
-  /** Draws another running node from the run's random stream. */
+  /** Picks a running node other than `node`, using the run's seeded random generator. */
   randomOther(node: number): number | undefined {
     const others = this.running.filter((other) => other !== node)
     return others.length === 0 ? undefined : others[randomInt(() => this.sim?.workload.next() ?? 0, others.length)]

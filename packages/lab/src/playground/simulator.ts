@@ -36,8 +36,8 @@ const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
 /**
  * Applies a run's actions to a model. It can only move forward in time.
  *
- * Each action is applied after all events and promise callbacks of its millisecond. This makes a replay give the same
- * result as the interactive run, however `advance()` is called.
+ * Each action is applied after all events and promise callbacks of its millisecond. A replay therefore gives the same
+ * result as the interactive run, no matter how the time is split into `advance()` calls.
  */
 export class Simulator {
   readonly scene: Scene

@@ -27,11 +27,11 @@ const MAX_NODES = 0x40000000
 const BLOCK_WORDS = 4096
 const BLOCK_NODES = BLOCK_WORDS * 32
 /**
- * If a round reaches a node with at least this probability, all nodes are sampled. Below it, the reached nodes are
- * picked one by one.
+ * The probability of reaching a node at which the sampling method changes. At or above this value, a round samples all
+ * nodes at once. Below it, a round picks the reached nodes one by one.
  */
 const DENSE = 1 / 8
-/** The maximum number of fractional bits of a double in [1/32, 1). */
+/** The number of binary digits after the point that a double in [1/32, 1) can have. */
 const DIGITS = 58
 const STREAM = 0x626c6f63
 
@@ -51,8 +51,8 @@ interface Round {
 
 interface Dense {
   /**
-   * The Poisson distribution of pushes per node. Its mean is set low, because a sample with too many pushes must be
-   * redrawn.
+   * The Poisson distribution of pushes per node. Its mean is deliberately a little low, because a sample that exceeds
+   * the real number of pushes must be redrawn.
    */
   readonly pushes: PoissonLoad
   /** The probability that a node gets a response or a push. */
@@ -168,7 +168,7 @@ class BlockRun {
     }
   }
 
-  /** Samples the total number of responses to `pulled` callers. Each caller is known to get at least one. */
+  /** Samples the total number of responses that `pulled` callers get, given that each caller gets at least one. */
   #responsesTo(pulled: number, answer: number): number {
     const { fanout } = this.#options
     let responses = pulled

@@ -32,7 +32,7 @@ class CountChain {
   readonly #record: SpreadRecorder
   readonly #random: () => number
   #informed: number
-  /** The number of active nodes for each counter value. */
+  /** The active nodes, counted by the value of their stop counter. The index is the counter value. */
   #activeByCounter: number[]
 
   constructor(options: ResolvedSpreadOptions) {

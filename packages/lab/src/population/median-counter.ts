@@ -12,8 +12,8 @@ import type { StopPolicy } from './population.ts'
 export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number
   /**
-   * Each node's state. 0 is uninformed, 1 to ctrMax are the B states, and `SILENT` is D. Any other value counts the
-   * rounds in state C.
+   * Each node's state. 0 is uninformed, 1 to ctrMax are the B states, and `SILENT` is D. All other values mean state C,
+   * and encode the rounds spent in it.
    */
   readonly #state: Uint8Array
   /** Each node's tally for this round: +1 for each peer in the same or a later state, and -1 for any other peer. */

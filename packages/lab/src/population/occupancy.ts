@@ -4,9 +4,9 @@ import { binomial } from './binomial.ts'
 /**
  * Samples exactly how many distinct bins are hit when `balls` balls are thrown uniformly into `bins` bins.
  *
- * It gives each bin a Poisson number of balls, aiming for a total slightly below `balls`. This is equivalent to
- * throwing that total. If the total exceeds `balls`, it samples again. It then repeats these steps for the remaining
- * balls and the empty bins.
+ * Each step gives every empty bin a Poisson number of balls, which is equivalent to throwing their total uniformly. The
+ * step aims for slightly fewer balls than remain, and is redrawn if it uses too many. Steps repeat until few balls
+ * remain, and those are thrown one by one.
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @example
@@ -28,8 +28,8 @@ export function distinctHits(random: () => number, balls: number, bins: number):
 /** Up to this many balls are thrown individually. */
 const FEW = 24
 /**
- * The maximum mean number of balls per bin in one step. This load already fills every bin, and a much higher one would
- * make e^-load underflow.
+ * The maximum mean number of balls per bin in one step. A mean of 100 already fills every bin, and a much higher mean
+ * would make e^-mean underflow.
  */
 const MAX_LOAD = 100
 
@@ -48,7 +48,7 @@ function poissonHits(random: () => number, balls: number, bins: number): [hit: n
   }
 }
 
-/** Returns a Poisson mean whose samples rarely exceed `balls`. */
+/** Returns a mean for a Poisson distribution, low enough that samples rarely exceed `balls`. */
 export function safePoissonMean(balls: number): number {
   return Math.max(0.5 * balls, balls - 4 * Math.sqrt(balls))
 }

@@ -15,8 +15,8 @@ export interface SeedJoinOptions {
 }
 
 /**
- * Periodically joins every seed that is not a live member, so that separate clusters merge. The simulator uses it in
- * place of a real node's rejoin logic.
+ * Periodically joins each seed that this node does not list as a live member, so that separate clusters merge. The
+ * simulator uses this layer in place of a real node's rejoin logic.
  */
 export class SeedJoiner implements Layer {
   readonly #env: Env

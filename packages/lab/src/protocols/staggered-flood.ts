@@ -23,8 +23,8 @@ export const FLOOD_PROTOCOL: Protocol<FloodMessage, FloodEvent> = defineProtocol
 })
 
 /**
- * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node sends each new payload to every neighbor that
- * has not sent it that payload. The layer keeps all payloads forever, so use it only in simulations.
+ * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node forwards each new payload to its neighbors,
+ * except those that the payload came from. The layer keeps all payloads forever, so use it only in simulations.
  */
 export class StaggeredFlood implements Layer<FloodMessage> {
   readonly #env: Env<FloodMessage, FloodEvent>

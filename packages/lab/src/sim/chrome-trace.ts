@@ -86,8 +86,8 @@ class ChromeWriter {
   }
 
   /**
-   * Updates a node's state without exporting the trace entry. A node that crashed before the exported time range must
-   * still appear as down.
+   * Records a node's state change without exporting the trace entry. This lets a node that crashed before the exported
+   * time range still appear as down.
    */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]

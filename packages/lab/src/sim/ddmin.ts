@@ -1,13 +1,13 @@
 /** A sublist that still fails. */
 export interface MinimizedList<T> {
   readonly items: readonly T[]
-  /** Whether every item is known to be necessary. False if the search was stopped early. */
+  /** Whether removing any single item is known to make the failure disappear. False if the search was stopped early. */
   readonly isMinimal: boolean
 }
 
 /**
- * Tests whether a sublist fails. The generator yields runs for the caller to execute, and returns undefined to stop the
- * search.
+ * Tests whether a sublist fails. The generator yields each test run to its caller, which executes the run. A return
+ * value of undefined stops the search.
  */
 type Test<T, Step, Result> = (part: readonly T[]) => Generator<Step, boolean | undefined, Result>
 

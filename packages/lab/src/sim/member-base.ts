@@ -4,8 +4,8 @@ import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 /**
  * The initial member list that all nodes of a simulated cluster share, with every member alive.
  *
- * Each member has a row in this list. Each node stores its changes to the rows in its own typed arrays. A slot is an
- * index into those arrays, and is the same on all nodes. A row gets its slot when any node first changes the row.
+ * Each member has a row in this list. A node that changes a row stores the change in its own typed arrays. The row's
+ * index in those arrays is called its slot. The slot is assigned at the row's first change, and all nodes share it.
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
@@ -18,7 +18,10 @@ export class MemberBase {
   readonly #slotRows: Row[] = []
   /** Caches member views by slot and state, so that nodes can share them. */
   readonly #lastViews: (MemberView | undefined)[] = []
-  /** The number of each update, by message object. All simulated receivers get the same object. */
+  /**
+   * The number assigned to each membership update. The message object is the key, because all simulated receivers share
+   * it.
+   */
   readonly #updateNumbers = new WeakMap<Message, number>()
   #updateCount = 0
 
@@ -99,7 +102,7 @@ export class MemberBase {
     return view
   }
 
-  /** Returns an update's number, assigned in order of first appearance. */
+  /** Returns the number that identifies a membership update. Updates are numbered in order of first appearance. */
   updateNumber(update: Message): number {
     let number = this.#updateNumbers.get(update)
     if (number === undefined) this.#updateNumbers.set(update, (number = this.#updateCount++))

@@ -12,7 +12,7 @@ export class RowChanges {
     return this.#codes.length
   }
 
-  /** Returns the table's state code for a slot, or 0 if the row is unchanged. */
+  /** Returns the code of the member state in a slot, or 0 if the member is unchanged. */
   code(slot: number): number {
     return this.#has(slot) ? (this.#codes[slot] as number) : 0
   }

@@ -336,8 +336,8 @@ export class SharedMemberTable implements Members {
 }
 
 /**
- * The member state for each state code. Code 0 means unchanged. The second `suspect` is `SETTLED`: a suspicion that
- * further suspect messages cannot change.
+ * The member state for each state code. Code 0 means unchanged. `suspect` appears twice: the second code, `SETTLED`,
+ * means that further suspect messages have no effect.
  */
 const STATES: readonly (MemberState | undefined)[] = [undefined, 'alive', 'suspect', 'suspect', 'dead', 'left']
 const UNCHANGED = 0

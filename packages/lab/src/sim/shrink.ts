@@ -23,7 +23,7 @@ function simplerFaults(fault: Fault): Fault[] {
     : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** Shrinking replaces an endless repetition with repetition counts below this limit. */
+/** An endlessly repeating fault is shrunk by trying finite repetition counts below this limit. */
 const MAX_TIMES = 1024
 
 function lessFrequent(every: Repetition): Repetition[] {
@@ -33,7 +33,7 @@ function lessFrequent(every: Repetition): Repetition[] {
   return jitterMs === undefined ? repetitions : [...repetitions, onTime]
 }
 
-/** Restricts a fault to the nodes below `count`. Returns undefined if it then affects no node. */
+/** Restricts a fault to the nodes with an index below `count`. Returns undefined if the fault then affects no node. */
 export function withoutNodesFrom(fault: Fault, count: number): Fault | undefined {
   const exists = (node: number): boolean => node < count
   if ('groups' in fault) {

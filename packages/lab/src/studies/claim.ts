@@ -1,8 +1,8 @@
 import type { StudyClaim } from './study.ts'
 
 /**
- * Returns a claim about the measurement `id`. For an `unsourced` claim, `text` is appended to "The notes claim, without
- * a source, ".
+ * Creates a claim about the measurement `id`. An `unsourced` claim gets the prefix "The notes claim, without a source,
+ * " before its `text`.
  */
 export function claim(
   provenance: StudyClaim['provenance'],

@@ -186,7 +186,10 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
   )
 }
 
-/** Marks a claim as informative (unable to fail) if its accepted range was not meant for this run's parameters. */
+/**
+ * Makes a claim informative, so that it cannot fail, if its accepted range was chosen for different parameters than
+ * this run's.
+ */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
   const isFromNotes = claim.provenance === 'unsourced'
   if (claim.provenance === 'guarantee' || isDefault || (isFromNotes && isFull)) return claim

@@ -48,7 +48,7 @@ export interface StudyContext<P extends string = string> {
   withNetwork<T>(this: void, model: NetworkModel, scenario: (net: StudyNetwork) => Promise<T>): Promise<T>
 }
 
-/** A statement that a study checks. If a run has non-default parameters, only guarantees can pass or fail. */
+/** A statement that a study checks. With non-default parameters, a claim is only reported, unless it is a guarantee. */
 export interface StudyClaim extends Claim {
   /** What a run needs in order to take this measurement: virtual time or real data. Unset if every run takes it. */
   readonly needs?: 'simulation' | 'real data'
@@ -67,7 +67,9 @@ export interface StudyResult {
   readonly figures: readonly Figure[]
 }
 
-/** A production system modelled as an application of hearsay, and the question that it answers by measurement. */
+/**
+ * A case study. It models a production system on hearsay, and answers one question about that system by measurement.
+ */
 export interface Study<P extends string = string> {
   /** The study's name, which is also the name of its folder. */
   readonly name: string

@@ -7,14 +7,14 @@ import { MemberLink } from './screens/member-parts.tsx'
 import { WriteButton } from './write-button.tsx'
 
 /**
- * The route for the latest doctor result. The agent shares one result among all tabs, so polling puts no load on the
- * cluster.
+ * The route for the latest `hearsay doctor` result. The agent serves the same result to all tabs, so polling puts no
+ * load on the cluster.
  */
 export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
 
 /** The tone of each verdict, worst verdict first. */
 const TONES: Readonly<Record<Verdict, Tone>> = { failed: 'bad', warning: 'warn', ok: 'ok', unknown: 'muted' }
-/** The checks that deserve a banner, because no other panel shows their problem. */
+/** The checks whose failure is shown as a banner, because it would not be visible in any other panel. */
 const BANNERS: Readonly<Record<string, string>> = {
   keys: 'The members’ encryption keys differ.',
   clocks: 'The members’ clocks differ.',

@@ -8,7 +8,7 @@ import { token } from './token.ts'
 /** The observing node's view of the cluster. `name` and `address` are those of the observing node. */
 export interface Cluster
   extends Pick<FeedResponse, 'name' | 'address' | 'version' | 'uptimeMs' | 'partition' | 'counts' | 'hasMore'> {
-  /** Sorted by name. The array keeps its identity until a member changes. */
+  /** The members, sorted by name. The same array object is reused until a member changes. */
   readonly members: readonly Member[]
   /** The latest changes of status, newest first. */
   readonly transitions: readonly MemberTransition[]

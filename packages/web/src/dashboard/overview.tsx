@@ -102,7 +102,7 @@ function toEntry({ sequence, at, type, name }: MemberTransition) {
   return { key: sequence, time: timeOfDay(at), tone, text: [member, ` ${text}`] }
 }
 
-/** The number of polls over which traffic rates are averaged, because gossip comes in bursts. */
+/** The number of polls over which traffic rates are averaged. Gossip comes in bursts, so a single poll is noisy. */
 const RATE_SAMPLES = 3
 
 function Traffic(props: { title: string; unit: string; counter: 'bytes' | 'packets'; samples: Cluster['traffic'] }) {

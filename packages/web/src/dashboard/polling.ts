@@ -13,9 +13,9 @@ document.addEventListener('visibilitychange', () => {
 const BYTES_PER_SECOND = 100_000
 const BURST_BYTES = 1_000_000
 
-/** A token bucket that limits the bytes that polls receive. A large response delays the next request. */
+/** A token bucket that limits the download rate of polling. A large response delays the next request. */
 export class ByteBudget {
-  /** The time at which the budget will have covered all bytes received so far. */
+  /** When all bytes received so far would have finished downloading at `BYTES_PER_SECOND`. */
   #paidAt = 0
 
   readonly spend = (bytes: number): void => {

@@ -9,8 +9,8 @@ const SESSION = '/v1/hearsay/session'
 export const signInError = signal<ApiError | undefined>(undefined)
 
 /**
- * Exchanges the agent's token for a session token. Never store the agent's token, which may be permanent. If another
- * program later takes over the agent's port, the page would send it the stored token.
+ * Exchanges the agent's token for a session token. Never store the agent's token, which may be permanent: the page
+ * could later send it to another program that has taken over the agent's port.
  */
 export async function signIn(agentToken: string): Promise<void> {
   try {

@@ -21,7 +21,10 @@ export type Request = (Task & Viewpoint) | { readonly kind: 'cancel' }
 export interface Result {
   readonly kind: 'result'
   readonly frame: Frame
-  /** The status of each node as seen by each node, row by row. Present only if requested. */
+  /**
+   * A node-by-node matrix, stored row by row, of how each node sees each other node's status. Present only if
+   * requested.
+   */
   readonly matrix: Uint8Array | undefined
   /** The run, if an action has changed it. */
   readonly run?: Run

@@ -81,8 +81,8 @@ export function sideName(group: number): string {
 }
 
 /**
- * Converts a frame for the topology view, and adds the picture's legend entries to `used`. If `observer` is given, the
- * picture shows only that node's view of the cluster.
+ * Converts a frame into the data for the topology view. Adds each legend entry that it needs to `used`. If `observer`
+ * is given, shows the cluster as that node sees it.
  */
 export function toPicture(frame: Frame, observer: number | undefined, used: Set<Look>) {
   const use = (look: Look): Look => (used.add(look), look)

@@ -4,7 +4,7 @@ import { DEFAULT_RUN } from './examples.ts'
 import type { Result, Task } from './messages.ts'
 import { WorkerClient } from './worker-client.ts'
 
-/** The most lag that the simulation tries to catch up on, in real milliseconds. */
+/** How far the simulation may fall behind and still try to catch up, in real milliseconds. */
 const MAX_BACKLOG_MS = 500
 /** The real time over which the speed is measured. */
 const WINDOW_MS = 2000
@@ -57,7 +57,10 @@ export const run = signal<Run>(DEFAULT_RUN)
 export const frame = signal<Frame | undefined>(undefined)
 /** The same as {@link frame}, but updated only a few times per second during playback. Use it for text and charts. */
 export const snapshot = signal<Frame | undefined>(undefined)
-/** The status of each node as seen by each node, row by row. Filled only while {@link wantsMatrix} is set. */
+/**
+ * A node-by-node matrix, stored row by row, of how each node sees each other node's status. Filled only while {@link
+ * wantsMatrix} is set.
+ */
 export const matrix = signal<Uint8Array | undefined>(undefined)
 /** Set it to keep {@link matrix} up to date. */
 export const wantsMatrix = signal(false)
@@ -75,7 +78,7 @@ export const observer = signal<number | undefined>(undefined)
 export const furthestMs = signal(0)
 /** The start-up or seek in progress. `done` is from 0 to 1, if it is known. */
 export const work = signal<{ readonly task: Task; readonly done?: number } | undefined>(undefined)
-/** The reason why the simulation has ended. Only {@link load} starts another. */
+/** Why the simulation has failed. After a failure, only {@link load} starts a new simulation. */
 export const failure = signal<string | undefined>(undefined)
 /** A message about a link or an action that was rejected. */
 export const notice = signal<string | undefined>(undefined)
@@ -130,7 +133,7 @@ export function act(command: Command): Promise<void> {
   return perform({ kind: 'act', command })
 }
 
-/** Selects a node. If an observer's view is shown, the selected node also becomes the observer. */
+/** Selects a node. If the cluster is shown as one node sees it, switches to the selected node's view. */
 export function select(node: number): void {
   selected.value = node
   if (observer.peek() !== undefined) observer.value = node

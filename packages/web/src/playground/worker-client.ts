@@ -35,8 +35,8 @@ export class WorkerClient {
   }
 
   /**
-   * Queues a task, and resolves when it has ended for any reason. A new seek replaces a queued seek that has not
-   * started.
+   * Queues a task, and resolves when it has ended for any reason. A seek that directly follows another seek cancels the
+   * earlier ones.
    */
   perform(task: Task): Promise<void> {
     if (this.#isClosed) return Promise.resolve()

@@ -74,7 +74,7 @@ function place(nodes: readonly number[], box: Box, x: Float32Array, y: Float32Ar
   return isCircle ? Math.min(onCircle, box.width) : Math.sqrt((Math.PI * radiusX * radiusY) / nodes.length) * 0.85
 }
 
-/** How far a line may bend, as a fraction of its length. */
+/** The bends to try for a line, as fractions of its length. */
 const BENDS = [0, 0.05, -0.05, 0.1, -0.1, 0.15, -0.15, 0.2, -0.2]
 const MAX_BENT_NODES = 24
 

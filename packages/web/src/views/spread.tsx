@@ -42,7 +42,7 @@ const HOPS: readonly { readonly label: string; readonly tone: Tone }[] = [
   { label: 'Repaired, or hop unknown', tone: 'warn' },
 ]
 
-/** Shows how one message spread: its figures, its tree with a replay, its coverage over time, and a table. */
+/** Shows how one message spread: summary numbers, a tree that can be replayed, the coverage over time, and a table. */
 export function Spread({ arrivals, noRecord, silent = [], hasCurve = true }: SpreadProps) {
   const [chosen, setChosen] = useState(Infinity)
   const shown = Math.min(chosen, arrivals.length)
@@ -129,7 +129,8 @@ const COLUMNS: readonly Column<Row>[] = [
 ]
 
 /**
- * A slider that steps through the arrivals. Its last position reports `Infinity`, so that later arrivals are shown too.
+ * A slider that selects how many arrivals are shown. Its last position reports `Infinity`, so that arrivals added later
+ * are shown too.
  */
 function Scrubber(props: { arrivals: readonly Arrival[]; shown: number; onChange: (shown: number) => void }) {
   const { arrivals, shown } = props
@@ -234,7 +235,10 @@ function inTreeOrder(arrivals: readonly Arrival[]): { index: number; parentRow: 
   return [...rows.values()]
 }
 
-/** Returns the known part of the message's longest path, by hop count. In a tie, the latest arrival wins. */
+/**
+ * Returns the path to the arrival with the most hops, as far back as its senders are known. In a tie, the latest
+ * arrival wins.
+ */
 function longestPath(arrivals: readonly Arrival[]): Arrival[] {
   const byName = new Map<string | null, Arrival>(arrivals.map((arrival) => [arrival.member, arrival]))
   const path = new Set([arrivals.reduce((far, next) => ((next.hops ?? -1) >= (far.hops ?? 0) ? next : far))])

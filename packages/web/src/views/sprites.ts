@@ -11,7 +11,7 @@ interface Sprite {
 }
 
 const sprites = new Map<string, Sprite>()
-/** Caches the image of each layout's nodes, and the sprite last drawn for each node. */
+/** For each layout, caches the combined image of all nodes, and the sprite last drawn for each node. */
 const crowds = new WeakMap<Layout, { readonly canvas: OffscreenCanvas; readonly data: ImageData; drawn: Sprite[] }>()
 
 /** Returns a function that draws a tone's shape around a point. It rounds to device pixels, which keeps shapes sharp. */

@@ -126,7 +126,7 @@ export function counted<Row>(label: string, value: (row: Row) => number | null |
   return { label, value, render, numeric: true }
 }
 
-/** Offers the data of a picture as a table. `render` is called only while the table is open. */
+/** Shows a picture's data as a table that the user can open. `render` is called only while the table is open. */
 export function TableView({ render }: { readonly render: () => ComponentChildren }) {
   const [isOpen, setOpen] = useState(false)
   return (

@@ -202,8 +202,8 @@ function draw(context: CanvasRenderingContext2D, props: TopologyProps, view: Vie
   for (const { from, to, progress, tone = 'info', lost = false } of packets) {
     const [viaX, viaY] = controlPoint(layout, from, to, radius)
     /**
-     * With one argument, returns the curve's point at `s`. With two, returns the control point of the curve segment
-     * from `s` to `t`.
+     * `at(s)` returns the point at position `s` on the curve. `at(s, t)` returns the control point of the segment from
+     * `s` to `t`.
      */
     const at = (s: number, t = s): Point => {
       const [start, via, end] = [(1 - s) * (1 - t), s + t - 2 * s * t, s * t]

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { errorMessage } from 'hearsay-common'
 import { CliError, EXIT } from '../exit-codes.ts'
 
-/** One run of the command that a watch executes on each change. */
+/** The parameters for one run of the user's command. A watch runs that command whenever its result changes. */
 export interface Run {
   readonly input: string
   readonly index: string | undefined

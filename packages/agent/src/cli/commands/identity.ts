@@ -77,7 +77,8 @@ export async function inspect(value: string): Promise<IdentityContents> {
 }
 
 /**
- * Reads a file. Rejects a private key passed in place of the path, so that the key never appears in an error message.
+ * Reads a file. Throws if `file` is a private key instead of a path, so that a "file not found" error cannot reveal the
+ * key.
  */
 function read(file: string): string {
   if (file.includes('hs-sec-'))

@@ -100,7 +100,8 @@ function stopWithParent(agent: Agent): void {
  * Installs signal handlers: the first signal leaves the cluster gracefully, and the second exits immediately. The
  * handlers also work while the agent is still starting.
  *
- * SIGTERM may mean a restart, so it keeps the agent's services in the catalog, unless the host is shutting down.
+ * After SIGTERM, the agent's services stay in the catalog, because the agent may only be restarting. They are removed
+ * if the host is shutting down.
  */
 function leaveOnSignals(
   starting: Promise<Agent>,

@@ -31,7 +31,10 @@ const PROFILE_NAMES = ['lan', 'wan', 'local']
 const MAX_NODES = 50
 const REDRAW_INTERVAL_MS = 200
 const STATE_INTERVAL_MS = 1000
-/** Roughly how long it takes to demonstrate an agent's failure and recovery. Shorter runs skip that demonstration. */
+/**
+ * Roughly how long the demo needs to kill an agent and show its recovery. If `--seconds` is shorter, this step is
+ * skipped.
+ */
 const DRILL_MS = 15_000
 
 /** `hearsay up`. */
@@ -106,7 +109,9 @@ async function runLive(
   }
 }
 
-/** Prints one line per event, and runs a failure drill as a demonstration. Used when there is no terminal. */
+/**
+ * Runs the demo without a terminal. Prints one line per event, and may kill an agent to show how the cluster recovers.
+ */
 async function runUnattended(
   cluster: LocalCluster,
   options: UpOptions,

@@ -24,8 +24,8 @@ export const OPERATOR_KEY_OPTION = [
 ] as const
 
 /**
- * Calls `use` with the `hearsay` library, which is loaded on demand, and the text of the file at `path`. A
- * `HearsayError` from `use` is rethrown as a usage error.
+ * Reads the file at `path`, imports the `hearsay` library, and passes both to `use`. A `HearsayError` from `use` is
+ * rethrown as a usage error.
  */
 export async function withFile<T>(
   path: string,

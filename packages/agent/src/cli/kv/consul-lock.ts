@@ -6,11 +6,12 @@ import { CliError, EXIT } from '../exit-codes.ts'
 import { followConsul } from '../follow-consul.ts'
 import { kvPath, pairsOf } from './kv-client.ts'
 
-/** The value of a KV entry's `Flags` field that marks the entry as a lock for Consul's clients. */
+/** Consul's clients recognize a KV entry as a lock if its `Flags` field has this value. */
 const LOCK_FLAGS = 3304740253564472344n
 /**
  * The lock counts as lost if its session cannot be renewed for this long. The user's command then has 3 seconds to
- * stop. Keep the sum below `SESSION.LockDelay`, or the next holder could start while the command still runs.
+ * stop. This timeout plus those 3 seconds must stay below `SESSION.LockDelay`. Otherwise, another client could take the
+ * lock while the command still runs.
  */
 const RENEW_TIMEOUT_MS = 10_000
 const SESSION = { TTL: '10s', LockDelay: '15s' }

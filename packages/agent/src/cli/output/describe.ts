@@ -125,7 +125,8 @@ export function timeOfDay(at: number): string {
 }
 
 /**
- * Lists the top senders or message types of a traffic storm. Shows the rate of each, and its share of the node's time.
+ * Formats the top senders or message types during a traffic overload. Each is shown with its rate and the percentage of
+ * the node's time that it uses.
  */
 export function describeSources(sources: readonly StormSource[]): string {
   const describe = ({ name, rate, load }: StormSource): string =>

@@ -15,7 +15,7 @@ interface RepairOptions extends StoreCommandOptions {
 interface RepairProgress {
   /** The number of records that the agent was missing. */
   fetched: number
-  /** The number of members found to be in sync during the current pass over all members. */
+  /** The number of members that the current repair pass has found to be in sync with the agent. */
   equal: number
   members: number
 }
@@ -89,7 +89,10 @@ async function repair(
   }
 }
 
-/** Counts the records missing on each side. A member that does not respond counts as out of sync. */
+/**
+ * Compares the agent's replica with a member's, and counts the records that each one lacks. A member that does not
+ * respond counts as out of sync.
+ */
 async function countMissing(
   client: AgentClient,
   query: { readonly store: string; readonly with: string },

@@ -8,7 +8,9 @@ import type { LocalAgent } from './local-agent.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import type { ServiceLine } from './up-line.ts'
 
-/** The demo services. Each service runs on every `step`th node, starting with the first node. */
+/**
+ * The demo services. `step` selects the nodes that run a service: 1 means every node, 2 every second node, and so on.
+ */
 const SERVICES = [
   { name: 'web', step: 1, check: 'HTTP' },
   { name: 'api', step: 2, check: 'HTTP' },
@@ -86,7 +88,7 @@ export class DemoServices {
     this.#broken.delete(node)
   }
 
-  /** Polls one agent for the health of the services. Switches to another agent only if that agent stops. */
+  /** Polls an agent for the health of the services. Keeps using the same agent for as long as it runs. */
   async #poll(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const running = this.#cluster.agents.filter(({ state }) => state === 'running')

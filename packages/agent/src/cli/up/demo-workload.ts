@@ -10,7 +10,10 @@ const ORDER_INTERVAL_MS = 2000
 /** The options that {@link runWorkload} needs. */
 export const WORKLOAD_OPTIONS: AgentOptions = { plugins: [ring()] as never, stores: { inventory: {} } }
 
-/** Runs a tiny shop inside an agent of `hearsay up`, so that the cluster has a topic, a store and a ring to look at. */
+/**
+ * Simulates a small online shop inside an agent of `hearsay up`. This gives the demo a topic, a store and a hash ring
+ * to show.
+ */
 export async function runWorkload(agent: Agent): Promise<void> {
   const node = agent.node as unknown as HearsayNode<[ReturnType<typeof ring>]>
   const orders = node.topic('orders').on('message', () => {})

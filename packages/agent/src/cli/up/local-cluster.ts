@@ -120,7 +120,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     this.emitLine({ type: 'state', members: this.state() })
   }
 
-  /** Returns the state of every member. A member's status is the one that most of the other agents report for it. */
+  /** Returns the state of every member. Each member's status is decided by a vote of the other agents. */
   state(): MemberLine[] {
     return this.agents.map((agent) => ({
       name: agent.name,

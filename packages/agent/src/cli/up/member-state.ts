@@ -3,7 +3,7 @@ import type { LocalAgent } from './local-agent.ts'
 
 /** A member's status according to the other agents. */
 export interface MemberState {
-  /** The most common status. In a tie, the worst one. */
+  /** The status that the most agents report for the member. In a tie, the worst status wins. */
   readonly status: MemberStatus | 'unknown'
   /** The number of agents that report this status. */
   readonly agree: number

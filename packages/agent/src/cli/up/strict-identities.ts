@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createKeyPair, issueCertificate } from 'hearsay'
 
-/** Returns a function that creates a member's temporary identity files and returns the agent flags that name them. */
+/**
+ * Returns a function that creates temporary identity files for a member. That function returns the `hearsay agent`
+ * flags for using the files.
+ */
 export function strictIdentities(): (name: string) => string[] {
   const operator = createKeyPair()
   const directory = mkdtempSync(join(tmpdir(), 'hearsay-up-'))

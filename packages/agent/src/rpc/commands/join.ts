@@ -27,7 +27,7 @@ export const join: RpcCommand<JoinRequest, JoinBody> = {
   },
 }
 
-/** Reports an invalid address as a failed join instead of throwing. */
+/** Joins one address. If the address is invalid, returns a failed result instead of throwing. */
 async function joinOne(node: HearsayNode, address: string, replay: boolean): Promise<JoinResult> {
   try {
     return await node.join(address, { replay })

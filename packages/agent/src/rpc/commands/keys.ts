@@ -48,8 +48,8 @@ function keyChangeCommand(
 }
 
 /**
- * Converts `ERR_UNSUPPORTED` (encryption is off) to a key report in which every live member fails with `message`.
- * Rethrows any other error.
+ * Handles the `ERR_UNSUPPORTED` that key operations throw when encryption is off. Returns a report that lists `message`
+ * as the error of every live member. Rethrows any other error.
  */
 function unencryptedReport(node: HearsayNode, message: string, error: unknown): KeyReport {
   if (!(error instanceof HearsayError) || error.code !== 'ERR_UNSUPPORTED') throw error

@@ -11,7 +11,7 @@ interface StreamRequest {
 /** The number of events buffered per stream, as in Serf. Beyond it, the oldest are dropped. */
 const MAX_BUFFERED = 512
 
-/** Streams events to the client, coalesced as Serf agents do. */
+/** Streams events to the client. Bursts of events are coalesced, as in Serf. */
 export const stream: RpcCommand<StreamRequest> = {
   request: struct<StreamRequest>([['Type', text]]),
   run: ({ agent, streams, queries }, { Type }, seq) => {

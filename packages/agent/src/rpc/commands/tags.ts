@@ -6,7 +6,7 @@ interface TagsRequest {
   DeleteTags: readonly string[]
 }
 
-/** Changes the agent's tags. A tag that is both deleted and set ends up set. */
+/** Changes the agent's tags. If a request both deletes and sets a tag, the tag is set. */
 export const tags: RpcCommand<TagsRequest> = {
   request: struct<TagsRequest>([
     ['Tags', mapOf(text)],

@@ -11,8 +11,8 @@ const REDIRECTS = [301, 302, 303, 307, 308]
  */
 const DEFAULT_HEADERS = { 'user-agent': 'Consul Health Check', accept: 'text/plain, text/*, */*' }
 /**
- * Matches the headers that an HTTP check may not set. They could smuggle a second request, or make a proxy strip the
- * `x-hearsay-check` header.
+ * Matches the headers that an HTTP check may not set. With these headers, an attacker could smuggle in a second
+ * request, or make a proxy strip the `x-hearsay-check` header.
  */
 const FRAMING_HEADER = /^(?:connection|content-length|expect|transfer-encoding|upgrade)$/i
 
@@ -41,8 +41,8 @@ export async function probeHttp(check: Check, signal: AbortSignal): Promise<Chec
 }
 
 /**
- * Hides a URL's credentials and query string. The URL appears in the check's output, which any client that can see the
- * service can read.
+ * Hides a URL's credentials and query string. They must not appear in a check's output, because clients can read that
+ * output.
  */
 function redactUrl(url: string): string {
   return url

@@ -30,8 +30,8 @@ export class ProbeScheduler {
   readonly #ownerOf: (check: Check) => string
 
   /**
-   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler aborts
-   *   the oldest probe of the busiest service.
+   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the service with the
+   * most running probes loses its oldest probe.
    */
   constructor(ownerOf: (check: Check) => string = () => '') {
     this.#ownerOf = ownerOf

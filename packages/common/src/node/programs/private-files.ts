@@ -1,7 +1,8 @@
 import { openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 
 /**
- * The open files to hide from child processes, as paths by file descriptor. All copies of this module share the map.
+ * Maps file descriptor to path for each open file that child processes must not inherit. The map is global, in case
+ * this module is loaded twice.
  */
 const files = ((globalThis as Record<symbol, Map<number, string>>)[Symbol.for('hearsay.privateFiles')] ??= new Map())
 let nullDevice: number | undefined
@@ -20,8 +21,8 @@ export function hideFromPrograms(path: string): void {
 }
 
 /**
- * Returns the `stdio` option for a child process. It has three pipes, and replaces each file that the child must not
- * inherit with the null device.
+ * Returns the `stdio` option for a child process. The child gets pipes for stdin, stdout and stderr. It gets
+ * `/dev/null` in place of each file that was passed to {@link hideFromPrograms}.
  */
 export function programStdio(): ('pipe' | 'ignore' | number)[] {
   for (const [fd, path] of files) if (pathOf(fd) !== path) files.delete(fd)

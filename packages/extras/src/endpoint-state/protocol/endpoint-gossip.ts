@@ -40,11 +40,11 @@ interface PeerState {
 }
 
 /**
- * An endpoint's generation is ignored if it exceeds this node's by more than this: one year in seconds, as in
- * Cassandra. Accepting a huge, corrupt generation would make all real updates look outdated.
+ * How far an endpoint's generation may exceed this node's generation: one year in seconds, as in Cassandra. Higher
+ * generations are ignored as corrupt. Accepting one would make all of that endpoint's real updates look outdated.
  */
 const MAX_GENERATION_SKEW = 31_536_000
-/** The range of random default generations, well within `MAX_GENERATION_SKEW`. */
+/** The upper bound of the random generation that a node uses by default. It is far below `MAX_GENERATION_SKEW`. */
 const RANDOM_GENERATIONS = 0x100000
 
 /** The number of peers that a leaving node notifies directly. */
@@ -68,7 +68,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #random: () => number
   readonly #table: EndpointTable
   readonly #peerStates = new Map<PeerId, PeerState>()
-  /** The seeds that are known to be still starting, like this node. */
+  /** The seeds that have asked for the cluster state because they are still starting. */
   readonly #shadows = new Set<PeerId>()
   #hasStarted = false
   #rejected = 0
@@ -230,7 +230,10 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     return chooseTargets(contacts, this.#random)
   }
 
-  /** Asks for the cluster state without announcing this node. This tells a restarted node its previous generation. */
+  /**
+   * Asks the seeds for the cluster state without announcing this node. A restarted node learns its previous generation
+   * from the reply.
+   */
   #shadowRound(): void {
     for (const seed of this.#seeds) this.#send(seed, { tag: ENDPOINT_TAGS.syn, digests: [], isShadow: true })
   }
@@ -250,8 +253,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   /**
-   * Handles a state request from a node that is also starting. If all seeds are starting, none has any state to share,
-   * so a seed stops waiting and begins to gossip.
+   * Handles a state request that arrives while this node is still starting. If this node is a seed and all seeds are
+   * starting, it begins to gossip. Otherwise the seeds would keep waiting for each other's state.
    */
   #onOtherShadow(from: PeerId): void {
     if (this.#seeds.includes(from)) this.#shadows.add(from)

@@ -98,7 +98,10 @@ export class EndpointTable {
     return applied === undefined || wasGone ? undefined : { endpoint, isNew, isRestart, ...applied }
   }
 
-  /** Returns the version after which this node needs updates, or `undefined` if the peer has nothing newer. */
+  /**
+   * Compares a peer's digest with the table. This node lacks the updates above the returned version. Returns
+   * `undefined` if there is nothing to request.
+   */
   #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
     if (known === this.own || (known === undefined && version === GONE)) return undefined
@@ -117,7 +120,10 @@ function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
   })
 }
 
-/** Returns the version after which the peer needs updates, or `undefined` if the peer is up to date. */
+/**
+ * Compares an endpoint with a peer's digest of it. The peer lacks the updates above the returned version. Returns
+ * `undefined` if there is nothing to send.
+ */
 function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
   if (theirs === undefined) return isGone ? undefined : 0
   if (theirs.generation !== digest.generation) return theirs.generation < digest.generation ? 0 : undefined

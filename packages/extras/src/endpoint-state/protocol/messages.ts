@@ -48,8 +48,8 @@ export interface Syn extends Message {
 }
 
 /**
- * The response to a {@link Syn}. It carries the updates that the receiver lacks, and requests those that the sender
- * lacks.
+ * The response to a {@link Syn}. It carries the updates that the initiator lacks, and requests the updates that the
+ * responder lacks.
  */
 export interface Ack extends Message {
   readonly tag: typeof ENDPOINT_TAGS.ack

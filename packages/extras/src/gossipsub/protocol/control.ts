@@ -100,7 +100,8 @@ export class ControlReader {
   }
 
   /**
-   * Selects the ids to request from the peer. Tracks one random id, to check that the peer delivers what it announces.
+   * Selects the announced ids to request from the peer. Tracks one of them at random, to check that the peer really
+   * sends the message.
    */
   #trackPromise(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
     const { options, promises, random, env } = this.#router
@@ -175,7 +176,10 @@ export class ControlReader {
     return undefined
   }
 
-  /** Penalizes a pruned peer that rejoins the mesh too early. The penalty is doubled right after the prune. */
+  /**
+   * Penalizes a pruned peer that asks to rejoin the mesh before its backoff ends. The penalty is doubled if the request
+   * comes within `graftFloodMs` of the prune.
+   */
   #onEarlyGraft(from: PeerId, remaining: number): void {
     const { options, counters } = this.#router
     counters.earlyGrafts++
@@ -184,8 +188,8 @@ export class ControlReader {
   }
 
   /**
-   * Returns whether the mesh has no room for a peer. Peers that this node dialed always fit, so that an attacker's
-   * inbound connections cannot crowd them out.
+   * Returns whether the mesh has no room for a peer. There is always room for a peer that this node dialed. Otherwise
+   * an attacker could fill the mesh with inbound connections.
    */
   #isFull(from: PeerId, mesh: Mesh): boolean {
     return mesh.peers.size >= this.#router.options.dHigh && this.#router.sources.isOutbound?.(from) !== true

@@ -293,7 +293,10 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     mesh?.links.remove(from)
   }
 
-  /** Fills a new mesh immediately, starting with the peers that this node already publishes the topic to. */
+  /**
+   * Fills a new mesh immediately. Prefers the topic's fanout peers, which already receive the messages that this node
+   * publishes.
+   */
   #fill(mesh: Mesh): void {
     const { options, fanouts, random, counters } = this.#router
     const candidates = this.#router.candidates(mesh)

@@ -63,7 +63,7 @@ export class Heartbeat {
     }
   }
 
-  /** Re-sends subscriptions, grafts and lost prunes to a peer. */
+  /** Re-sends this node's subscriptions and grafts to a peer, along with any prunes that could not be delivered. */
   #refresh(peer: PeerId, lostPrunes: ReadonlySet<string>): void {
     const { meshes, options } = this.#router
     const rpc = this.#rpcFor(peer)

@@ -2,12 +2,13 @@ import type { PeerId } from 'hearsay/core'
 
 /**
  * Tracks which links of a topic's mesh are lazy, as in Plumtree. A lazy link carries only message ids, in both
- * directions. Laziness is tracked per broadcast tree, and a publisher's hash selects the tree for its messages.
+ * directions. The mesh has several broadcast trees, and a link can be lazy in some of them only. Each publisher is
+ * assigned to one tree by hash.
  */
 export class LazyLinks {
   /** For each peer, the broadcast trees in which the link to that peer is lazy. */
   readonly #lazy = new Map<PeerId, Set<number>>()
-  /** For each peer, the broadcast trees for which this node has sent it a choke message since the last heartbeat. */
+  /** The choke messages sent since the last heartbeat, as a set of broadcast tree numbers per peer. */
   readonly #chokesSent = new Map<PeerId, Set<number>>()
   readonly #trees: number
 

@@ -9,10 +9,9 @@ import { MAX_SENDERS } from './seen-messages.ts'
 export const TIMER = { heartbeat: 0, decay: 1, announce: 2, missing: 3 } as const
 
 /**
- * Applies Plumtree to the links of a mesh if the `lazyMesh` mode is on (Leitão, Pereira, Rodrigues, SRDS 2007; compare
- * the lazy mesh of gossipsub v2.0, libp2p/specs#653). When a link delivers a duplicate, it becomes lazy and carries
- * only announcements. If an announced message does not arrive, the node requests it, and the link carries full messages
- * again.
+ * Implements the `lazyMesh` mode, which applies Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007) to a mesh. A link that
+ * delivers a duplicate becomes lazy: it carries only announcements. If an announced message does not arrive, the node
+ * requests it, and the link carries full messages again. See also the lazy mesh of gossipsub v2.0 (libp2p/specs#653).
  */
 export class LazyMesh implements AnnouncementHandler {
   readonly #router: GossipSubRouter

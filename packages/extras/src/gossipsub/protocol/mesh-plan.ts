@@ -13,7 +13,7 @@ export interface MeshState {
   readonly scoreOf: (peer: PeerId) => number
   /** Returns whether this node dialed the peer. `undefined` if connection direction is unknown. */
   readonly isOutbound: ((peer: PeerId) => boolean) | undefined
-  /** Set periodically, to add better peers to the mesh if its median score is below `threshold`. */
+  /** If set, better peers are added when the mesh's median score is below `threshold`. Only some heartbeats set it. */
   readonly opportunisticGraft: { readonly threshold: number } | undefined
 }
 
@@ -70,7 +70,7 @@ function outboundFirst(order: PeerId[], { isOutbound }: MeshState, { d, dOut }: 
   return [...first.filter((peer) => !demoted.includes(peer)), ...moved, ...demoted, ...others]
 }
 
-/** Selects peers that this node dialed, until the mesh would have `dOut` of them. */
+/** Selects the peers to add so that the mesh has `dOut` outbound peers (peers that this node dialed). */
 function missingOutbound(
   mesh: readonly PeerId[],
   { isOutbound, candidates }: MeshState,

@@ -7,7 +7,10 @@ import { type MessageId, PUBSUB_TAGS, type PubSubMessage, type Rpc, sizeOfMessag
 import type { Mesh, GossipSubRouter } from './router.ts'
 import { MAX_SENDERS, type Seen } from './seen-messages.ts'
 
-/** The result of validating a message: deliver and forward it, penalize its senders, or drop it without penalty. */
+/**
+ * The result of validating a message. `accept` delivers and forwards it, `reject` drops it and penalizes its senders,
+ * and `ignore` only drops it.
+ */
 export type Verdict = 'accept' | 'reject' | 'ignore'
 
 /** Validates a received message. After returning `'defer'`, the application must call {@link GossipSub.report}. */

@@ -63,7 +63,7 @@ export interface Prune {
   readonly backoffS?: number
 }
 
-/** Identifies some of the broadcast trees in a topic's mesh; see {@link LazyLinks}. A hearsay extension. */
+/** Lists some of a topic's broadcast trees by number; see {@link LazyLinks}. A hearsay extension. */
 export interface TreeLink {
   readonly topic: string
   readonly trees: readonly number[]
@@ -77,7 +77,8 @@ export interface Control {
   readonly prune?: readonly Prune[]
   readonly dontWant?: readonly IdList[]
   /**
-   * Asks the receiver to send only announcements on the listed broadcast trees, until the sender requests a message.
+   * Asks the receiver to send message ids instead of full messages on the listed broadcast trees. The sender cancels
+   * this by requesting a message.
    */
   readonly choke?: readonly TreeLink[]
 }

@@ -10,7 +10,7 @@ export interface Missing {
   timer: TimerId
 }
 
-/** A bounded set of missing messages, indexed by id and by timer key. */
+/** Tracks a limited number of messages that were announced but have not arrived. */
 export class MissingMessages {
   readonly #byId = new Map<MessageId, number>()
   readonly #byKey = new Map<number, Missing>()

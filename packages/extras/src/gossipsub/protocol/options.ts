@@ -28,8 +28,8 @@ export interface GossipSubOptions {
   /** How many times a peer may request the same message. Default: 3. */
   readonly retransmissions: number
   /**
-   * How long this node keeps its peer list for a topic after last publishing to it, in milliseconds. Applies only to
-   * topics that the node does not subscribe to. Default: 60000.
+   * If this node publishes to a topic without subscribing, it keeps a list of peers to send to. The list expires this
+   * many milliseconds after the last publish. Default: 60000.
    */
   readonly fanoutTtlMs: number
   /** Minimum time for which message ids are kept for deduplication, in milliseconds. Default: 120000. */
@@ -39,12 +39,13 @@ export interface GossipSubOptions {
   /** How long this node must wait before it rejoins a mesh after unsubscribing, in milliseconds. Default: 10000. */
   readonly unsubscribeBackoffMs: number
   /**
-   * A pruned peer is penalized twice if it rejoins the mesh within this many milliseconds. Default: 10000
-   * (go-libp2p-pubsub).
+   * If a peer tries to rejoin the mesh within this many milliseconds of being pruned, its penalty is doubled. Default:
+   * 10000 (go-libp2p-pubsub).
    */
   readonly graftFloodMs: number
   /**
-   * The maximum number of replacement peers that one prune message may suggest, whether sent or received. Default: 16.
+   * The maximum number of replacement peers suggested in one prune message. Applies to both sent and received messages.
+   * Default: 16.
    */
   readonly prunePeers: number
   /**
@@ -177,7 +178,9 @@ export interface GossipSubModes {
    * `true`.
    */
   readonly floodPublish: boolean
-  /** Whether mesh links that deliver duplicates switch to announcements; see `README.md`. Default: `false`. */
+  /**
+   * Whether a mesh peer that delivers duplicates is asked to send only message ids; see `README.md`. Default: `false`.
+   */
   readonly lazyMesh: boolean
   /** Whether messages carry a hop count, which libp2p does not have. Default: `false`. */
   readonly countHops: boolean

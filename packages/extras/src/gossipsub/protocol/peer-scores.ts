@@ -131,9 +131,7 @@ export class PeerScores {
     entry.known = undefined
   }
 
-  /**
-   * Returns whether a peer's score depends only on its own behavior, and not on an application score or its address.
-   */
+  /** Returns whether a peer's score depends only on the peer's own behavior. */
   #isPlain({ address }: Entry): boolean {
     return address === undefined && this.#sources.applicationScoreOf === undefined
   }

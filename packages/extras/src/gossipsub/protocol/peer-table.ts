@@ -13,9 +13,9 @@ export interface Peer {
   unknownGrafts: number
   /** The ids from the peer's IDONTWANT messages, with the heartbeat at which each expires. */
   readonly unwanted: Map<MessageId, number>
-  /** Topics to which the peer wrongly considers this node subscribed. */
+  /** The peer wrongly believes that this node subscribes to these topics. The next heartbeat corrects the peer. */
   readonly corrections: Set<string>
-  /** The topics for which a prune message to the peer could not be delivered. */
+  /** The topics whose prune message did not reach the peer. */
   readonly lostPrunes: Set<string>
   /** Whether subscriptions and grafts must be re-sent to the peer, because an RPC was lost. */
   isStale: boolean

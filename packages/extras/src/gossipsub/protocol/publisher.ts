@@ -54,7 +54,7 @@ export class GossipSubPublisher {
     throw new PubSubError(`the message is ${data.length} bytes, but gossipsub.maxMessageBytes is ${maxMessageBytes}`)
   }
 
-  /** Sends a locally published message to its first recipients, and returns their number. */
+  /** Sends a message that this node has published. Returns the number of peers that it was sent to. */
   #spread(id: MessageId, message: PubSubMessage, topic: string): number {
     const { modes, thresholds, peers, scoreOf, meshes } = this.#router
     const mesh = meshes.get(topic)
@@ -89,7 +89,7 @@ export class GossipSubPublisher {
   }
 }
 
-/** The maximum number of topics that keep a peer list although this node does not subscribe to them. */
+/** The maximum number of fanout topics. A fanout topic is one that this node publishes to without subscribing. */
 const MAX_FANOUTS = 4096
 
 /**

@@ -61,7 +61,7 @@ export interface Fanout {
 export interface PeerSources extends ScoreSources {
   /** Returns whether this node dialed the peer. */
   readonly isOutbound?: (peer: PeerId) => boolean
-  /** Returns the record that lets other nodes connect to the peer, for peer exchange. */
+  /** Returns a peer's contact record. Prune messages include these records to suggest replacement peers. */
   readonly describe?: (peer: PeerId) => PeerInfo | undefined
   /** Called when a trusted peer suggests other peers for a topic, so that the runtime can connect to them. */
   readonly onPeerExchange?: (topic: string, peers: readonly PeerInfo[], by: PeerId) => void
@@ -143,7 +143,7 @@ export class GossipSubRouter {
   }
 
   /**
-   * Sends a message to `peers`, skipping those that are excluded or have sent IDONTWANT. Returns the number of
+   * Sends a message to `peers`, skipping excluded peers and peers that sent IDONTWANT for it. Returns the number of
    * recipients.
    */
   sendMessage(id: MessageId, message: PubSubMessage, peers: Iterable<PeerId>, exclude: readonly PeerId[] = []): number {

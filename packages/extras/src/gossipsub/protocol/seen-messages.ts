@@ -11,8 +11,8 @@ export interface Seen {
 }
 
 /**
- * The ids of recently received messages, at most `maxEntries`. Ids are dropped in batches, so each is kept for one to
- * two TTLs.
+ * Stores up to `maxEntries` ids of recently received messages. Ids expire in batches, between `ttlMs` and twice `ttlMs`
+ * after they were added.
  */
 export class SeenMessages {
   readonly #ttlMs: number
@@ -42,7 +42,7 @@ export class SeenMessages {
     return seen
   }
 
-  /** Drops the older batch of ids if the current batch is full or has reached the TTL. */
+  /** Starts a new batch of ids if the current batch is full or `ttlMs` old. Only the two newest batches are kept. */
   rotate(now: number): void {
     const isFull = this.#current.size >= this.#maxEntries >> 1
     if (!isFull && now - this.#rotatedAt < this.#ttlMs) return

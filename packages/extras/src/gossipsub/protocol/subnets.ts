@@ -1,8 +1,9 @@
 import { sha256 } from 'hearsay/core'
 
 /**
- * Shards keys over a fixed number of topics, as Ethereum does with attestations (consensus-specs, phase0 p2p-interface:
- * 64 subnets). A node that subscribes to one subnet receives only that share of the messages.
+ * Shards keys over a fixed number of topics, called subnets. A node that subscribes to one subnet receives only the
+ * messages for that subnet's keys. Ethereum shards attestations this way (consensus-specs, phase0 p2p-interface: 64
+ * subnets).
  */
 export interface Subnets {
   readonly count: number
@@ -18,7 +19,7 @@ const ATTESTATION_SUBNETS = 64
 /**
  * Creates subnets with the topics `<name>_0`, `<name>_1` and so on.
  *
- * @param count - From 1 to 2^32. The modulo bias is below count / 2^48.
+ * @param count - From 1 to 2^32. Keys are spread almost evenly: the bias is below `count` / 2^48.
  * @throws {RangeError} If `count` is out of range.
  */
 export function subnets(name: string, count: number = ATTESTATION_SUBNETS): Subnets {

@@ -4,7 +4,10 @@ import { addId } from './sums.ts'
 /** The maximum number of items per block. Smaller blocks are quicker to update, but make the tree larger. */
 export const BLOCK_SIZE = 64
 
-/** Blocks of sorted items in contiguous memory. A block's first item stays readable after the block is emptied. */
+/**
+ * Stores blocks of sorted items in contiguous memory. Removing a block's only item must not erase the item's data,
+ * because `ItemTree` reads that data to find and unlink the empty block.
+ */
 export class ItemBlocks {
   #lengths = new Uint8Array(INITIAL_CAPACITY)
   #times = new Float64Array(INITIAL_CAPACITY * BLOCK_SIZE)
@@ -44,7 +47,10 @@ export class ItemBlocks {
     return index < this.length(block) && this.compare(block, index, item) === 0
   }
 
-  /** Compares an item to a bound. Returns 0 if the times are equal and the item's id starts with the bound's id. */
+  /**
+   * Compares an item to a bound, by time and then by id. Returns 0 if the times are equal and `bound.id` is a prefix of
+   * the item's id.
+   */
   compare(block: number, index: number, { time, id }: Bound): number {
     const cell = block * BLOCK_SIZE + index
     const ours = this.#times[cell] as number

@@ -4,9 +4,12 @@ import { addSum, subtractSum, WORDS } from './sums.ts'
 
 /** Maximum weight ratio of two sibling subtrees (Hirai and Yamamoto, "Balancing weight-balanced trees", 2011). */
 const MAX_RATIO = 3
-/** A double rotation is needed if the inner grandchild is at least this many times as heavy as the outer one. */
+/**
+ * Rebalancing uses a double rotation if the inner grandchild's weight is at least this multiple of the outer
+ * grandchild's.
+ */
 const DOUBLE_RATIO = 2
-/** A block with fewer items is merged into its neighbors. */
+/** A block with fewer items than this is merged into its neighbors. */
 const MIN_BLOCK_ITEMS = BLOCK_SIZE / 4
 
 /** A change to a subtree's totals, such as its item count and id sum. */

@@ -2,11 +2,11 @@
 export const ID_BYTES = 32
 
 /**
- * An element of a reconciled set. The id is a hash, such as SHA-256, of a key and its version, so an updated value is a
- * different item. Items are ordered by time, then by id.
+ * An element of a reconciled set. Items are ordered by time, then by id. The id is a hash (such as SHA-256) of a key
+ * and its version. Updating a value therefore creates a different item.
  */
 export interface Item {
-  /** An integer in [0, 2^53) that is the same on both sides. Use 0 if only the id matters. */
+  /** An integer in [0, 2^53). Both peers must give an item the same time. Use 0 if only the id matters. */
   readonly time: number
   /** A 32-byte hash. */
   readonly id: Uint8Array

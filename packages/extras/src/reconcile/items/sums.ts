@@ -1,6 +1,6 @@
 import { ID_BYTES } from './item.ts'
 
-/** The number of words in a sum of ids, which is a little-endian number modulo 2^256. */
+/** The number of 32-bit words in a sum of ids. A sum is a little-endian number modulo 2^256. */
 export const WORDS = 8
 
 /** Adds the sum at `from[start]` to the sum at `to[at]`. */

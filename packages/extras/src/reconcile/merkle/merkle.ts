@@ -22,9 +22,9 @@ import {
 export const MERKLE_TAG = 2
 /** A tree node with at most this many items is sent as a list of ids. */
 const MAX_LEAF_ITEMS = 4
-/** The count value that marks a tree node with more than {@link MAX_LEAF_ITEMS} items. */
+/** Sent in place of the item count when a tree node has more than {@link MAX_LEAF_ITEMS} items. */
 const INNER_NODE = MAX_LEAF_ITEMS + 1
-/** Nodes per request, which limits the reply to 2 MB. */
+/** The maximum number of tree nodes per request. This keeps each reply within about 2 MB. */
 const MAX_NODES = 16_384
 /**
  * The maximum number of differing tree nodes in the queue. If more nodes differ, sending a full list of ids is cheaper.
@@ -43,7 +43,9 @@ export class MerkleInitiator implements Initiator {
   readonly #set: ItemSet
   readonly #digests: NodeDigests
   readonly #found = new DifferenceCollector()
-  /** The queue of tree nodes that differ from the peer's. The first `#requested` of them await a reply. */
+  /**
+   * The queue of tree nodes that differ between the two sets. The first `#requested` nodes in the queue await a reply.
+   */
   #open: TreeNode[]
   #requested = 0
 

@@ -12,7 +12,7 @@ export const MAX_DEPTH: number = 2 * ID_BYTES
 export interface TreeNode {
   /** The number of nibbles in the prefix. */
   readonly depth: number
-  /** The nibbles, padded with zero to a whole byte. */
+  /** The id prefix that the node's items share. An odd number of nibbles is padded with a zero nibble. */
   readonly prefix: Uint8Array
 }
 
@@ -27,7 +27,10 @@ export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   return { depth: depth + 1, prefix: longer }
 }
 
-/** Returns the index in the set at which each child of `node` starts, followed by the end index of the last child. */
+/**
+ * Returns the boundaries of a node's children, as indexes into the set: the start of each child, then the end of the
+ * last.
+ */
 export function childBounds(set: ItemSet, node: TreeNode): number[] {
   const starts = Array.from({ length: CHILDREN }, (_, child) => set.indexOf(boundOf(childOf(node, child).prefix)))
   return [...starts, endOf(set, node)]

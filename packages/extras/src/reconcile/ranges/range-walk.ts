@@ -28,7 +28,8 @@ export class RangeReply {
 }
 
 /**
- * Builds the reply to a message, range by range. If the reply gets full, one fingerprint covers all remaining items.
+ * Builds the reply to a message, range by range. If the reply reaches its size limit, it ends with a single fingerprint
+ * of all remaining items.
  */
 export function respondToRanges(set: ItemSet, reader: RangeReader, limit: FrameLimit, onIds: OnIds): Uint8Array {
   const reply = new RangeReply()

@@ -13,8 +13,8 @@ export interface CodedSetOptions {
    */
   readonly maxSymbols: number
   /**
-   * How many recent changes to the set are logged. A running reconciliation uses the log to see a stable snapshot.
-   * Default: 16,384.
+   * How many recent changes to the set are logged. The log lets a running reconciliation read the set as it was when
+   * the reconciliation started. Default: 16,384.
    */
   readonly changeLogSize: number
 }
@@ -24,7 +24,7 @@ const CHUNK = 4096
 
 /**
  * Maintains the coded symbols of an {@link ItemSet} for rateless reconciliation. The symbols are computed on first use,
- * in one pass over the set. With n symbols, each later change to the set updates about 2 ln(n) of them.
+ * in one pass over the set. After that, each change to the set updates about 2 ln(n) of the n symbols.
  *
  * @example
  * const coded = new CodedSet(items, key) // key: 16 secret bytes shared by both sides

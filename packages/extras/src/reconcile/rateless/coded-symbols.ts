@@ -1,10 +1,13 @@
 import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol } from './symbol.ts'
 
-/** The extra words in each coded symbol: two for the hash and one for the count. */
+/** The number of words that a coded symbol needs besides its data: two for the hash and one for the count. */
 const EXTRA = 3
 
-/** A sequence of coded symbols. Each holds the XOR of its source symbols, the XOR of their hashes, and their count. */
+/**
+ * A sequence of coded symbols. A coded symbol combines several ids, called source symbols. It holds the XOR of the ids,
+ * the XOR of their hashes, and the number of ids.
+ */
 export class CodedSymbols {
   /** Words per source symbol. */
   readonly width: number

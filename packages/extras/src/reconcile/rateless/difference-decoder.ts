@@ -30,7 +30,7 @@ export class DifferenceDecoder {
   }
 
   /**
-   * Whether decoding is complete. The first coded symbol includes every source symbol, so it is the only one to check.
+   * Whether decoding is complete. Checking the first coded symbol is enough, because it includes every source symbol.
    */
   get isDone(): boolean {
     return this.#seen > 0 && this.symbols.isEmpty(0)

@@ -14,7 +14,7 @@ export class DifferenceEstimate {
   #sum = 0
   #samples = 0
 
-  /** @param difference - The remote count minus the local count at the next index. */
+  /** Takes the next coded symbol into account. `difference` is that symbol's remote count minus its local count. */
   add(difference: number): void {
     const fraction = 2 / (this.#samples + 2)
     if (this.#samples++ === 0) this.#surplus = difference
@@ -33,8 +33,8 @@ export class DifferenceEstimate {
 }
 
 /**
- * Returns the mean number of coded symbols needed to decode `difference` items. The formula is within 5% of
- * measurements with the reference implementation (200 runs per size).
+ * Returns the mean number of coded symbols needed to decode `difference` items. The result is within 5% of the mean
+ * measured with the reference implementation (200 runs per size).
  */
 export function symbolsFor(difference: number): number {
   return 1.35 * difference + Math.sqrt(difference)

@@ -7,7 +7,7 @@ import { DifferenceDecoder } from './difference-decoder.ts'
 import { DifferenceEstimate, symbolsFor } from './difference-estimate.ts'
 import { hashBytes, RATELESS_TAG, readSize, readSymbols, writeSymbols } from './wire.ts'
 
-/** The number of coded symbols in the first reply. They are enough to decode four differing items. */
+/** The number of coded symbols in the first reply, enough to decode four differing items. */
 const FIRST_SYMBOLS = 8
 /** The number of coded symbols needed to estimate the size of the difference within 12.5%. */
 const ESTIMATE_SYMBOLS = 128
@@ -51,7 +51,10 @@ export class RatelessInitiator implements Initiator {
     return this.#decoder.symbols.length
   }
 
-  /** How many symbols this side should have after the next request. The target errs low, to avoid fetching too many. */
+  /**
+   * The total number of coded symbols to have after the next reply. It is deliberately a low estimate, to avoid
+   * fetching unneeded symbols.
+   */
   get target(): number {
     const { value, error } = this.estimate
     const lowerBound = Math.ceil(symbolsFor(value * (1 - error)))

@@ -33,7 +33,7 @@ export class SymbolHasher {
     return { words: bytesToWords(id), low, high }
   }
 
-  /** Hashes an id given as words, which are copied. */
+  /** Hashes an id that is given as 32-bit words. The result holds a copy of the words. */
   ofWords(words: Int32Array): HashedSymbol {
     return this.ofBytes(wordsToBytes(words))
   }

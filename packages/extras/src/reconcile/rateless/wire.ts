@@ -7,7 +7,10 @@ export const RATELESS_TAG = 3
 /** An upper bound on the size of any set. */
 const MAX_ITEMS = 0x7fffffff
 
-/** Returns the expected count of a coded symbol. Counts are sent relative to this value, to save bytes. */
+/**
+ * Returns how many of a set's `size` ids are expected in the coded symbol at index `at`. To save bytes, only the
+ * deviation from this number is sent.
+ */
 function expectedCount(size: number, at: number): number {
   return Math.round((2 * size) / (at + 2))
 }
@@ -33,8 +36,8 @@ export function readSize(reader: ByteReader): number {
 }
 
 /**
- * Reads the output of {@link writeSymbols} to the end. @throws {DecodeError} If it is truncated or has more than `max`
- * symbols.
+ * Reads the rest of a message as coded symbols; see {@link writeSymbols}. @throws {DecodeError} If the message is
+ * truncated or has more than `max` symbols.
  */
 export function readSymbols(reader: ByteReader, width: number, from: number, size: number, max: number): CodedSymbols {
   const symbols = new CodedSymbols(width)

@@ -8,8 +8,8 @@ export const HASH_BYTES = 32
 export const SALT_BYTES = 8
 
 /**
- * Returns the content's id: the first 53 bits of its hash. That is enough to stop a peer from forging content for a
- * given id. It is not collision resistant: 2^26 hashes find two contents with the same id.
+ * Returns the content's id: the first 53 bits of its hash. A peer cannot feasibly forge content to match a given id.
+ * However, about 2^26 hashes are enough to find two contents that share an id.
  */
 export function contentId(hash: Hash, content: Uint8Array): number {
   return idFromDigest(hash(content))

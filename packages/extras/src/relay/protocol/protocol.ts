@@ -20,7 +20,7 @@ import { type Stem, STEM_TAGS } from './stem/messages.ts'
 export const MAX_ITEM_BYTES: number = 1024 * 1024
 /** The maximum total size of a batch's items, in bytes. A larger batch would not fit in a message. */
 export const MAX_BATCH_BYTES: number = 4 * 1024 * 1024
-/** The maximum number of items in a batch, because BIP152's indexes have 16 bits. */
+/** The maximum number of items in a batch. BIP152 limits an item's index to 16 bits. */
 const MAX_ITEMS = 65_536
 
 const IDS = list(UINT, MAX_IDS)

@@ -16,7 +16,7 @@ export interface RequestLimits {
 interface MissingMessage {
   /** Peers that announced the message and have not been asked for it yet. */
   readonly announcers: PeerId[]
-  /** The peer that was asked for the message. It is `undefined` while every announcer has too many open requests. */
+  /** The peer that was asked for the message, or `undefined` if no request has been sent yet. */
   asked: PeerId | undefined
   timer: TimerId
 }
@@ -28,8 +28,7 @@ interface PeerState {
   /** The number of the peer's announcements that have not been requested. */
   announced: number
   /**
-   * The ids from this peer that wait to be requested. They wait because all their announcers have too many open
-   * requests.
+   * Message ids that this peer announced but that cannot be requested yet. Every announcer has too many open requests.
    */
   readonly stalled: Set<number>
 }
@@ -48,7 +47,7 @@ export class RequestTracker {
   #timeouts = 0
 
   /**
-   * @param timerKind - The timer kind for timeouts, keyed by message id. The owner must pass these to `onTimer`.
+   * @param timerKind - The timer kind for request timeouts. When such a timer fires, the owner must call `onTimer`.
    * @param sendRequest - Sends a request to a peer.
    */
   constructor(env: Env, timerKind: number, limits: RequestLimits, sendRequest: (peer: PeerId, id: number) => void) {
@@ -119,7 +118,7 @@ export class RequestTracker {
     this.#retry(id)
   }
 
-  /** Fails the request to a peer and moves on to the next announcer. */
+  /** Marks the request to a peer as failed, and asks the next announcer. */
   fail(peer: PeerId, id: number): void {
     const missing = this.#missing.get(id)
     if (missing?.asked !== peer) return
@@ -212,7 +211,7 @@ export class RequestTracker {
     state.inFlight++
   }
 
-  /** Frees one of a peer's in-flight slots and resumes a waiting request. */
+  /** Decrements a peer's count of open requests, and sends a request that was waiting for room. */
   #release(peer: PeerId): void {
     const state = this.#peers.get(peer)
     if (state === undefined) return

@@ -6,14 +6,14 @@ export interface ActiveRumor {
   readonly hops: number
   /** The cycle in which this node received the rumor. */
   readonly receivedIn: number
-  /** The cycle in which the rumor was first broadcast, as numbered by this node. */
+  /** The cycle in which the rumor was first broadcast. The cycle number is local to this node. */
   readonly createdIn: number
   readonly interest: Interest
 }
 
 /**
- * The rumors that a node is spreading, oldest first. Their number is limited, and a stopping rule decides when each is
- * removed.
+ * The rumors that a node is spreading, oldest first. The collection has a size limit. A stopping rule decides when to
+ * remove each rumor.
  */
 export class ActiveRumors {
   readonly #limit: number
@@ -51,7 +51,7 @@ export class ActiveRumors {
     return oldest
   }
 
-  /** Returns up to `limit` rumors. If there are more, each cycle gets a different selection. */
+  /** Returns up to `limit` rumors. If there are more rumors than that, the selection rotates with `cycle`. */
   select(limit: number, cycle: number): ActiveRumor[] {
     const all = [...this.#rumors.values()]
     if (all.length <= limit) return all

@@ -25,7 +25,8 @@ export interface RumorEntry {
 }
 
 /**
- * Starts an exchange with a peer. It carries the sender's rumors (push), and `asks` requests the peer's rumors (pull).
+ * The message that starts a rumor exchange. It carries the sender's rumors (push). If `asks` is true, it also requests
+ * the receiver's rumors (pull).
  */
 export interface RumorCall extends Message {
   readonly tag: typeof RUMOR_TAGS.call
@@ -42,7 +43,7 @@ export interface RumorResponse extends Message {
 /** Tells a peer which of its rumors were new to this node. Each id appears in only one of the lists. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** The ids of the new rumors. Rumors whose payload this message requests are not included. */
+  /** The ids of the rumors that were new, except for the ids in `requested`. */
   readonly needed: readonly number[]
   /** Ids that were already known. */
   readonly redundant: readonly number[]

@@ -5,7 +5,7 @@ export type RumorMode = 'push' | 'pull' | 'push-pull'
 
 /**
  * The rule that decides when a node stops spreading a rumor; see `stopping/`. With `no-end`, only the age limit stops a
- * rumor. `infect-and-die` sends a rumor once, to `fanout` peers, as soon as it arrives.
+ * rumor. With `infect-and-die`, a node sends each new rumor to `fanout` peers immediately, and then stops.
  */
 export type StopKind =
   | 'blind-coin'
@@ -16,7 +16,7 @@ export type StopKind =
   | 'no-end'
   | 'infect-and-die'
 
-/** Options for rumor mongering. Defaults are not from a paper unless stated. */
+/** Options for rumor mongering. If a default comes from a research paper, the option says so. */
 export interface RumorOptions {
   /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
@@ -24,8 +24,8 @@ export interface RumorOptions {
   readonly fanout: number
   /**
    * The parameter of the stopping rule. A higher value spreads each rumor for longer. It is k in the coin and counter
-   * rules (Demers et al.), and ctrMax in the median-counter rule (Karp et al.). Default: 4. With that value, push-pull
-   * and feedback, a rumor reaches all 1000 nodes in over 99.9% of runs (experiment `rumor-layer-median-counter`).
+   * rules (Demers et al.), and ctrMax in the median-counter rule (Karp et al.). Default: 4. With k = 4, push-pull mode
+   * and feedback, over 99.9% of runs reach every node in a 1000-node cluster (experiment `rumor-layer-median-counter`).
    */
   readonly k: number
   /**
@@ -34,8 +34,8 @@ export interface RumorOptions {
    */
   readonly cutOff: number
   /**
-   * The maximum number of exchanges accepted from peers per cycle. Default: 16 times `fanout`. If peers choose their
-   * partners at random, a node stays below this default.
+   * The maximum number of exchanges that a node accepts from peers per cycle. Default: 16 times `fanout`, which is
+   * enough if peers choose their partners at random.
    */
   readonly maxIncomingCalls: number
   /** Maximum rumors spread at once. The oldest is dropped first. Default: 1000. */

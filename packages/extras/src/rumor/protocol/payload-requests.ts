@@ -1,6 +1,8 @@
 import type { PeerId } from 'hearsay/core'
 
-/** A peer that announced a rumor, and its counter for the median-counter stopping rule. */
+/**
+ * A peer that announced a rumor. `counter` is the peer's state for that rumor under the median-counter stopping rule.
+ */
 export interface RumorSource {
   readonly peer: PeerId
   readonly counter: number
@@ -16,7 +18,7 @@ interface PendingRequest {
 /** Pending requests for the payloads of announced rumors, bounded in total and per announcer. */
 export class PayloadRequests {
   readonly #requests = new Map<number, PendingRequest>()
-  /** The number of pending requests per peer. A request belongs to the peer that announced the rumor first. */
+  /** The number of pending requests per peer. Each request counts toward the first peer that announced the rumor. */
   readonly #countByPeer = new Map<PeerId, number>()
 
   get size(): number {
@@ -79,7 +81,7 @@ export class PayloadRequests {
 /** How many cycles to wait for each announcer. */
 const TIMEOUT_CYCLES = 2
 const MAX_ANNOUNCERS = 4
-/** For how many cycles a rumor's payload may be requested after it was announced. */
+/** How long a rumor's payload may be requested after its announcement, in cycles. */
 export const REQUEST_WINDOW_CYCLES: number = TIMEOUT_CYCLES * MAX_ANNOUNCERS
 const MAX_PER_PEER = 128
 const MAX_REQUESTS = 4096

@@ -73,7 +73,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   #incoming = { cycle: -1, calls: 0 }
   #lastCycle = -1
   #timer: TimerId | undefined
-  /** Whether the pending timer only cleans up inactive rumors. */
+  /** Whether the pending timer was set only to clean up, because there were no rumors to spread. */
   #isCleanupTimer = false
   readonly #counters: RumorCounters = {
     calls: 0,
@@ -122,7 +122,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     return active === undefined ? 0 : this.#options.cutOff - this.#active.age(active, this.#cycle)
   }
 
-  /** The sizes of the layer's data structures, each bounded by an option or a constant. */
+  /** The sizes of the layer's data structures. Each size has an upper limit. */
   get usage(): { readonly ids: number; readonly bytes: number; readonly requested: number; readonly offers: number } {
     const { size, bytes } = this.#history
     return { ids: size, bytes, requested: this.#requests.size, offers: this.#offers.size }
@@ -236,8 +236,8 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 
   /**
-   * Returns the rumors to send in response to a pull. Omits the peer's own `rumors`, unless the stopping rule needs
-   * their counters.
+   * Returns the rumors to send in response to a pull. Omits the `rumors` that the peer just sent, unless the stopping
+   * rule needs to exchange counters.
    */
   #responseTo(rumors: readonly RumorEntry[], cycle: number): readonly RumorEntry[] {
     const outgoing = this.#entriesForCycle(cycle)
@@ -267,7 +267,9 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     if (requested.length > 0) this.#scheduleCycle()
   }
 
-  /** Passes a peer's counter for each rumor to the stopping rule. An omitted rumor has counter 0. */
+  /**
+   * Passes a peer's rumor counters to the stopping rule. If the peer did not list a rumor, its counter is taken as 0.
+   */
   #recordPeerStates(rumors: readonly RumorEntry[], cycle: number): void {
     const counters = new Map(rumors.map(({ id, counter }) => [id, counter]))
     for (const { id } of this.#entriesForCycle(cycle)) this.#active.get(id)?.interest.onPeerState(counters.get(id) ?? 0)
@@ -471,8 +473,8 @@ export class Cycles {
   }
 
   /**
-   * Returns the milliseconds until the next cycle. The result is at least 1, so that cycles advance even if the clock
-   * drifts or stalls.
+   * Returns the milliseconds until the next cycle. The result is at least 1, because a zero delay could fire again and
+   * again within the same cycle.
    */
   untilNext(now: number): number {
     return Math.max(1, (this.at(now) + 1) * this.#ms + this.#phaseMs - now)

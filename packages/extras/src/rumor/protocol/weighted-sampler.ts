@@ -4,8 +4,8 @@ import type { PeerId, PeerSampler } from 'hearsay/core'
 /** Options for {@link WeightedSampler}. */
 export interface WeightedOptions {
   /**
-   * The fraction of picks that ignore the weights, from 0 to 1. Uniform picks keep the overlay connected. Default: 0.2,
-   * which is not from a paper.
+   * The fraction of peer selections that ignore the weights, from 0 to 1. These selections keep the cluster from
+   * splitting into disconnected groups. Default: 0.2 (hearsay's own choice).
    */
   readonly floor?: number
 }

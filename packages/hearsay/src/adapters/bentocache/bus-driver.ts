@@ -101,8 +101,8 @@ export class BusDriver {
   }
 
   /**
-   * Clears the local cache when a member restarts or recovers from a failure. Invalidations from that member may have
-   * been lost unnoticed.
+   * Clears the local cache when a member restarts or recovers from a failure. This node may have missed invalidations
+   * from that member.
    */
   async #watchMembers(): Promise<void> {
     const failed = new Set<string>()

@@ -10,9 +10,9 @@ export interface LocalCache {
 let lastId = 0
 
 /**
- * Clears an in-memory (L1) driver when its entries may be stale. To detect staleness, the function stores a marker
- * entry in the `cache` plugin. Every read checks the marker, and clears the driver if the plugin has dropped the
- * marker.
+ * Wraps the reads of an in-memory (L1) driver, so that the driver is cleared when its entries may be stale. A marker
+ * entry is stored in hearsay's `cache` plugin, which drops its entries when they may be stale. If a read finds the
+ * marker missing, the driver is cleared.
  *
  * @returns The cache that holds the marker, for the caller to close.
  */

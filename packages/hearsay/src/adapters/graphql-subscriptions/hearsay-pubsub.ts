@@ -38,8 +38,8 @@ interface Subscriber {
 }
 
 /**
- * How many microtasks to wait for the consumer of a full iterator. Without the wait, a burst would overflow even a fast
- * subscriber, because graphql-js needs several microtasks per payload.
+ * How many microtasks to delay a delivery while an iterator's buffer is full. graphql-js needs several microtasks to
+ * read each payload. Without the delay, a burst would overflow the buffer of even a fast subscriber.
  */
 const GRACE_MICROTASKS = 100
 

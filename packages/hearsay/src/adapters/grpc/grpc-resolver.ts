@@ -14,8 +14,9 @@ export interface GrpcResolverOptions {
   readonly scheme?: string | undefined
   /**
    * Where the resolver finds servers: in member tags (`'tags'`, the default) or in the service catalog (`'catalog'`).
-   * With `'catalog'`, the `catalog` plugin is installed if necessary, and instances in critical state get no calls. In
-   * a catalog target, the query parameter `tag` filters by tag, and any other parameter filters by `meta`.
+   * With `'catalog'`, the `catalog` plugin is installed if necessary, and instances in critical state get no calls. The
+   * target URI can then filter instances: the query parameter `tag` matches a tag, and any other parameter matches a
+   * `meta` field.
    */
   readonly source?: 'tags' | 'catalog' | undefined
 }

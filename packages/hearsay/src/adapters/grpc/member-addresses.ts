@@ -3,7 +3,10 @@ import type { Member } from '../../node/api.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { AddressSource, ServiceTarget } from './address-source.ts'
 
-/** How often to poll members that are leaving. No event is emitted if a member cancels its leave. */
+/**
+ * How often to reread the member list while a member is leaving. Polling is needed because a canceled leave emits no
+ * event.
+ */
 const RECHECK_MS = 1000
 
 interface Watch {
@@ -11,7 +14,10 @@ interface Watch {
   readonly listener: (addresses: readonly HostPort[]) => void
 }
 
-/** Finds a service's addresses in the tag `grpc.SERVICE` of the alive and suspected members, including this node. */
+/**
+ * Finds a service's addresses in each member's `grpc.SERVICE` tag. Only alive and suspected members count, including
+ * this node.
+ */
 export class MemberAddresses implements AddressSource {
   readonly #context: PluginContext
   readonly #watches = new Set<Watch>()

@@ -5,7 +5,7 @@ import type { HearsayNode } from '../../plugins/plan-node.ts'
 const TOPIC = 'hearsay/beacon'
 /** The interval between beacons, the test messages that measure propagation time. */
 const PERIOD_MS = 60_000
-/** A delay above this value indicates a wrong clock, and is ignored. */
+/** The longest plausible beacon delay. Longer delays come from a wrong clock and are ignored. */
 const MAX_DELAY_MS = 3_600_000
 
 /**

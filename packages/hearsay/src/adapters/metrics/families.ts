@@ -249,8 +249,8 @@ function byType(totals: MessageTotals): [Labels, number][] {
 }
 
 /**
- * Returns a hash of the running members, to show whether nodes agree on the member list. The hash has 53 bits, the most
- * that a metric value holds exactly.
+ * Returns a hash of the running members, to show whether nodes agree on the member list. The hash has 53 bits, so it
+ * fits exactly in a floating-point metric value.
  */
 export function viewDigest(members: readonly Member[]): number {
   const hash = createHash('sha256')

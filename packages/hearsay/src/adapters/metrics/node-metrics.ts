@@ -50,7 +50,8 @@ export function nodeMetrics(node: HearsayNode): Metric[] {
 type NodeGroup = Map<string, readonly Metric[]>
 
 /**
- * The key under which a registry stores its {@link NodeGroup}. It is a global symbol, so that it survives hot reloads.
+ * The property key under which a registry stores its {@link NodeGroup}. `Symbol.for` returns the same key after a hot
+ * reload.
  */
 const GROUP = Symbol.for('hearsay.metrics')
 
@@ -58,8 +59,8 @@ const GROUP = Symbol.for('hearsay.metrics')
  * Exports a node's metrics while the node is running. The label `hearsay_node` holds the node's name.
  *
  * @param target - The registry or meter.
- * @param register - Called with the metrics to register. They cover every node that is exported to `target`, now or
- *   later.
+ * @param register - Called with the metrics to register. These metrics report on all nodes that share `target`,
+ *   including nodes that are added later.
  */
 export function exportNode(
   context: PluginContext,

@@ -60,8 +60,8 @@ export function observeMetrics(meter: OpenTelemetryMeter, metrics: readonly Metr
 }
 
 /**
- * Exports a histogram. OpenTelemetry has no observable histogram, so each collection records the durations added since
- * the previous collection.
+ * Returns a function that copies new durations from `metric` into an OpenTelemetry histogram. Copying is needed because
+ * OpenTelemetry cannot read a histogram through a callback.
  */
 function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 'histogram' }): () => void {
   let histogram: ReturnType<OpenTelemetryMeter['createHistogram']> | undefined
@@ -80,7 +80,7 @@ function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 
   }
 }
 
-/** Makes up durations that, when recorded, turn the histogram `before` into `after`. */
+/** Returns synthetic durations that account for the difference between the histograms `before` and `after`. */
 function addedDurations(before: DurationStats | undefined, after: DurationStats): [ms: number, count: number][] {
   const sumMs = after.sumMs - (before?.sumMs ?? 0)
   const addedUpTo = (i: number): number =>

@@ -40,8 +40,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
   }
 
   /**
-   * Broadcasts a packet and collects acknowledgements. It calls `onCount` only once, with the client count of the whole
-   * cluster. With one count per server, socket.io would keep waiting for a server that has failed.
+   * Broadcasts a packet and collects acknowledgements. Calls `onCount` only once, with the number of recipients in the
+   * whole cluster. If socket.io expected one call per server, it would keep waiting for a failed server.
    */
   override broadcastWithAck(
     packet: Packet,
@@ -162,7 +162,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
     }
   }
 
-  /** Encodes the first value in the list that can be encoded. The later values are fallbacks. */
+  /** Encodes the first value in the list. If that fails, tries the remaining values in order. */
   #encodeFirst([value, ...fallbacks]: readonly unknown[], what: string): Frame[] {
     try {
       return this.#codec.encodeValue(value)

@@ -17,7 +17,10 @@ import { type AdapterNode, Servers } from './servers.ts'
 
 /** The longest time for which a server keeps a response open, even if the caller's timeout is longer. */
 const MAX_RESPONSE_MS = 3_600_000
-/** The maximum number of unfinished responses to other servers. Further calls are reported as gaps and time out. */
+/**
+ * The maximum number of unfinished responses to other servers. At the limit, this server reports each new call as a
+ * gap, and the caller times out.
+ */
 const MAX_RESPONSES = 100_000
 const FLUSH_INTERVAL_MS = 5
 
@@ -39,7 +42,10 @@ export interface Reporter {
 interface Call {
   /** The members that may still respond. Undefined until the node has joined. */
   waiting: Set<Member> | undefined
-  /** The number of the next expected response part, by responding instance. It is Infinity after the last part. */
+  /**
+   * For each responding server, the number of the response part expected next. The value is Infinity once the response
+   * is complete.
+   */
   readonly nextParts: Map<Member['instance'], number>
   readonly onFrames: (frames: Frame[]) => void
   readonly settle: (error?: Error) => void
@@ -54,8 +60,8 @@ export class Channel {
   readonly #node: AdapterNode
   readonly #name: string
   /**
-   * The topic handle for publishing. It outlives the subscription, so `disconnect` listeners can emit after the server
-   * closes.
+   * The topic handle for publishing. It stays open after the server closes, so that `disconnect` listeners can still
+   * emit events.
    */
   readonly #publisher: Topic
   readonly #servers: Servers
@@ -177,7 +183,7 @@ export class Channel {
     if (call.waiting?.size === 0) call.settle()
   }
 
-  /** Opens the channel. It runs outside the current async context, because the channel outlives the current request. */
+  /** Opens the channel outside the caller's async context, because the channel outlives the request that opens it. */
   #open(): void {
     if (this.#stop === undefined) detached(() => this.#subscribe())
   }
@@ -288,7 +294,10 @@ export class Channel {
     return response
   }
 
-  /** Handles one part of a response. An empty payload is only a probe for a socket.io server, and is ignored. */
+  /**
+   * Handles one part of a response. Ignores empty payloads, which other members send to check whether this node runs a
+   * socket.io server.
+   */
   #onResponse(from: string, payload: Uint8Array): void {
     if (payload.length === 0) return
     const { header, frames } = decodeMessage<ResponseHeader>(payload)

@@ -22,8 +22,8 @@ export interface AdapterOptions {
   /** Called when this server's clients have missed, or may have missed, events. Default: a process warning. */
   readonly onGap?: ((gap: TopicGap) => void) | undefined
   /**
-   * Called with the errors that socket.io cannot pass to a caller, such as `ERR_CLOSED` for an event that was emitted after
-   * the node had closed. Default: a process warning.
+   * Receives the errors that socket.io cannot pass to a caller. For example, emitting an event after the node has
+   * closed causes `ERR_CLOSED`. Default: a process warning.
    */
   readonly onError?: ((error: Error) => void) | undefined
 }

@@ -35,7 +35,10 @@ export interface CallInfo extends CallId {
   readonly timeoutMs: number
 }
 
-/** A message on the adapter's topic. A `remind` message repeats a call for a server that may have missed the call. */
+/**
+ * The header of a message on the adapter's topic. A `remind` message asks one server to respond to a call that it may
+ * have missed.
+ */
 export type TopicHeader =
   | Command
   | { readonly type: 'open' | 'close'; readonly instance: string }
@@ -51,8 +54,8 @@ export interface ResponseHeader extends CallId {
 }
 
 /**
- * Encodes a message as one line of JSON, followed by the frames. The line holds the header and the frame sizes. The
- * size of a binary frame is bitwise inverted (`~size`).
+ * Encodes a message as one line of JSON, followed by the frames. The line holds the header and the frame sizes. To mark
+ * a frame as binary, its size is stored as `~size`.
  *
  * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_NOT_PLAIN` if the header is not JSON.
  */

@@ -10,13 +10,16 @@ export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'me
 
 const RETRY_MS = 200
 
-/** Tracks which members run a socket.io server. Servers announce themselves, and other members are queried once. */
+/**
+ * Tracks which members run a socket.io server. If a member has not announced a server, this class asks the member once
+ * and caches the answer.
+ */
 export class Servers {
   readonly #node: AdapterNode
   readonly #method: string
   readonly #roles = new Map<Member['instance'], boolean | Promise<boolean>>()
 
-  /** @param method - The request method that only servers handle. */
+  /** @param method - The name of a request method. Only members that run a socket.io server have a handler for it. */
   constructor(node: AdapterNode, method: string) {
     this.#node = node
     this.#method = method
@@ -55,8 +58,8 @@ export class Servers {
   }
 
   /**
-   * Sends a payload to a member, and retries as long as `isWanted` returns true. Returns whether a socket.io server
-   * received the payload.
+   * Sends a payload to a member. After a transient error, retries as long as `isWanted` returns true. Returns whether a
+   * socket.io server received the payload.
    */
   async send(name: string, payload: Uint8Array | string, isWanted: () => boolean): Promise<boolean> {
     do {

@@ -6,13 +6,11 @@ import { CausalContext } from '../../replication/clocks/causal-context.ts'
 /** The encoding of an empty Yjs update. */
 const EMPTY_UPDATE = Uint8Array.of(0, 0)
 
-/**
- * The CRDT state of a Yjs document. The state is either a whole document or a delta, which is an encoded Yjs update.
- */
+/** The CRDT state of a Yjs document. It holds either a whole document or a delta (an encoded Yjs update). */
 export class YjsState implements CrdtState<YjsState> {
   /**
-   * The updates that have not been applied yet. They stay in a list, because merging them one by one takes quadratic
-   * time.
+   * The updates that have not been applied yet. They are merged in one batch, because merging each on arrival takes
+   * quadratic time.
    */
   #updates: Uint8Array[] = []
   #doc: Y.Doc | undefined
@@ -49,8 +47,8 @@ export class YjsState implements CrdtState<YjsState> {
   }
 
   /**
-   * Returns a compacted version of the update `own`. The result omits deleted content, and lists all of the document's
-   * deletions.
+   * Re-encodes `own`, this node's merged updates, without the content that has since been deleted. The result also
+   * records every deletion in the document.
    */
   compact(own: YjsState): YjsState {
     const others = Y.decodeStateVector(Y.encodeStateVector(this.doc))
@@ -110,8 +108,8 @@ function isEmptyUpdate(update: Uint8Array): boolean {
 }
 
 /**
- * Runs `action` and returns whether it changed the document. An update that lacks its dependencies also counts as a
- * change, so that anti-entropy fetches them.
+ * Runs `action` and returns whether it changed the document. Also returns true if Yjs is still waiting for earlier
+ * updates, so that anti-entropy fetches the missing updates.
  */
 function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false

@@ -13,7 +13,10 @@ export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length):
     : native(bytes.subarray(start, end))
 }
 
-/** Installs a faster implementation for the whole process. Checksums are identical, so results are not affected. */
+/**
+ * Replaces the CRC-32 implementation for the whole process. `faster` must return the same checksums as the built-in
+ * implementation.
+ */
 export function setCrc32(faster: Crc32): void {
   native = faster
 }

@@ -1,6 +1,6 @@
 import { CLEAR, CODES, END, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
-/** Gives the hash table at least four times as many slots as entries, to keep probe sequences short. */
+/** The hash table has 2^SPARE_SLOT_BITS slots per dictionary entry. The spare slots make collisions rare. */
 const SPARE_SLOT_BITS = 2
 const MAX_RETAINED_BYTES = 131072
 

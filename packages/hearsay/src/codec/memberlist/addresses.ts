@@ -43,7 +43,10 @@ export class Addresses {
     return this.#book.addressOf(peer)
   }
 
-  /** Keeps a peer id from being reassigned until `unpin`. The ids of members are already pinned. */
+  /**
+   * Prevents a peer id from being reused for another address until `unpin` is called. The ids of members are already
+   * pinned.
+   */
   pin(peer: PeerId): void {
     this.#book.pin(peer)
   }
@@ -54,8 +57,8 @@ export class Addresses {
   }
 
   /**
-   * Converts the rows of a member table. Their peer ids are pinned meanwhile, so that a later row cannot reuse the id
-   * of an earlier row.
+   * Calls `translate` on each row of a member table. Each row's peer id stays pinned until all rows are done, so that
+   * the id is not reused for another row.
    */
   translateAll<R, T>(rows: readonly R[], translate: (row: R) => T & { readonly peer: PeerId }): T[] {
     const pinned: PeerId[] = []

@@ -95,8 +95,8 @@ export class MessageReader {
   }
 
   /**
-   * Returns whether a member in a push/pull has a known state and a valid address. Skip an invalid member instead of
-   * throwing: memberlist keeps forwarding such members, so every push/pull would fail.
+   * Returns whether a member in a push/pull has a known state and a valid address. Callers must skip an invalid member
+   * instead of throwing. memberlist keeps forwarding invalid members, so throwing would make every push/pull fail.
    */
   isUsable(node: PushPullNode): boolean {
     return this.addresses.isAddress(node.Addr) && MEMBER_STATES[node.State] !== undefined
@@ -159,7 +159,10 @@ export class MessageReader {
   }
 }
 
-/** Returns the result of `read`, or `undefined` on a WireError. If the error's code equals `fatal`, it is rethrown. */
+/**
+ * Returns the result of `read`, or `undefined` if it throws a WireError. Rethrows a WireError that has the code
+ * `fatal`.
+ */
 function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   try {
     return read()
@@ -205,7 +208,7 @@ function toDead(reader: MsgpackReader): Dead {
   return { tag: SWIM_TAGS.dead, incarnation: body.Incarnation, node: body.Node, from: body.From }
 }
 
-/** Converts an empty string to `undefined`, because an absent string is encoded as an empty string. */
+/** Converts an empty string to `undefined`. On the wire, an empty string means that the field is absent. */
 function nonEmpty(text: string): string | undefined {
   return text === '' ? undefined : text
 }

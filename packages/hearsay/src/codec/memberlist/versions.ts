@@ -13,8 +13,8 @@ export class VersionsReader {
   #last: Versions = NO_VERSIONS
 
   /**
-   * Returns the first six protocol version numbers, or an empty list if there are fewer. A partial list would crash
-   * memberlist peers.
+   * Decodes a member's six protocol version numbers. Returns an empty list if there are fewer than six, because
+   * forwarding a partial list would crash memberlist peers.
    */
   read(bytes: Uint8Array): Versions {
     if (bytes.length < COUNT) return NO_VERSIONS

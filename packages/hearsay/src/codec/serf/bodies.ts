@@ -196,7 +196,10 @@ export const CONFLICT_RESPONSE: GoCodec<MemberBody | undefined> = nullable(
   ]),
 )
 
-/** The body of a key request (type 7): the key to install, use or remove, or an empty key to list keys. */
+/**
+ * The body of a key request (type 7). It holds the key to install, use or remove. The key is empty in a request to list
+ * the keys.
+ */
 export interface KeyRequestBody {
   Key: Uint8Array
 }
@@ -241,7 +244,7 @@ const UDP_ADDR: GoCodec<UdpAddrBody> = struct<UdpAddrBody>([
   ['Zone', text],
 ])
 
-/** The codec for a relay header. The relayed message (its type byte and struct) follows it. */
+/** The codec for a relay header. On the wire, the header is followed by the relayed message's type byte and struct. */
 export const RELAY_HEADER: Struct<RelayHeader> = struct<RelayHeader>([
   ['DestAddr', UDP_ADDR],
   ['DestName', text],

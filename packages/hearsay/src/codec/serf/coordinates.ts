@@ -6,7 +6,7 @@ import type { CoordinateCodec } from '../../membership/coordinates/coordinates.t
 /** The version of the coordinate format. It is the first byte of an ack's payload. */
 const VERSION = 1
 
-/** A reusable writer, shared by all nodes in the process, because a coordinate is encoded for every ping. */
+/** A writer that all nodes in the process reuse, to avoid allocating one for every ping. */
 const writer = new MsgpackWriter()
 
 /** Encodes a coordinate as an ack payload, which is 130 bytes for eight dimensions. */

@@ -2,7 +2,7 @@ import { WireError } from 'hearsay-common'
 import { MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { CONFLICT_RESPONSE, SERF_IDS } from './bodies.ts'
 
-/** The member that holds a name, as reported in response to the `_serf_conflict` query. */
+/** The member that owns a given node name, as reported in response to the `_serf_conflict` query. */
 export interface NameHolder {
   readonly name: string
   readonly ip: Uint8Array

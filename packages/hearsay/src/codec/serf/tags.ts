@@ -1,7 +1,9 @@
 import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { encodeValue, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 
-/** The first byte of member metadata that contains tags. Old Serf versions omit this byte and send a role name. */
+/**
+ * The first byte of member metadata, marking it as tags. Old Serf versions send a plain role name without this byte.
+ */
 const MAGIC = 0xff
 
 const TAGS = mapOf(text)

@@ -30,8 +30,8 @@ export interface StreamReader {
    */
   end(): void
   /**
-   * A cipher that encrypts the response with the request's key. It is `undefined` if the request is incomplete, or if
-   * the response may use any key.
+   * The cipher for the response, which uses the same key as the request. It is `undefined` if the request is
+   * incomplete, or if the response may use any key.
    */
   readonly responseCipher: WireCipher | undefined
 }
@@ -110,8 +110,8 @@ export class FramedReader implements StreamReader {
 }
 
 /**
- * Parses an encrypted message: the type byte 10, a length, and the encrypted bytes. The bytes are collected in blocks
- * to avoid repeated reallocation, which an unauthenticated sender could abuse.
+ * Parses an encrypted message: the type byte 10, a length, and the encrypted bytes. The bytes are collected in blocks.
+ * With one growing buffer, an unauthenticated sender could force repeated reallocation.
  */
 class EncryptedParser implements BodyParser {
   readonly #source: StreamBuffer

@@ -22,7 +22,7 @@ export interface AccrualPluginOptions {
 
 /** The state of the phi accrual detector. */
 export interface AccrualDetectorStats {
-  /** The phi at which this node currently suspects a member, including all adjustments. */
+  /** The current phi threshold, after all adjustments. This node suspects a member whose phi reaches it. */
   readonly threshold: number
   /** The number of false suspicions: this node suspected a member, and then the member's heartbeats resumed. */
   readonly falseSuspicions: number

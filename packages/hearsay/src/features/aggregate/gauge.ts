@@ -9,8 +9,8 @@ import type { GroupBy } from './group-by.ts'
 /** Options for `node.aggregate()`. */
 export interface GaugeOptions {
   /**
-   * Aggregates only among the members that share this node's region, zone or tag value (`'tag:rack'`). With a tag, the
-   * node can move to another group by calling `node.setTags()`. Default: the whole cluster.
+   * Limits the aggregate to members with the same region, zone or tag value (as in `'tag:rack'`) as this node. When
+   * grouping by tag, `node.setTags()` can move the node to another group. Default: the whole cluster.
    */
   readonly by?: GroupBy | undefined
   /** Closes the gauge when aborted. */
@@ -45,9 +45,7 @@ export interface GaugeHost {
  * for await (const { mean } of load) console.log(mean.value)
  */
 export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregate> {
-  /**
-   * The attribute by which this gauge groups members, as passed in the `by` option. Undefined for a cluster-wide gauge.
-   */
+  /** The attribute that this gauge groups members by (the `by` option). Undefined for a cluster-wide gauge. */
   readonly by: GroupBy | undefined
   readonly #host: GaugeHost
   readonly #iterators = new Iterators<Aggregate>()

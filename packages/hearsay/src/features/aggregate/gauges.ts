@@ -12,7 +12,10 @@ import type { QuantitySource } from './protocol/aggregation.ts'
 import { GroupedAggregation } from './protocol/grouped-aggregation.ts'
 import { AGGREGATION_PROTOCOL } from './protocol/protocol.ts'
 
-/** The maximum number of gauge names in a cluster or group. Each adds a few hundred bytes to every aggregation message. */
+/**
+ * The maximum number of gauge names in a cluster or group. Each gauge adds a few hundred bytes to every aggregation
+ * message.
+ */
 const MAX_GAUGES = 64
 /** The value callback for a gauge that receives results but contributes no value. */
 const noValue = (): undefined => undefined

@@ -4,9 +4,9 @@ import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 /** Options for the `cache` plugin. */
 export interface CachePluginOptions {
   /**
-   * How long the caches wait for a failed member to return, in milliseconds. The member may still be invalidating
-   * entries behind a partition. During the wait, the caches therefore do not serve entries older than `maxStaleMs`. The
-   * timeout applies only on the majority side of a partition. `Infinity` is allowed. Default: 300000.
+   * How long the caches wait for a failed member to return, in milliseconds. A failed member may only be partitioned,
+   * and its invalidations would then not arrive. So while the caches wait, they do not serve entries older than
+   * `maxStaleMs`. The timeout applies only on the majority side of a partition. `Infinity` is allowed. Default: 300000.
    */
   readonly failedTimeoutMs?: number | undefined
 }
@@ -35,15 +35,19 @@ export interface CacheApi {
 /** Options for `node.cache()`. */
 export interface CacheOptions<T = unknown> {
   /**
-   * Holds the entries, and decides which to evict. Give each cache its own store. Default: the latest 10,000 entries.
+   * The store that holds the entries and decides which to evict. Give each cache its own store. Default: a store that
+   * keeps the latest 10,000 entries.
    */
   readonly store?: CacheStore | undefined
-  /** How long an entry is served, from the start of its load, in milliseconds. `Infinity` is allowed. Default: 3600000. */
+  /**
+   * How long an entry is served, in milliseconds, counted from when it started loading. `Infinity` is allowed. Default:
+   * 3600000.
+   */
   readonly ttlMs?: number | undefined
   /**
-   * How long this node may still serve a value after a member has invalidated it, in milliseconds. While the node may
-   * be missing invalidations, it reloads entries older than `maxStaleMs`. A setting below about 5000 causes reloads
-   * even in a healthy cluster. Default: 10000.
+   * How long this node may still serve a value after a member has invalidated it, in milliseconds. Whenever the node is
+   * unsure that it has received all invalidations, it reloads entries older than `maxStaleMs`. A setting below about
+   * 5000 causes reloads even in a healthy cluster. Default: 10000.
    */
   readonly maxStaleMs?: number | undefined
   /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
@@ -88,8 +92,8 @@ export interface CacheRedis {
 export type CacheLoader<T> = (context: { readonly key: string; readonly signal: AbortSignal }) => T | Promise<T>
 
 /**
- * Options for `cache.wrap()`. Only the call that loads a value sets its `tags` and `ttlMs`, so pass the same values in
- * every call for a key.
+ * Options for `cache.wrap()`. An entry gets its `tags` and `ttlMs` from the call that loads it. Pass the same options
+ * in every call for a given key.
  */
 export interface WrapOptions {
   /** Up to 64 tags for {@link Cache.invalidateTag}, each of at most 1,024 bytes. Default: none. */
@@ -113,12 +117,12 @@ export interface WrapOptions {
  *
  * The cache can be used immediately. `ready()` resolves when every member has confirmed that it sends invalidations to
  * this node. Until then, the node may drop cached entries as it joins the cluster. `close()` removes this node's
- * entries, and reports the invalidations that Redis has missed. Invalidations made before `close()` are still sent.
+ * entries. Its result says if Redis has missed any invalidations. Invalidations made before `close()` are still sent.
  *
- * An invalidation takes effect on this node at once. Affected loads that are in progress are not cached. The
- * invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has responded or
- * timed out. They reject with `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument. They reject with `ERR_CLOSED`
- * once the cache has closed or the leaving node has handed over its state.
+ * An invalidation takes effect on this node at once. If an invalidated key is still loading, the result is not cached.
+ * The invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has
+ * responded or timed out. They reject with `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument. They reject with
+ * `ERR_CLOSED` once the cache has closed, or once this node is leaving and has handed over its state.
  */
 export interface Cache<T = unknown> extends Handle<CacheEvents> {
   /** Whether this node is certain that it has received every invalidation older than `maxStaleMs`. */
@@ -129,8 +133,8 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @throws The loader's error, which is not cached.
-   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` for a value that must be shared;
-   *   `ERR_TOO_LARGE` for a key or tag; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` for a value that cannot be sent to Redis
+   *   or to other members; `ERR_TOO_LARGE` for a key or tag; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   wrap<V extends T = T>(key: string, load: CacheLoader<V>, options?: WrapOptions): Promise<V>
   /**
@@ -154,9 +158,9 @@ export interface CacheEvents extends HandleEvents {
   /** This node or another member has invalidated entries. `target` is the key, prefix or tag, and empty for `all`. */
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
   /**
-   * This node has dropped all entries, because it may have missed an invalidation. The reason `joined` is normal in a
-   * node's first seconds. The reason `unconfirmed` follows a member failure or a partition. The reason `suspended`
-   * follows a jump of the wall clock. One cause can emit several events.
+   * This node has dropped all entries, because it may have missed an invalidation. `reason` is `'joined'` in a node's
+   * first seconds, which is normal. It is `'unconfirmed'` after a member failure or a partition, and `'suspended'`
+   * after a jump of the wall clock. A single incident can emit several events.
    */
   gap: [gap: { readonly reason: CacheGapReason }]
 }
@@ -164,7 +168,7 @@ export interface CacheEvents extends HandleEvents {
 /** Why a cache has dropped its entries. */
 export type CacheGapReason = 'joined' | 'unconfirmed' | 'suspended'
 
-/** One cache in `node.stats().cache.caches`: counters since it was opened. */
+/** The counters of one cache since it was opened, as listed in `node.stats().cache.caches`. */
 export interface CacheStats {
   readonly name: string
   readonly isConfirmed: boolean
@@ -190,14 +194,14 @@ export interface CacheStats {
 /** `node.stats().cache`. */
 export interface CachePluginStats {
   /**
-   * The number of invalidation batches sent, counted per recipient and including relayed batches. `sentToOtherRegions`
-   * counts the batches that left the region.
+   * The number of invalidation batches that this node sent or relayed. A batch counts once per recipient.
+   * `sentToOtherRegions` counts the batches that left the region.
    */
   readonly sent: number
   readonly sentToOtherRegions: number
   /**
-   * The names of the failed members that may still be running. While this list is not empty, no cache is confirmed (see
-   * {@link Cache.isConfirmed}).
+   * The names of the failed members that may still be running. As long as there are any, {@link Cache.isConfirmed} is
+   * `false` for every cache.
    */
   readonly failedMembers: readonly string[]
   readonly caches: readonly CacheStats[]

@@ -20,7 +20,7 @@ export interface Load {
 interface Entry extends Loaded {
   /** Identifies the cache that wrote this entry. A store may still hold entries from an earlier cache. */
   readonly owner: symbol
-  /** The number of tag invalidations before the entry was stored. */
+  /** The number of tag invalidations that this cache had applied when it stored the entry. */
   readonly version: number
 }
 

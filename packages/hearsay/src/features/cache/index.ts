@@ -20,8 +20,8 @@ export type * from './api.ts'
  */
 const SUSPEND_MS = 1000
 /**
- * How long a leaving node waits for acks of its final message. A short wait is safe: if the message is lost, the other
- * members only clear their caches.
+ * How long a leaving node waits for acks of its final message. A short wait is safe: at worst, the other members miss
+ * the message and clear their caches.
  */
 const FINAL_WAIT_MS = 1000
 

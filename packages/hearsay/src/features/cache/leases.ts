@@ -8,7 +8,7 @@ import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 const MAX_WAITING = 10_000
 
 /**
- * A request to a key's owner. With `maxAgeMs`, it asks for a value no older than that. With `lease`, it ends that lease
+ * A request to a key's owner. The `maxAgeMs` form asks for a value of at most that age. The `lease` form ends a lease
  * and supplies the loaded value, if any.
  */
 type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }

@@ -67,7 +67,10 @@ const EVERYTHING: readonly Item[] = [{ scope: 'all', target: '' }]
 export interface CacheOwner {
   readonly context: Context
   readonly rings: RingApi
-  /** Returns `host.elapsed()`, after reporting a gap if the machine has been suspended. */
+  /**
+   * Returns `host.elapsed()`. If the machine has been suspended, first tells the caches that they may have missed
+   * invalidations.
+   */
   now(): number
   /** Returns the watermark: this node has received every invalidation made before this time. */
   watermark(): number
@@ -398,7 +401,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   }
 }
 
-/** Builds the report that a stopping cache has invalidations that Redis has not applied. */
+/** Builds the report for a cache that stops before Redis has applied all of its invalidations. */
 export function redisBacklog(name: string): UnconfirmedState {
   const message = `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
   return { kind: 'cache', name, reason: 'timeout', isOnDisk: false, message }

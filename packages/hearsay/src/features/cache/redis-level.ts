@@ -10,8 +10,8 @@ const RETRY_MS = 1000
 /** How long a closed cache keeps trying to send its pending invalidations to Redis. */
 const CLOSED_RETRY_MS = 3_600_000
 /**
- * The maximum number of invalidations per Redis call. While Redis is failing, a longer backlog is replaced by one
- * `clear`.
+ * The maximum number of invalidations per Redis call. While Redis is failing, a backlog of more than ten times this
+ * size is replaced by one `clear`.
  */
 const MAX_ITEMS = 1000
 
@@ -92,10 +92,7 @@ export class RedisLevel {
   #retryUntil = Number.POSITIVE_INFINITY
   errors = 0
 
-  /**
-   * @param onRecovered - Called with this node's invalidations when a retry has delivered them to Redis.
-   * @param onRecovered - Receives this node's invalidations that reached Redis only after a failure.
-   */
+  /** @param onRecovered - Called with this node's invalidations when a retry has delivered them to Redis. */
   constructor(
     context: Context,
     client: CacheRedis,
@@ -111,8 +108,8 @@ export class RedisLevel {
   }
 
   /**
-   * Returns the entry of a key, or `undefined` if Redis fails. An invalid or outdated entry is first replaced with a
-   * lease.
+   * Returns the entry of a key, or `undefined` if Redis fails. On a miss or a stale entry, creates a lease that lets
+   * `fill` store a new value.
    */
   async read(key: string, tags: readonly string[], maxAgeMs: number, leaseMs: number): Promise<RedisEntry | undefined> {
     if (!(await this.#isCurrent())) return undefined
@@ -145,7 +142,7 @@ export class RedisLevel {
     return this.#isFailing ? [...this.#applying, ...this.#backlog] : []
   }
 
-  /** Stops retrying. If invalidations are still pending, retries continue for up to `CLOSED_RETRY_MS`. */
+  /** Stops retrying as soon as no invalidations are pending, or after `CLOSED_RETRY_MS` at the latest. */
   close(): void {
     const isBehind = this.#backlog.length + this.#applying.length > 0
     this.#retryUntil = this.#context.host.now() + (isBehind ? CLOSED_RETRY_MS : 0)

@@ -79,8 +79,8 @@ export interface ExternalNode extends NodeUpdate {
 }
 
 /**
- * The catalog indexes of a record's first appearance and latest change, as seen by this node. Compare them with the
- * result of {@link CatalogView.indexOf}.
+ * The change indexes at which this node first saw a record (`createIndex`) and last saw it change (`modifyIndex`). They
+ * are comparable with the result of {@link CatalogView.indexOf}.
  */
 export interface Indexed {
   readonly createIndex: number
@@ -136,7 +136,7 @@ export interface CatalogView {
   instancesOn(node: string): readonly ServiceInstance[]
   /**
    * Returns a number that increases whenever a resource changes or disappears. The number is roughly the time of the
-   * change, in microseconds since the Unix epoch, so it does not decrease when the process restarts.
+   * change, in microseconds since the Unix epoch. It therefore does not decrease when the process restarts.
    */
   indexOf(resource: CatalogResource): number
   /** The highest index of any resource. */
@@ -153,11 +153,14 @@ export interface InstanceQuery {
   /** Selects only the instances that have all of these tags. Tags are not case-sensitive. */
   readonly tags?: readonly string[] | undefined
   /**
-   * `true` selects only passing instances, and `false` all instances, including critical ones. Default: passing and
-   * warning instances.
+   * Filters by health. `true` selects only passing instances. `false` selects all instances, including critical ones.
+   * Default: passing and warning instances.
    */
   readonly passing?: boolean | undefined
-  /** Sorts by estimated round-trip time from this node (`true`) or from the named member. Default: by node name. */
+  /**
+   * Sorts the instances by estimated round-trip time. `true` measures from this node, and a member name measures from
+   * that member. Default: sorted by node name.
+   */
   readonly near?: boolean | string | undefined
 }
 
@@ -306,6 +309,6 @@ export interface CatalogStats {
   /** The number of distinct service names. */
   readonly services: number
   readonly instances: Readonly<Record<HealthStatus, number>>
-  /** The members whose instances are listed only because their restart grace period has not ended. */
+  /** The restarting members. Their old instances stay listed only until their restart grace period ends. */
   readonly restarting: readonly string[]
 }

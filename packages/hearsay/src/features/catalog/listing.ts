@@ -43,7 +43,7 @@ interface Inherited {
   readonly expiresAt: number
   /** Whether the member has failed since it wrote the record. */
   readonly isFailed: boolean
-  /** The description that the record's node had before the restart. */
+  /** The record's node, as it was described before the restart. */
   readonly node: NodeDescription
 }
 

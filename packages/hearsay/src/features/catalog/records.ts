@@ -48,7 +48,8 @@ export function checkIdentifier(what: string, name: string): string {
 }
 
 /**
- * Validates a registration, and returns a frozen copy with all defaults. Equal services have equal JSON.
+ * Validates a registration, and returns a frozen copy with all defaults. Equal registrations produce copies that
+ * serialize to the same JSON.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

@@ -14,10 +14,7 @@ interface NodeRow {
 
 interface ServiceRow {
   readonly instances: Set<ServiceInstance>
-  /**
-   * The number of instances for each combination of service name (as spelled) and tags. The key is `[name, ...tags]` as
-   * JSON.
-   */
+  /** Counts the instances by service name (case-sensitive) and tags. The key is `[name, ...tags]` as JSON. */
   readonly variants: Map<string, number>
   sorted?: readonly ServiceInstance[] | undefined
   /** The spellings of the service's name, each with its tags. */
@@ -262,7 +259,9 @@ export class CatalogTable implements CatalogView {
   }
 }
 
-/** Returns the parts of an instance that a listing of health checks shows. Used to detect changes. */
+/**
+ * Returns the fields of an instance that appear in a list of health checks, so that changes to them can be detected.
+ */
 function describeChecks(instance: ServiceInstance | undefined): unknown {
   return instance === undefined || instance.checks.length === 0 ? null : [instance.name, instance.tags, instance.checks]
 }

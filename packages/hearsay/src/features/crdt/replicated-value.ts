@@ -49,10 +49,10 @@ export interface ReplicatedValueOwner<Api> {
  * A handle to a named CRDT (conflict-free replicated data type). Any node can update it at any time, and the replicas
  * converge once they have received the same updates.
  *
- * `ready()` waits for this node to join the cluster. It resolves once the node has synced with a complete replica, or
- * has heard from every member that may have a replica. `ready()` rejects with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if
- * the peers' states cannot be merged, and with `ERR_UNAVAILABLE` if the peers that had the value crashed before they
- * sent it.
+ * `ready()` first waits for this node to join the cluster. It then resolves once the node has synced with a complete
+ * replica, or has heard from every member that may have a replica. If the peers' states cannot be merged, it rejects
+ * with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE`. It also rejects with `ERR_UNAVAILABLE` if the value's replicas crashed
+ * before sending their state.
  *
  * Closing the node's last handle of a value waits until a peer confirms that it has merged the whole state.
  *

@@ -14,8 +14,8 @@ import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
 /**
- * How long a closing replica keeps waiting for its disk after the close timeout. It must be short enough for the
- * `drain` hook to report in time.
+ * The extra time that a closing replica waits for disk writes after the close timeout. Keep it short, or the `drain`
+ * hook reports its result too late.
  */
 const DISK_GRACE_MS = 400
 

@@ -49,7 +49,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   #logBytes = 0
   #writes = 0
   #savedWrites = 0
-  /** The replica, if it has changes that were not saved because the storage was failing. */
+  /** The replica to save once the storage recovers. Set only if a storage failure has left changes unsaved. */
   #unsaved: { encode(): Uint8Array } | undefined
   #closing: Promise<void> | undefined
 

@@ -42,7 +42,7 @@ export function crossValidation(...none: []): Plugin {
       })
 
       context.use(confirmers).open = (topic, options) => {
-        /** The messages whose confirmation requests have not been sent yet, by publisher. */
+        /** The confirmation requests that are waiting to be sent, grouped by the message's publisher. */
         let unasked = new Map<string, Question[]>()
         const ask = (): void => {
           const batches = unasked

@@ -49,8 +49,8 @@ export class Diagnosis {
   }
 
   /**
-   * The names of the live members that have refused to admit this node. A member counts as refusing if its member table
-   * still omits this node after a second state exchange.
+   * The names of the live members that have refused to admit this node. A refusal is assumed if this node is still
+   * missing from a member's table after two state exchanges.
    */
   get refusedBy(): readonly string[] {
     return this.#refusals.members

@@ -4,7 +4,7 @@ import type { HistoryEntry, LastAck } from './history-api.ts'
 const COLUMN = { joinedAt: 0, incarnation: 1, ackAt: 2, rttMs: 3 } as const
 const COLUMNS = 4
 
-/** The history of a member whose only events are its join and acked probes. */
+/** The history of a member that has only joined and answered probes. */
 export interface HealthyHistory {
   readonly entries: readonly HistoryEntry[]
   readonly lastAck: LastAck | null

@@ -4,8 +4,8 @@ import type { PluginContext } from '../../node/plugin.ts'
 
 const MAX_MEMBERS = 64
 /**
- * How long a peer may take to add this node to its member table. Until then, a table without this node does not count
- * as a refusal.
+ * How long a peer may take to add this node to its member table. After this time, a missing entry means that the peer
+ * has refused this node.
  */
 const MERGE_MS = 1000
 

@@ -33,7 +33,10 @@ export class MemberHistoryLog {
   /** The compact histories of uneventful members. A member is never in both `#healthy` and `#detailed`. */
   readonly #healthy = new HealthyMembers()
   readonly #detailed = new BoundedMap<string, DetailedHistory>(MAX_MEMBERS)
-  /** The most recent failure declaration. It tells the next `fail` event which member declared the failure. */
+  /**
+   * The most recent event that declared a member failed. The next `fail` event takes the declaring member's name from
+   * it.
+   */
   #verdict: Extract<DetectionEvent, { readonly type: 'verdict' }> | undefined
 
   /**

@@ -25,8 +25,8 @@ export const MAX_REPORTED = 32
 const RECENT_PROBES = 8
 
 /**
- * Registers the handlers for the diagnostic queries. Responses are JSON, because they are rare and later versions
- * must be able to read them. A response never exceeds `maxBytes`.
+ * Registers the handlers for the diagnostic queries. A response never exceeds `maxBytes`. Responses use JSON so that
+ * different hearsay versions can read them.
  */
 export function handleDiagnosticQueries(
   queries: QueryEngine,

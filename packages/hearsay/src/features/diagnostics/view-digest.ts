@@ -9,7 +9,7 @@ import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
  * are transferred.
  */
 export const GROUPS = 32
-/** The size of one group's digest. A comparison of two member lists hits a collision about once in 10^8. */
+/** The size of one group's digest. With this size, about one in 10^8 member list comparisons misses a difference. */
 const DIGEST_BYTES = 4
 
 /**

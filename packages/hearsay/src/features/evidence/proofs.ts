@@ -7,7 +7,7 @@ import { describeProof } from './formats.ts'
 import { describeSigner, encodeStatements, idOf, type Proof } from './protocol/proof.ts'
 
 const MAX_OFFENDERS = 4096
-/** The number of offenses that are remembered per offender, so that each offense counts only once. */
+/** How many offenses are remembered per offender, to recognize duplicate proofs. */
 const MAX_OFFENSES = 256
 /**
  * A member's offenses within this interval count as one offense. This keeps an offender from flooding the cluster with

@@ -56,8 +56,8 @@ export class Revocations {
   }
 
   /**
-   * Handles a revocation from a member. Returns `'invalid'` for a bad signature. Returns `'untrusted'` for an unknown
-   * operator, which is not the sender's fault.
+   * Handles a revocation that a member sent. Returns `'invalid'` if the signature is bad, or `'untrusted'` if this node
+   * does not know the operator who signed it. An honest member can send an untrusted revocation.
    */
   receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
     const revocation = readRevocation(this.#context.host.crypto, bytes)

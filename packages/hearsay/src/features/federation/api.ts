@@ -10,8 +10,9 @@ export type WanNode = RpcApi &
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
   /**
-   * The WAN node that makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN node, but never
-   * closes it. Without this option, the member reaches other datacenters through the local gateways. Default: none.
+   * A node in the WAN pool. Passing it makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN
+   * node, and never closes that node. Without this option, this member reaches other datacenters through the local
+   * gateways. Default: none.
    */
   readonly wan?: WanNode | undefined
   /**
@@ -69,9 +70,9 @@ export interface FederatedQuery {
    */
   readonly datacenter?: string | undefined
   /**
-   * The datacenters to try if no local instance matches. Pass a list of names to try in order, or a number to try that
-   * many nearest datacenters. Datacenters whose copy is `current` are preferred to `stale` ones. Default: all
-   * datacenters, nearest first.
+   * The datacenters to try if no local instance matches. Pass a list of names to try in order, or a number `n` to try
+   * the `n` nearest datacenters. A datacenter whose copy is `current` is preferred to one whose copy is `stale`.
+   * Default: all datacenters, nearest first.
    */
   readonly failover?: number | readonly string[] | undefined
   /** Selects only the instances that have all of these tags. Tags are not case-sensitive. */
@@ -83,7 +84,7 @@ export interface FederatedQuery {
 
 /** The instances of a service in one datacenter. */
 export interface FederatedInstances {
-  /** The datacenter of the instances, or the local datacenter if failover found no instances. */
+  /** The datacenter in which the instances were found. If failover found no instances, this is the local datacenter. */
   readonly datacenter: string
   readonly instances: readonly ServiceInstance[]
   /** The time since `datacenter` last confirmed the instances, in milliseconds. 0 for the local datacenter. */

@@ -4,9 +4,9 @@ import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
-/** The target size of a chunk, in bytes. The last entry may take a chunk over this size. */
+/** A chunk is full once it has this many bytes. Its last entry may exceed the limit. */
 const CHUNK_BYTES = 64 * 1024
-/** The number of deletions that a feed remembers. A reader that has missed more gets a full copy. */
+/** The number of deletions that a feed remembers. A reader that falls further behind gets a full copy. */
 const MAX_TOMBSTONES = 4096
 
 type Source = CatalogNode | ServiceInstance | undefined
@@ -50,7 +50,7 @@ export class Feed {
     })
   }
 
-  /** Returns whether {@link read} would start a full copy. */
+  /** Returns whether a reader at this cursor must start over with a full copy. */
   resets({ epoch, sequence, base }: Cursor): boolean {
     this.#refresh()
     return epoch !== this.#epoch || Math.max(sequence, base) < this.#floor

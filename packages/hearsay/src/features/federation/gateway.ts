@@ -31,7 +31,8 @@ export class Gateway {
   readonly #guard: ServingGuard
   readonly #feeds: ScopeCache<Feed>
   /**
-   * The abort controllers of retryable requests. A leaving gateway aborts these requests instead of waiting for them.
+   * The abort controllers of the requests that callers can safely retry. When this gateway leaves, it aborts these
+   * requests.
    */
   readonly #interruptible = new Set<AbortController>()
   #removeHandlers: () => void = () => {}

@@ -69,7 +69,10 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   const servicesOf = new WeakMap<object, { index: number; services: Map<string, readonly ServiceInstance[]> }>()
   const none = new Map<string, readonly ServiceInstance[]>()
 
-  /** Yields the result of `read` each time it changes. `identify` returns the values to compare. */
+  /**
+   * Yields the result of `read` each time it changes. Two results count as equal if `identify` returns the same items
+   * for both.
+   */
   function follow<T>(
     service: string,
     signal: AbortSignal | undefined,
@@ -92,7 +95,7 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
     return stream
   }
 
-  /** Waits for the first result of `read`, which may throw. */
+  /** Calls `read` after each change to `service`, until `read` returns a value or throws. */
   async function first<T>(
     service: string,
     timeoutMs: number,

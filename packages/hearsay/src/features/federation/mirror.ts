@@ -42,8 +42,8 @@ export class Mirror {
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
   /**
-   * A sample of the remote datacenter's members. Each poll sends it, so that a restarted gateway can check that it has
-   * rejoined those members.
+   * Some members of the remote datacenter, which this mirror names in each poll. A restarted remote gateway uses them
+   * to check that it has rejoined its cluster.
    */
   witnesses: readonly string[] | undefined
   readonly #context: MirrorContext
@@ -87,7 +87,7 @@ export class Mirror {
     return state === 'current' || state === 'stale'
   }
 
-  /** Whether the last poll failed for any reason except that the gateway is still syncing. */
+  /** Whether the last poll failed. A response that the gateway is still syncing does not count as a failure. */
   get hasFailed(): boolean {
     return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
   }
@@ -133,7 +133,7 @@ export class Mirror {
     }
   }
 
-  /** Fetches one chunk, and returns whether that completed an update. */
+  /** Fetches one chunk of changes. Returns true if it was the last chunk of an update. */
   async #poll(): Promise<boolean> {
     const { host, pool, timing, witnessesOf } = this.#context
     const [scope, cursor] = [this.#scope, this.#cursor]

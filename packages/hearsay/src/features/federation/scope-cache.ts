@@ -3,7 +3,7 @@ import type { Host } from '../../host/host.ts'
 import { keyOf, type Scope } from './wire.ts'
 
 const MAX_SCOPES = 4096
-/** How long an unused item stays in the cache. This value and `IDLE_WHEN_FULL_MS` are longer than a long poll. */
+/** How long an unused item stays in the cache. Keep this value and `IDLE_WHEN_FULL_MS` longer than a long poll. */
 const IDLE_MS = 60_000
 const IDLE_WHEN_FULL_MS = 10_000
 /** How long an unused item stays in the cache if its datacenter does not exist. */

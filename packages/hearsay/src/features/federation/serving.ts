@@ -19,9 +19,10 @@ const MAX_PINGS = 64
 const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
 /**
- * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may be in a
- * separate cluster with an empty catalog. Callers therefore name the members that they last saw here ("witnesses"). The
- * gateway serves once it finds a witness, or learns that the witnesses are gone.
+ * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may not
+ * have rejoined its cluster yet, so its catalog may be empty. To detect this, each caller names some members that it
+ * last saw in this datacenter ("witnesses"). The gateway starts serving once a witness is in its member list, or the
+ * witnesses are known to be gone.
  */
 export class ServingGuard {
   readonly #context: Context
@@ -29,7 +30,7 @@ export class ServingGuard {
   readonly #startedAt: number
   readonly #maxWaitMs: number
   readonly #missing: MissingMembers
-  /** When each live member's services should have reached the catalog, by instance id. */
+  /** Maps each live member's instance id to the time by which its services should be in the catalog. */
   #settledAt = new Map<string, number>()
   #live: readonly Member[] = []
   /** The witnesses whose addresses have refused a connection. */
@@ -43,9 +44,8 @@ export class ServingGuard {
   #awaited: readonly string[] = []
 
   /**
-   * @param maxWaitMs - How long to wait for a silent member before treating it as failed.
-   * @param maxWaitMs - The time after which silent members are treated as failed. The callers' copies have expired by
-   *   then.
+   * @param maxWaitMs - How long to wait for a silent member before treating it as failed. After that time, the other
+   *   datacenters' copies of this catalog have expired anyway.
    */
   constructor(context: Context, catalog: Catalog, maxWaitMs: number) {
     this.#context = context
@@ -58,7 +58,7 @@ export class ServingGuard {
     context.diagnose(() => this.#findings())
   }
 
-  /** A sample of this datacenter's members for a caller to send back in later requests. This node comes first. */
+  /** Some members of this datacenter, starting with this node. Callers send the list back in later requests. */
   get witnesses(): string[] {
     const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)
     return members.map(({ instance, address, name }) => `${instance} ${address} ${name}`)

@@ -33,8 +33,8 @@ export interface Scope {
 }
 
 /**
- * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's sequence number when the
- * reader began its last full copy.
+ * A reader's position in a change feed. `epoch` identifies the feed. `base` is the sequence number that the feed had
+ * when the reader's last full copy began.
  */
 export interface Cursor {
   readonly epoch: string
@@ -81,8 +81,8 @@ export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
   /**
-   * A sample of the members in the gateway's datacenter. Callers send it back, so that a restarted gateway can check
-   * that it has rejoined them.
+   * Some members of the gateway's datacenter. Callers send the list back, so that a restarted gateway can check that it
+   * has rejoined its cluster.
    */
   readonly witnesses?: readonly string[] | undefined
 }
@@ -97,7 +97,10 @@ export interface Call {
   readonly witnesses?: readonly string[] | undefined
 }
 
-/** A handler's response or error. It keeps handler errors distinct from gateway errors. */
+/**
+ * The response or error of a user's handler. This wrapper lets the caller tell a handler's error from a gateway's
+ * error.
+ */
 export interface Outcome {
   readonly gateway: string
   readonly payload: Uint8Array

@@ -50,7 +50,10 @@ export function signKeyChange(crypto: HostCrypto, now: number, change: KeyChange
     : sign(operation)
 }
 
-/** Returns the last grant in `authorization` for `operation` on `key`, provided that an operator has signed it. */
+/**
+ * Returns the last grant in `authorization` that permits `operation` on `key`. Returns undefined if there is no such
+ * grant, or if no operator signed it.
+ */
 export function findGrant(trust: Trust, authorization: string, operation: string, key: KeyInput): Grant | undefined {
   const hash = hashOf(operation, key)
   const prefix = `${operation}:${hash.slice(0, 8)}`
@@ -63,7 +66,7 @@ export function findGrant(trust: Trust, authorization: string, operation: string
 }
 
 /**
- * Returns the authorization for a change, or `undefined` without strict mode.
+ * Returns the operator's authorization for a key change, or `undefined` if strict mode is off.
  * @throws {HearsayError} `ERR_OPERATOR_KEY`, `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  */
 export function authorize(

@@ -6,12 +6,12 @@ import { isRetiring } from './keyring-file.ts'
 
 const METHOD = 'hearsay.keys.retire'
 const TIMEOUT_MS = 3000
-/** The size limit for key rotation state, counting both this node's state and the state handed over to it. */
+/** A node refuses to take over a key rotation if its total rotation state would exceed this many bytes. */
 const MAX_BYTES = 1 << 20
 
 /**
- * Passes an unfinished key rotation to another member when this node leaves. All nodes try members in name order, so
- * that a rolling restart does not spread the rotation over many members.
+ * Passes an unfinished key rotation to another member when this node leaves. Every node tries the members in name
+ * order. Handovers therefore tend to go to the same member during a rolling restart.
  */
 export function handOverDeprecation(context: PluginContext, deprecation: KeyDeprecation, isOnDisk: boolean): void {
   const { node } = context

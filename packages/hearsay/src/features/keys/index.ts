@@ -72,8 +72,8 @@ function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
 }
 
 /**
- * Switches to the new key if this node went down in the middle of a key rotation. The trigger is a join refusal that is
- * encrypted with the new key.
+ * Recovers a node that went down after it installed a new key, but before it made that key primary. The node switches
+ * to the new key when a peer refuses its join and encrypts the refusal with that key.
  */
 function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
   const { swim } = context.membership

@@ -28,8 +28,8 @@ export interface KeyChange {
   /** The key. For `use` and `remove`, its fingerprint is enough. */
   readonly key: KeyInput
   /**
-   * The fingerprints of the cluster's current keys, from `node.keys.ring`. A member installs or uses `key` only if the
-   * member's current primary key is in this list.
+   * The fingerprints of the cluster's current keys, from `node.keys.ring`. A member refuses to install or use `key`
+   * unless its own primary key is in this list.
    */
   readonly ring: readonly string[]
   /** The operator's private key. */

@@ -11,11 +11,14 @@ import { readRetiring, writeRetiring } from './keyring-file.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 
 /**
- * How often to check for members that have come back online. They must get the new key quickly, or they are marked
- * failed.
+ * How often to check whether an offline member is back. A returning member must get the new key quickly, or it is
+ * marked as failed.
  */
 const POLL_INTERVAL_MS = 500
-/** The query timeout for a member that has come back online. It is short because each key may need its own attempt. */
+/**
+ * The timeout for a key query to a member that is back online. It is short because this node may have to repeat the
+ * query with each of its keys.
+ */
 const RESPONSE_TIMEOUT_MS = 1000
 const RETRY_MS = 10_000
 
@@ -28,7 +31,10 @@ export class KeyDeprecation {
   readonly #client: KeyQueryClient
   readonly #keyringManager: KeyringManager
   #state: RetiringKeys | undefined
-  /** When to retry sending the new key, by member name. The entry `''` says when to retry removing the old keys. */
+  /**
+   * Maps each member name to the earliest time to send it the new key again. The entry `''` holds the earliest time to
+   * retry removing the old keys.
+   */
   readonly #notBefore = new Map<string, number>()
   #queue: Promise<unknown> = Promise.resolve()
   #isScheduled = false

@@ -13,8 +13,8 @@ import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
  */
 const TRIES = 3
 /**
- * The maximum size of the recipient names in a retried query. If the names do not fit, all original recipients get the
- * retry.
+ * A retried query names only the members that have not responded, if their names fit in this many bytes. Otherwise it
+ * goes to all original recipients.
  */
 const NAMES_BYTES = 512
 const NO_KEY = new Uint8Array(0)

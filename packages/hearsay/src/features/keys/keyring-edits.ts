@@ -1,7 +1,9 @@
 import { HearsayError } from 'hearsay-common'
 import { fingerprint, hasKey } from '../../transport/keyring.ts'
 
-/** The maximum number of keys in a keyring. It is low because a node tries every key on an invalid packet. */
+/**
+ * The maximum number of keys in a keyring. It is low because an invalid packet costs one decryption attempt per key.
+ */
 export const MAX_KEYS = 12
 
 /**

@@ -6,10 +6,7 @@ import { type FileWriter, readJson, writeSecretJson } from '../../plugin-api/jso
 import { hasKey, parseKey } from '../../transport/keyring.ts'
 import type { RetiringKeys } from './key-api.ts'
 
-/**
- * The size limit of a keyring file. It is enough for a thousand keys, and prevents reading a huge file if the path is
- * wrong.
- */
+/** The size limit of a keyring file, enough for a thousand keys. It stops a wrong path from loading a huge file. */
 const LIMIT = { maxBytes: 65_536, code: 'ERR_BAD_KEY', kind: 'a keyring' } as const
 const MISSING = Symbol('missing')
 
@@ -64,7 +61,7 @@ export async function writeRetiring(
 
 /** The history of a node's keys, stored next to the keyring file. Keys are identified by {@link hashKey}. */
 export interface KeyHistory {
-  /** The keys that were removed, or replaced as the primary key, oldest first. */
+  /** The hashes of retired keys, oldest first. A key is retired when it is removed or stops being the primary key. */
   readonly retired: readonly string[]
   /** The key that was installed last. */
   readonly installed?: string | undefined

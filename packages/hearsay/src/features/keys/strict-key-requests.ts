@@ -16,8 +16,8 @@ const METHOD = 'hearsay.keys'
 const TIMEOUT_MS = 5000
 
 /**
- * Handles key requests in strict mode, and returns a function that sends them. The requests use authenticated
- * connections, because a revoked member can still read gossip.
+ * Handles key requests in strict mode, and returns a function that sends such requests. The requests travel over
+ * authenticated connections instead of gossip, which a revoked member can still read.
  */
 export function strictKeyRequests(context: PluginContext, trust: Trust, manager: KeyringManager): KeySender {
   const requests = context.use(rpc())
@@ -57,9 +57,9 @@ export function strictKeyRequests(context: PluginContext, trust: Trust, manager:
 }
 
 /**
- * Returns a function that applies a keyring edit if an operator has signed it. To stop replays, the function rejects a
- * grant that is older than the last applied grant for the same key. All `use` grants are compared with each other,
- * whatever their key.
+ * Returns a function that applies a keyring edit if an operator has signed it. To stop replays, a grant is rejected if
+ * a newer grant has already been applied. `install` and `remove` grants are compared per key. A `use` grant is compared
+ * with the last `use` grant for any key.
  */
 function authorizedEdits(
   { host }: PluginContext,

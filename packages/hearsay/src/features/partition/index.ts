@@ -16,8 +16,8 @@ export type { PartitionPolicy } from './protocol/options.ts'
 export interface PartitionPluginOptions {
   /**
    * Enables partition detection, which tracks whether this node is in the majority. See {@link PartitionApi.partition}.
-   * Set it on every voting member, with the same `expected` (the initial number of voters). Members without this option
-   * receive no partition detection traffic. Default: disabled.
+   * Set this option on every voting member, with the same `expected` (the initial number of voters). Members without
+   * this option receive no partition detection traffic. Default: disabled.
    */
   readonly partition?: PartitionSettings | undefined
 }

@@ -131,10 +131,7 @@ export class Partition {
     this.#repairs.push(repair)
   }
 
-  /**
-   * @internal Returns this node's quorum lease, and calls `listener` when the lease changes.
-   * @internal Returns this node's lease, and calls a listener when it changes. Only the ring plugin uses it.
-   */
+  /** @internal Returns this node's quorum lease, and calls `listener` when the lease changes. */
   watchLease(listener: () => void): QuorumLease {
     this.#leaseListeners.push(listener)
     return this.#guard.lease
@@ -145,7 +142,10 @@ export class Partition {
     this.#context.run(() => this.#guard.setLeaseWanted(isWanted))
   }
 
-  /** Hands this node's vote over to the remaining members. Announces the departure even if the handover times out. */
+  /**
+   * Runs the graceful leave, in which the remaining members agree on a new set of voters. If that times out, this node
+   * still announces that it has left.
+   */
   async #drain(drain: Drain, departed: Promise<void>): Promise<void> {
     const { signal } = drain
     const { node } = this.#context

@@ -17,7 +17,9 @@ const ACCEPTING = 'accepting'
 const NO_TIMEOUT_MS = 0x7fffffff
 const CONCURRENT_FINDS = 16
 const CONCURRENT_OFFERS = 8
-/** How long a leaving node looks for existing copies of a payload before it offers the payload to other members. */
+/**
+ * How long a leaving node searches for members that already hold a payload. After that, it starts offering the payload.
+ */
 const GRACE_MS = 1000
 
 /** The operations on a node's payload transfers that the handover needs. */
@@ -120,8 +122,8 @@ export class Handover {
   }
 
   /**
-   * Asks members which payloads they hold, until every payload has a holder. A payload without a holder is offered to
-   * the members that accept offers.
+   * Makes sure that another member holds each payload. Asks the members which payloads they hold, and offers them the
+   * rest.
    */
   async #findHolders(signal: AbortSignal): Promise<void> {
     const { host } = this.#context

@@ -82,8 +82,8 @@ export class PartLock {
   }
 
   /**
-   * Removes an expired lock. Also removes the partial file if it belongs to a different payload, because a frozen
-   * holder could resume writing to it.
+   * Removes an expired lock. If the lock was for a different payload, also removes the partial file. The old holder may
+   * only be frozen, and could later write that payload's bytes into the file.
    */
   async #break(): Promise<void> {
     const { files } = this.#host

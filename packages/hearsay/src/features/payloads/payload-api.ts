@@ -39,7 +39,9 @@ export interface PayloadProgress {
 
 /** Options for `node.share()`. */
 export interface ShareOptions {
-  /** Cancels the operation. After the operation has completed, aborting stops sharing the payload. */
+  /**
+   * Cancels the operation. If the signal aborts after the operation has completed, the node stops sharing the payload.
+   */
   readonly signal?: AbortSignal | undefined
   /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined
@@ -50,8 +52,8 @@ export interface ShareOptions {
 /** Options for `node.fetch()`. */
 export interface FetchOptions extends ShareOptions {
   /**
-   * How long the fetch may go without progress before it rejects with `ERR_UNAVAILABLE`, in milliseconds. Time during
-   * which no member shares the payload counts too. Default: 60000.
+   * How long the fetch may go without progress before it rejects with `ERR_UNAVAILABLE`, in milliseconds. This includes
+   * time spent waiting for any member to share the payload. Default: 60000.
    */
   readonly idleTimeoutMs?: number
   /**

@@ -34,7 +34,8 @@ import { TargetFile } from './target-file.ts'
 
 const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /**
- * The maximum number of bytes that this node rehashes for one handover request. It limits the leaving member's wait.
+ * The most bytes that this node rehashes to verify its copies when a leaving member hands payloads over. The limit
+ * keeps that member's wait short.
  */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 

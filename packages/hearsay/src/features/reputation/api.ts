@@ -8,8 +8,8 @@ export type ReportOutcome = 'accept' | 'reject' | 'ignore'
 export interface QuarantinedMember extends QuarantineRecord {}
 
 /**
- * A member's score for one scope (a kind of message, such as a topic). The message counts start when the score was last
- * zero.
+ * A member's score for one scope (a kind of message, such as a topic). `accepted` and `rejected` count the member's
+ * messages since the score was last zero.
  */
 export interface MemberScore extends Score {
   readonly name: string
@@ -22,7 +22,7 @@ export interface ReputationReport {
   readonly scores: readonly MemberScore[]
   /** The score at which a member is quarantined. */
   readonly threshold: number
-  /** The current limit on how many members may be quarantined for their scores. */
+  /** How many members this node may currently hold in quarantine because of their scores. */
   readonly limit: number
   readonly exempt: readonly string[]
   /** The members that say that they have quarantined this node. */

@@ -10,7 +10,7 @@ import { type Score, Scores } from './protocol/scores.ts'
 const MAX_TEXT = 512
 const MAX_EXEMPT = 10_000
 const OUTCOMES: readonly ReportOutcome[] = ['accept', 'reject', 'ignore']
-/** How long `ERR_QUARANTINE_LIMIT` is reported after the limit has prevented a quarantine. */
+/** How long diagnostics report `ERR_QUARANTINE_LIMIT` after `maxShare` has prevented a quarantine. */
 const LIMIT_FINDING_MS = 60_000
 
 /**

@@ -63,9 +63,9 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
    */
   readonly balance?: boolean | BalanceOptions | undefined
   /**
-   * How long a handoff may stall, in milliseconds. The node then emits the warning `ERR_HANDOFF_TIMEOUT`, but the new
-   * owner keeps waiting while the old owner is alive. The same timeout applies to `state` hooks, and to running work
-   * that delays a key's move. Default: 10000.
+   * How long a handoff may stall before the node emits the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. After the
+   * warning, the key's new owner keeps waiting as long as the old owner is alive. The timeout also limits `state`
+   * hooks, and running work that delays a key's move. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
@@ -138,8 +138,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    */
   owner(key: string): Member
   /**
-   * Returns up to `count` members for the replicas of a key, starting with its owner. A zone is used twice only after
-   * every zone has been used.
+   * Returns up to `count` members that should hold a key's replicas, starting with the key's owner. The members are
+   * spread over zones: no zone repeats until every zone has been used.
    *
    * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
    */
@@ -165,8 +165,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
   request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
   /**
    * Keeps a key on this node while you work on it outside of `handle`. If this node owns the key, the call waits for
-   * any handoff and resolves with a hold, which you must release when you have finished. If another member owns the
-   * key, the call resolves with `undefined`. A hold is not a lock: any number of callers can hold one key.
+   * any handoff and resolves with a {@link KeyHold}. Release the hold when you have finished. If another member owns
+   * the key, the call resolves with `undefined`. A hold is not a lock: any number of callers can hold one key.
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -191,7 +191,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    * Hands this node's keys over permanently. The node stays in the ring to send requests, so that it can finish its
    * other work. `node.leave()` drains all rings.
    *
-   * @returns The keys that no member took within `timeoutMs` (default: `handoffTimeoutMs`, and at least 10000). Their state stays in `state`.
+   * @returns The keys that no member took within `timeoutMs`. Their state stays in `state`. The default timeout is
+   *   `handoffTimeoutMs` or 10000, whichever is larger.
    * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
   drain(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
@@ -203,15 +204,18 @@ export interface KeyHold {
   readonly release: () => void
   /**
    * Aborted when this node loses the key. Your work must then stop, and must not report success. The node loses the key
-   * if the ring closes or the `requireQuorum` lease ends. If the key has to move, you have `handoffTimeoutMs` to
-   * release the hold before the signal aborts. A ring with `state` allows half that time.
+   * if the ring closes or the `requireQuorum` lease ends. It also loses the key if the key has to move and you do not
+   * release the hold in time. You have `handoffTimeoutMs` to release it, or half as long if the ring has `state`.
    */
   readonly signal: AbortSignal
 }
 
 /** Options for `ring.request()`. `timeoutMs` covers all attempts. */
 export interface RingRequestOptions extends RequestOptions {
-  /** Whether it is safe to run the handler twice. If so, the request is retried when its owner fails. Default: `false`. */
+  /**
+   * Whether it is safe to run the handler twice. If so, the request is retried when the key's owner fails. Default:
+   * `false`.
+   */
   readonly idempotent?: boolean
   /** How many members may redirect the request before it fails with `ERR_TOO_MANY_HOPS`. Default: 16. */
   readonly maxHops?: number

@@ -3,15 +3,18 @@ import type { RingContext } from './context.ts'
 import type { BalanceSettings } from './options.ts'
 import type { Candidate } from './protocol/placement.ts'
 
-/** The number of randomly chosen owners to which this node reports its load in each interval. */
+/** In each interval, this node reports its load to this many random members that own keys. */
 const FANOUT = 4
 /** Load reports expire after this many intervals. */
 const REPORT_INTERVALS = 2.5
-/** A shard that has been idle for this many intervals returns to its usual owner. */
+/** A shard that was moved for load balancing goes back to its usual owner after this many idle intervals. */
 const IDLE_INTERVALS = 12
 /** A shard is moved only if it carries at least this fraction of its owner's load. */
 const MIN_SHARE = 0.005
-/** A shard is moved only if its load is at most this fraction of the load gap between the two members. */
+/**
+ * The largest load that a shard may have to be moved, as a fraction of the load difference between its old and new
+ * owner.
+ */
 const MAX_GAP_FRACTION = 0.75
 
 /** How a balancer reaches other members. */

@@ -23,7 +23,9 @@ export interface RingContext {
   readonly hasQuorum: () => boolean
   /** Describes the live members with an incompatible protocol version. Returns undefined if there are none. */
   readonly describeIncompatible: () => string | undefined
-  /** Runs `action`. Every call that changes the ring's ownership must go through this function. */
+  /**
+   * Runs `action`, then delivers the events that it caused. Wrap every call that changes `ownership` in this function.
+   */
   readonly run: <T>(action: () => T) => T
   /** Emits a warning about this ring. */
   readonly warn: (code: string, message: string) => void

@@ -14,7 +14,10 @@ const MAX_RINGS = 10_000
 
 /** One member's report on its own state in one ring. */
 interface RingReport extends Pick<RingStats, 'name' | 'weight' | 'served' | 'waiting' | 'keysToSend'> {
-  /** The shards that were moved to the member. Each value is the generation number of the move. */
+  /**
+   * The shards that were moved to the member, each with a generation number. If several members claim a shard, the
+   * highest generation wins.
+   */
   readonly claims: ReadonlyMap<number, number>
 }
 

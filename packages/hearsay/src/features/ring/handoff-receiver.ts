@@ -11,7 +11,10 @@ export class HandoffReceiver {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
-  /** The latest `state` update of each key. The next update waits for it, so that a key's hooks never overlap. */
+  /**
+   * The most recent unfinished install of each key's state. The next install waits for it, so that a key's hooks never
+   * overlap.
+   */
   readonly #installing = new Map<string, Promise<number>>()
 
   constructor(ring: RingContext, holds: Holds, sender: HandoffSender) {

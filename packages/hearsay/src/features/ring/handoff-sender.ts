@@ -36,8 +36,8 @@ export class HandoffSender {
   /** The number of outgoing keys in each shard. */
   readonly #keysByShard = new Map<number, number>()
   /**
-   * The keys in transit, mapped to their recipients. This node must not serve these keys or install state for them,
-   * even if it owns them again.
+   * The keys in transit, mapped to their recipients. Until a key's transfer ends, this node must not serve the key or
+   * install state for it. This holds even if the node has become the key's owner again.
    */
   readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
@@ -61,7 +61,7 @@ export class HandoffSender {
     return [...this.#keysByShard.keys()]
   }
 
-  /** Whether an outgoing key is still being worked on or sent. */
+  /** Whether a key that must be handed over is still in use or in transit. */
   get isBusy(): boolean {
     return (
       this.#sending.size > 0 ||
@@ -80,8 +80,8 @@ export class HandoffSender {
   }
 
   /**
-   * Adds a hold on a key that is waiting to move. Returns `undefined` unless {@link Loans} allows more requests for the
-   * key.
+   * Lets one more request run on a key that is waiting to move. Returns the request's hold on the key, or `undefined`
+   * if the key admits no requests now. See {@link Loans}.
    */
   lend(key: string): Hold | undefined {
     const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)

@@ -21,8 +21,8 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /**
- * Calls a ring's handoff hooks with a timeout. Hooks may queue behind each other, so each success restarts the timeout
- * of the others.
+ * Calls a ring's handoff hooks with a timeout. Whenever a hook succeeds, the timeouts of all pending hooks restart,
+ * because those hooks may have been queued behind it.
  */
 export class HookRunner {
   readonly #host: Host

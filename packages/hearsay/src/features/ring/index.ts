@@ -61,8 +61,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       void context.joined.then(() => (hasJoined = true))
       let isLeaving = false
       /**
-       * Whether the node closed while work on a key was still running. If so, peers must wait for its keys as after a
-       * crash.
+       * Whether the node closed while work on a key was still running. If so, peers must treat the node as crashed
+       * before they take over its keys.
        */
       let isAbandoned = false
 

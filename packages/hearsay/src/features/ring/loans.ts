@@ -1,8 +1,8 @@
 import type { Host } from '../../host/host.ts'
 
 /**
- * The minimum length of an open or closed phase (see {@link Loans}). It must exceed one network round trip, or a
- * redirected request would arrive after the open phase has ended.
+ * The minimum time for which a moving key admits requests, or refuses them (see {@link Loans}). It must exceed one
+ * network round trip, so that a redirected request arrives while the key still admits it.
  */
 const MIN_PHASE_MS = 100
 
@@ -11,8 +11,8 @@ interface Loan {
   readonly startedAt: number
   readonly endsAt: number
   /**
-   * Whether the key currently admits new requests, and until when. Undefined until the new owner asks to borrow the
-   * key.
+   * Whether the key currently admits new requests, and until when. Undefined until the key's new owner first asks this
+   * node to serve a request.
    */
   phase?: { readonly isOpen: boolean; readonly endsAt: number }
 }
@@ -32,7 +32,7 @@ export class Loans {
     this.#host = host
   }
 
-  /** Allows a key to be lent during the next `durationMs`. */
+  /** Lets a moving key admit more requests during the next `durationMs`, if its new owner asks for that. */
   start(key: string, durationMs: number): void {
     const startedAt = this.#host.now()
     this.#loans.set(key, { startedAt, endsAt: startedAt + durationMs })

@@ -53,7 +53,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly balancer: Balancer | undefined
   /** The error message from the last call of the `keys` hook, if that call threw. */
   scanFailure: string | undefined
-  /** A custom report for a failed handover. Features built on a ring, such as singletons, set it to name themselves. */
+  /**
+   * Replaces the ring's own report of a failed handover. Features built on a ring, such as singletons, set it so that
+   * the report names the feature.
+   */
   reportAs: UnconfirmedState | undefined
   readonly #owner: RingOwner
   readonly #holds = new Holds((key) => this.#sender.enqueue(key))
@@ -151,8 +154,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Like `acquire`, but `borrowAfterMs` lets the old owner of a moving key do the work. Resolves with a `Member` if the
-   * work must go to that member.
+   * Like `acquire`, but may resolve with a `Member`: the old owner of a moving key, which must then do the work. This
+   * happens only after waiting `borrowAfterMs` for the key.
    */
   async acquireOrBorrow(
     key: string,

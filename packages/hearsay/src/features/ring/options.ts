@@ -81,7 +81,9 @@ function traced(node: BaseNode, ring: string, handle: Handler): Handler {
       : handle(key, request, call)
 }
 
-/** Binds the state hooks. A `Map` is returned unchanged, because it runs no application code. */
+/**
+ * Wraps the state hooks with `bindCallbacks`. A plain `Map` is returned unchanged, because it runs no application code.
+ */
 function bindState(state: RingState<unknown>): RingState<unknown> {
   if (Object.getPrototypeOf(state) === Map.prototype) return state
   return bindCallbacks<RingState<unknown>>({

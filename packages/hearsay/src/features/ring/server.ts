@@ -9,7 +9,7 @@ import type { Hold, Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** How often a key's new owner asks the old owner to serve a waiting request. See `Loans`. */
+/** How often a key's new owner asks the old owner to serve a request while the key has not arrived. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
 
 /** The old owner of a moving key, which has agreed to serve one more request for the key. */
@@ -84,8 +84,8 @@ export class RingServer {
   /**
    * Acquires a hold on a key, so that work on the key can run. If the key has not been handed to this node yet, returns
    * a promise. The promise resolves with `undefined` on timeout.
-   * @param borrowAfterMs - If set, the key's old owner may serve the key instead. The request is redirected to another
-   *   node only after it has waited this long.
+   * @param borrowAfterMs - If set, a request that has waited this long for the key may be redirected to the key's old
+   *   owner. If this node is the old owner, it may serve the request at once.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
     const { host, ownership, counters, settings } = this.#ring

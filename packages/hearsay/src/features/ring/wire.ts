@@ -8,8 +8,8 @@ const MAX_VALUE_BYTES = 15 * 1024 * 1024
 export const METHODS = {
   request: 'hearsay.ring.request',
   /**
-   * Replaces `request` while the sender is running handlers. The receiver may then redirect the request to the key's
-   * old owner to avoid a deadlock (see `Loans`).
+   * Used instead of `request` while the sender is itself running handlers. To avoid a deadlock, the receiver may
+   * redirect such a request to the key's old owner (see `Loans`).
    */
   nested: 'hearsay.ring.nested',
   borrow: 'hearsay.ring.borrow',
@@ -47,8 +47,8 @@ type Part = 'request' | 'response' | 'state'
 type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
 
 /**
- * Encodes a request, response or state. The first byte says whether a value is present. A codec's schema may reject
- * `undefined`.
+ * Encodes a request, response or state. The first byte says whether a value follows. `undefined` is encoded as no
+ * value, unless the codec has a schema, which may reject it.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
 export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {

@@ -3,8 +3,7 @@ import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { isLarge, RPC_TAGS, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
 
 /**
- * Hands messages to the transport no faster than the transport can send them, so that a burst of requests waits instead
- * of failing.
+ * Queues outgoing messages until the transport has room for them, so that a burst of requests waits instead of failing.
  */
 export class Outbox {
   readonly #context: Pick<PluginContext, 'run' | 'membership'>
@@ -72,8 +71,8 @@ function queueOf(to: PeerId, message: RpcMessage): number {
 }
 
 /**
- * Estimates the memory of a queued response or failure, in bytes. Requests count as 0, because the application limits
- * them.
+ * Estimates the memory of a queued response or failure, in bytes. Returns 0 for a request, because the application
+ * controls how many requests it sends.
  */
 function responseBytes(message: RpcMessage): number {
   if (message.tag === RPC_TAGS.response) return 256 + message.payload.length

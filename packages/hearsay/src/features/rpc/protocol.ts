@@ -47,8 +47,8 @@ export type RpcMessage = { readonly id: number } & (
    */
   | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
   /**
-   * Asks a caller to reply with `flushed`, which proves that all earlier responses have arrived. A leaving node sends
-   * it last on each of its two send queues.
+   * Asks the receiver to reply with `flushed`, which proves that all earlier responses have arrived. A leaving node
+   * sends `flush` as the last message on both its small and its bulk queue.
    */
   | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
   | { readonly tag: typeof RPC_TAGS.flushed }

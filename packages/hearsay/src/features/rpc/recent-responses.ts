@@ -9,7 +9,9 @@ const RECENT_MS = 60_000
 interface LastResponse {
   readonly method: string
   readonly at: number
-  /** The ids of the unacknowledged flush messages that were sent after this response. Unset until a flush is sent. */
+  /**
+   * The ids of the `flush` messages that followed this response and still await a reply. Unset until a `flush` is sent.
+   */
   flushes?: Set<number>
 }
 
@@ -25,7 +27,7 @@ export class RecentResponses {
     this.#outbox = outbox
   }
 
-  /** The method names of the responses that callers have not confirmed. Read it after calling {@link flush}. */
+  /** The method name of each response whose arrival is unconfirmed. Call {@link flush} before reading this. */
   get unconfirmed(): string[] {
     return [...this.#callers.values()].map(({ method }) => method)
   }

@@ -11,8 +11,8 @@ interface HeldEvent {
 }
 
 /**
- * Sends a node's user events. Before the node has joined, an event is delivered locally, and its gossip is delayed. The
- * node must first learn the cluster's Lamport time, or members would discard the event as old.
+ * Sends a node's user events. Until the node has joined, events are delivered locally but not yet gossiped. The node
+ * must first learn the cluster's Lamport time, or members would discard the events as old.
  */
 export class EventSender {
   readonly #context: Context

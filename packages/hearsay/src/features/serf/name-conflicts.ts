@@ -7,16 +7,19 @@ import type { QueryEngine } from './query-engine.ts'
 
 /** The query that asks each member which address owns a name. */
 const CONFLICT_QUERY = '_serf_conflict'
-/** The query that asks a node with the same name whether it is older. Serf agents ignore unknown `_serf_` queries. */
+/**
+ * The query that asks a node with the same name which of the two is older. Serf agents ignore it, like any unknown
+ * `_serf_` query.
+ */
 const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
- * How long to wait before voting on a name conflict. A restarted member conflicts with its own old instance until peers
- * release the name, which takes up to 60 seconds. An earlier vote could close the restarted member.
+ * How long to wait before voting on a name conflict. After a restart, peers may remember a member's old instance for up
+ * to 60 seconds, which looks like a conflict. A vote during that time could close the restarted member.
  */
 const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */
 const VOTE_JITTER_MS = 10_000
-/** How long a node stays open, whatever the vote says, after it has told a node with the same name to close. */
+/** After telling a node with the same name to close, this node stays open for this long, even if it loses the vote. */
 const KEEP_MS = 60_000
 const SENIORITY_ATTEMPTS = 5
 /** The maximum number of conflicting addresses that are queried in one round. */
@@ -24,7 +27,10 @@ const MAX_CLAIMANTS = 8
 
 /** The outcome of a vote on which address owns this node's name. */
 interface Vote {
-  /** The number of proven live members other than this node. */
+  /**
+   * The number of other live members that have answered a ping. Without admission control, all other live members
+   * count.
+   */
   readonly voters: number
   /** The votes for this node's address. */
   readonly own: number

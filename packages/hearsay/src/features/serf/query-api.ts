@@ -15,8 +15,8 @@ export interface QueryOptions {
    */
   readonly relay?: number
   /**
-   * How long to wait for responses, in milliseconds, up to one hour. Default: as in Serf, 3.2 seconds for up to nine
-   * members with the `lan` profile.
+   * How long to wait for responses, in milliseconds, up to one hour. The default is computed as in Serf: with the `lan`
+   * profile and up to nine members, it is 3.2 seconds.
    */
   readonly timeoutMs?: number
   /** Ends the query when aborted. */

@@ -12,7 +12,7 @@ import { ReceivedQuery } from './received-query.ts'
 import { RunningQuery } from './running-query.ts'
 import { matchesTags } from './tag-expression.ts'
 
-/** The bytes reserved for a payload's length prefix, which grows with the payload size. */
+/** The bytes reserved for a payload's length prefix. Larger payloads have longer prefixes. */
 const LENGTH_BYTES = 4
 const EMPTY_PAYLOAD = new Uint8Array(0)
 

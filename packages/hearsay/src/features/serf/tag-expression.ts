@@ -2,8 +2,8 @@ import type { TagFilter } from '../../membership/serf/messages.ts'
 import { compileExpression } from './re2.ts'
 
 /**
- * The maximum cost of a query's filters, in matching steps per character of a tag. It keeps a peer's expensive
- * expression, such as `(a?b?c?){1000}`, from blocking this node. A typical expression needs about 100 steps.
+ * Limits the total cost of a query's filters, so that an expression such as `(a?b?c?){1000}` cannot block this node.
+ * The unit is matching steps per character of a tag. A typical expression needs about 100.
  */
 const MAX_STEPS = 1000
 const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g

@@ -20,7 +20,8 @@ export interface Election {
   /** Registers the listener that is called when `isCandidate` or `isOwner` changes. */
   onChange(listener: () => void): void
   /**
-   * Restores this node's claim to be the owner, if the claim was lost. Called after each change while the task runs.
+   * Claims ownership again if this node's claim was lost. Called after each `onChange` notification while the task
+   * runs.
    */
   reassert?(): void
   /** Returns the condition that the singleton's `ready()` waits for. */

@@ -11,8 +11,8 @@ import { overlapOf, SingletonRunner } from './runner.ts'
 const CLAIM_TIMEOUT_MS = 30_000
 
 /**
- * Creates an election from a ring with a single key. The key's owner wins. It then pins the key to itself, so that new
- * members do not take over.
+ * Creates an election from a hash ring. The member that owns `key` wins, and pins the key so that new members cannot
+ * take it over.
  */
 function ringElection(owners: OpenRing, key: string, self: string): Election {
   let listener = (): void => {}

@@ -9,8 +9,8 @@ import type { StrictSingletonOptions } from './api.ts'
 import type { Election, Term } from './election.ts'
 
 /**
- * The fraction of the lease's TTL after which this node renews the lease. Without a renewal, the node aborts the task
- * at the fraction `VALID_FOR`. The rest of the TTL is a margin for clock drift and for stopping the task.
+ * This node renews its lease after this fraction of the TTL. If renewal keeps failing, the node aborts the task after
+ * `VALID_FOR` of the TTL. The remaining time allows for clock drift and for stopping the task.
  */
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8
@@ -39,7 +39,7 @@ export class LeaseElection implements Election {
   /** The state of the election key when this node last saw it. */
   #seen: { readonly revision: number; readonly entry: StrongEntry | undefined } | undefined
   #hold: Hold | undefined
-  /** The number of this node's attempts to claim the key that may still hold a lease. */
+  /** The number of unfinished attempts to become the owner. Each attempt may hold a lease. */
   #claims = 0
   #isClosing = false
 
@@ -140,8 +140,8 @@ export class LeaseElection implements Election {
   }
 
   /**
-   * Renews the lease until it is lost or released. The TTL is measured from the start of each renewal call, so this
-   * node gives the lease up before the store expires it.
+   * Renews the lease until it is lost or released. This node counts the TTL from when it sends a renewal, and the store
+   * starts counting later. This node therefore always gives up the lease first.
    */
   async #keepAlive({ validity }: Hold, { id, ttlMs }: StrongLease, grantedAt: number): Promise<void> {
     const { host } = this.#context

@@ -79,7 +79,7 @@ export class FormerMembers {
   }
 }
 
-/** How many members the snapshot keeps that this node has not seen since its restart. */
+/** The snapshot keeps at most this many members that have not been seen since the restart. */
 const MAX_UNCONFIRMED = 1000
 
 /**
@@ -94,8 +94,8 @@ export class Snapshot {
   /** The members in the snapshot that this node has not seen since its restart, oldest first. */
   readonly #unconfirmed = new Set<string>()
   /**
-   * Whether this node is leaving in order to restart. If so, departing members stay in the snapshot, because they may
-   * be restarting too.
+   * Whether this node is leaving in order to restart. While it is, members that leave are not removed from the
+   * snapshot: they may be restarting too.
    */
   #isRestarting = false
 

@@ -69,7 +69,10 @@ export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelecti
   readonly fromStore?: string | undefined
 }
 
-/** The outcome of a restore. Each selected record is counted in one of the first four fields. */
+/**
+ * The outcome of a restore. Each selected record is counted in one of `restored`, `deleted`, `quarantined` and
+ * `skipped`.
+ */
 export interface RestoreResult {
   /** The number of keys that got a value from the backup, including keys that already had the same value. */
   readonly restored: number

@@ -9,7 +9,10 @@ const MAGIC = encodeUtf8('hearsay backup\n')
 const FORMAT_VERSION = 1
 const FRAME = { header: 1, records: 2, trailer: 3 } as const
 const LENGTH_BYTES = 4
-/** The maximum size of a frame. It is far above the limit for one write, because merged records can be larger. */
+/**
+ * The maximum size of a frame. It far exceeds the size limit of a write, because one record can hold several concurrent
+ * writes.
+ */
 const MAX_FRAME_BYTES = 0x10000000
 
 /** The start of a backup. */

@@ -2,7 +2,7 @@ import { badOption, checkOptions, STRINGS } from 'hearsay-common'
 import type { KeySelection } from './backup-api.ts'
 
 /**
- * Returns a selection's `keys`, sorted and deduplicated, or its prefix if it has no `keys`. @throws {HearsayError}
+ * Returns the selection's `keys`, sorted and deduplicated. Without `keys`, returns its prefix. @throws {HearsayError}
  * `ERR_BAD_OPTION`
  */
 export function parseSelection(selection: string | KeySelection): string | readonly string[] {

@@ -72,7 +72,7 @@ export class OpenStore<T> {
   #failure: HearsayError | undefined
   #isClosed = false
   #handover: Promise<UnconfirmedState[]> | undefined
-  /** Cancels the wait for a peer to confirm the handover. */
+  /** Stops {@link handOver} from waiting for a peer's confirmation. */
   #stopHandover = (): void => {}
   #releasing: Promise<void> | undefined
 
@@ -107,7 +107,7 @@ export class OpenStore<T> {
     this.replica = this.multiplexed.replica
   }
 
-  /** Whether the handle is closed. The replica may still be handing its records over. */
+  /** Whether the handle is closed. The replica may still be copying its records to a peer. */
   get isClosed(): boolean {
     return this.#isClosed
   }

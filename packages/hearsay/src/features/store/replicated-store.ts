@@ -40,8 +40,9 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * `ready()` resolves when this node has joined the cluster and caught up. To catch up, the node must sync with a
  * complete replica, or hear from every member that may have a replica. The default timeout is extended as long as
  * records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes during the
- * sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure. `close()` waits until
- * a peer confirms having all of this node's records.
+ * sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
+ *
+ * `close()` waits until a peer confirms that it has all of this node's records.
  *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
@@ -50,7 +51,7 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * store.get('apples')?.text // '12'
  */
 export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
-  /** The keys that this replica has set aside because they may have been deleted. It is normally empty. */
+  /** The quarantine, which holds keys that may have been deleted elsewhere in the cluster. It is normally empty. */
   readonly quarantine: StoreQuarantine<T>
   readonly #store: OpenStore<T>
   #isWatching = false
@@ -79,8 +80,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   }
 
   /**
-   * The start time of the last completed sync, in milliseconds since the Unix epoch. The local replica has everything
-   * that the peer had at that time. Undefined before the first sync.
+   * When the last completed sync with a peer started, in milliseconds since the Unix epoch. The local replica has
+   * everything that this peer had at that time. Undefined before the first sync.
    */
   get syncedAt(): number | undefined {
     return this.#store.replica.comparison?.startedAtMs
@@ -304,8 +305,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
 }
 
 /**
- * Yields each key with version 0, except that the last key gets `version`. If a watcher stops midway, it resumes from
- * version 0 and so misses no key.
+ * Pairs each key with the version from which a watcher can resume after that key. Only the last key gets `version`. The
+ * others get 0, so an interrupted watcher starts over and misses no key.
  */
 function* replayAll(keys: Iterable<string>, version: number): Generator<readonly [key: string, version: number]> {
   let previous: string | undefined

@@ -9,9 +9,9 @@ import type { StoreOptions } from './protocol/replica/options.ts'
 
 /**
  * What a read returns after concurrent writes to a key: the latest value (`'last-writer'`), all values (`'all'`), or
- * the result of a merge function. The function gets the values newest first, in the same order on every node, and must
- * be deterministic. It need not be associative or idempotent, because it runs on each read and its result is never
- * stored.
+ * the result of a merge function. A merge function receives the values newest first, in the same order on every node.
+ * It must be deterministic. It runs on each read and its result is never stored, so it need not be associative or
+ * idempotent.
  */
 export type ConflictPolicy<T = Uint8Array> = 'last-writer' | 'all' | ((values: readonly T[], key: string) => T)
 
@@ -74,9 +74,9 @@ export interface WriteAckOptions {
 /** Options for {@link ReplicatedStore.set}. */
 export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {
   /**
-   * Skips the write if this node already has exactly this value. The value then keeps its old timestamp, so an earlier
-   * write from another node may still replace it. A write is never skipped if it sets or removes a TTL, resolves a
-   * conflict, waits for `replicas` or belongs to a session. Default: `false`.
+   * Skips the write if this node already has exactly this value. A skipped write does not refresh the timestamp, so it
+   * can lose to a write that another node made earlier. A write is never skipped if it sets or removes a TTL, resolves
+   * a conflict, waits for `replicas` or belongs to a session. Default: `false`.
    */
   readonly ifChanged?: boolean | undefined
 }
@@ -121,15 +121,18 @@ export interface StoredEntry<T = Uint8Array> {
   /** In strict mode, the name of the member that signed the newest value. */
   readonly writer?: string | undefined
   /**
-   * In strict mode, the writer of each concurrent value, in the order of `values`. If the key has a merge function,
-   * these are the writers of the function's input values, in the same order.
+   * In strict mode, the member that wrote each of `values`, in the same order. If a merge function resolves the key,
+   * this lists the writers of the values passed to that function, in the same order.
    */
   readonly writers?: readonly string[] | undefined
   /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
   readonly writtenAt: number
   /** When the value expires, in milliseconds since the Unix epoch. Undefined if it has no time to live. */
   readonly expiresAt: number | undefined
-  /** The causal context of this read. Pass it to a write to replace exactly these values. */
+  /**
+   * Identifies the values that this read returned (its causal context). Pass it to a write to replace only those
+   * values.
+   */
   readonly seen: NonNullable<WriteOptions['seen']>
   /** The store's {@link ReplicatedStore.syncedAt} at the time of the read. */
   readonly syncedAt: number | undefined
@@ -183,14 +186,10 @@ export interface ComparisonInfo {
 }
 
 /**
- * The latest comparison with a member whose replica keeps differing. Every comparison from the time `since` onward has
- * found differences.
+ * The latest comparison with a member whose replica has differed from this node's in every comparison since `since`.
  */
 export interface DivergenceInfo extends ComparisonInfo {
-  /**
-   * The start time of the first comparison that found differences, in milliseconds since the Unix epoch. Every
-   * comparison since then has found differences too.
-   */
+  /** When the current run of comparisons that found differences began, in milliseconds since the Unix epoch. */
   readonly since: number
 }
 

@@ -5,8 +5,8 @@ import type { ConflictPolicy as ReplicaPolicy } from './protocol/replica/policie
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
 /**
- * A placeholder value that carries a merge function's error. Throwing the error would abort an iteration over the
- * store's keys.
+ * Stands in for the result of a merge function that threw. The error is returned this way because throwing it would
+ * abort any iteration over the store.
  */
 class FailedMerge extends Uint8Array {
   readonly cause: unknown
@@ -50,8 +50,8 @@ export function encodedPolicies<T>(
 }
 
 /**
- * Merges encoded values. If a value cannot be decoded, returns that value instead. The read then reports the key as
- * undecodable.
+ * Decodes the values, merges them and encodes the result. If decoding a value fails, returns its raw bytes, so that the
+ * read reports the key as undecodable.
  */
 function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {
   const values: T[] = []

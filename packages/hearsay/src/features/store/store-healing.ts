@@ -5,8 +5,8 @@ import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
 
 /**
- * The maximum number of syncs with a peer to verify a store. Without a limit, constant writes would keep the
- * verification from ending.
+ * How many times a store is synced with one peer before verification accepts the remaining differences. Under constant
+ * writes, the replicas might never match.
  */
 const MAX_ROUNDS = 3
 
@@ -21,8 +21,8 @@ interface PeerProgress {
 }
 
 /**
- * Syncs the stores after a partition. Each store first fetches its missing records from every peer. It then verifies
- * the result: each peer fetches from this node until the replicas match.
+ * Syncs the stores after a partition, in two phases. In the repair phase, this node fetches its missing records from
+ * every peer. In the verification phase, each peer fetches from this node until the replicas match.
  */
 export class StoreHealing implements DataRepair {
   readonly #context: Context
@@ -30,7 +30,7 @@ export class StoreHealing implements DataRepair {
   #progress = new WeakMap<MultiplexedStore, Map<PeerId, PeerProgress>>()
 
   /**
-   * @param stores - Returns the open stores. If a store's storage has failed, this node and its peers skip the store.
+   * @param stores - Returns the open stores. Those whose storage has failed are skipped.
    */
   constructor(context: Context, stores: () => readonly MultiplexedStore[]) {
     this.#context = context

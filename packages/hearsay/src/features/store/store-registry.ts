@@ -37,7 +37,7 @@ import {
 import { verifyStorage } from './strict-records.ts'
 import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
 
-/** How long a store reports an untrusted writer after it last rejected such a writer's record. */
+/** After a store rejects a record from an untrusted writer, it reports a finding for this long. */
 const UNTRUSTED_FINDING_MS = 60_000
 
 /** Opens, tracks and closes the stores of one node. */
@@ -48,7 +48,7 @@ export class StoreRegistry {
   /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
-  /** The storage verifications that are running for stores being opened, by store name. */
+  /** The running storage verifications, by store name. A verification runs while its store opens. */
   readonly #verifying = new Map<string, Waiters>()
   /** When each store last rejected the record of an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()

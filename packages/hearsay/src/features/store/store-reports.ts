@@ -85,7 +85,7 @@ export function clockWarning(context: Context, { peer, skewMs }: StoreClockSkewE
   }
 }
 
-/** Describes a store whose handover no peer has confirmed. */
+/** Describes a closing store when no peer has confirmed receiving its records. */
 export function unconfirmedStore(
   name: string,
   reason: UnconfirmedState['reason'],
@@ -99,7 +99,7 @@ export function unconfirmedStore(
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
 }
 
-/** Describes a closing store whose only remaining copy on disk is this node's. */
+/** Describes a closing store that no other node has on disk. */
 export function unconfirmedOnDisk(name: string): UnconfirmedState {
   const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
   return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }

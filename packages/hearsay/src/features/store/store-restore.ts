@@ -120,7 +120,7 @@ export class StoreRestore<T> {
     return change === 'rewritten' ? [] : [{ key, change }]
   }
 
-  /** Reads the whole backup, and visits the selected records. @param verified - The first pass, if this is the second. */
+  /** Reads the whole backup, and visits the selected records. @param verified - The first pass's result, if any. */
   async #pass(verified: Pass | undefined, visit: (records: EncodedRecord[]) => unknown): Promise<Pass> {
     const { signal, onProgress } = this.#options
     const selection = this.#selection

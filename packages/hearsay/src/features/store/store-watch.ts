@@ -4,21 +4,22 @@ import type { StoredChange } from './store-api.ts'
 /** The store services that a {@link StoreWatch} uses. */
 export interface WatchHost<T> {
   /**
-   * Returns the current state of a key, or undefined if it is unreadable. The key is reported again once it is
-   * repaired.
+   * Returns the current state of a key, or undefined if it is unreadable. Repairing an unreadable key triggers a new
+   * change.
    */
   changeOf(key: string, version: number): StoredChange<T> | undefined
   onEnd(watch: StoreWatch<T>): void
 }
 
 /**
- * One watcher's queue of unread changes, oldest first. The queue holds each key at most once and reads the value on
- * delivery, so a slow consumer skips intermediate values but never misses the current one.
+ * One watcher's queue of unread changes, oldest first. Each key is queued at most once, and its value is read on
+ * delivery. A slow consumer therefore skips intermediate values but always gets the current one.
  */
 export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
   readonly #host: WatchHost<T>
   /**
-   * The past changes to deliver before any queued change. They are read lazily, because there may be one for every key.
+   * The past changes to replay before the queued changes. This is a lazy iterator, because a replay may cover every key
+   * in the store.
    */
   #replay: Iterator<readonly [key: string, version: number]> | undefined
   /** The version of the latest unread change, by key. */

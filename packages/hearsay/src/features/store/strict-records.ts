@@ -6,7 +6,7 @@ import { storedKeys, type VerifiedStorage } from './protocol/replica/record-tabl
 import { decodeRecord, type EncodedRecord, isSigned, type StoreRecord } from './protocol/replica/record.ts'
 import type { StorageMac } from './protocol/replica/storage-mac.ts'
 
-/** The limits of a batch that {@link verifyStorage} signs. */
+/** The maximum size of one batch of records that {@link verifyStorage} signs. */
 const STEP_RECORDS = 256
 const STEP_BYTES = 4_194_304
 /** The bytes of records that are hashed in one step, which takes about 10 ms. */
@@ -86,7 +86,8 @@ function hashRecords(storage: RecordStorage, from: string, mac: StorageMac): str
 }
 
 /**
- * Verifies the records of a backup. Records without a signature for this store are signed in this node's name.
+ * Verifies the signatures of a backup's records. This node signs any record that is unsigned or comes from another
+ * store.
  * @throws {HearsayError} `ERR_CORRUPT`
  */
 export function* verifyBackup(

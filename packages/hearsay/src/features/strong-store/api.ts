@@ -50,7 +50,8 @@ export type StrongOperation =
 
 /**
  * Operations that are applied together if all guards hold. The limits are etcd's defaults: at most 128 guards, 128
- * operations and 1 MiB of keys and values. A key that is put cannot be put again or deleted in the same transaction.
+ * operations and 1 MiB of keys and values. If a transaction puts a key, it must not also delete that key or put it
+ * twice.
  */
 export interface StrongTransaction {
   readonly guards?: readonly StrongGuard[] | undefined
@@ -130,7 +131,8 @@ export interface StrongStore {
   transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
   /**
    * Creates a lease. When the lease expires or is revoked, its keys are deleted in one revision. The lease lasts at
-   * least `ttlMs` from the start of this call or of the last renewal call. It may last longer.
+   * least `ttlMs`, and possibly longer. That time counts from the start of this call, and restarts with each call of
+   * `renewLease`.
    *
    * @param ttlMs - From 1000 to 604,800,000 (7 days).
    */

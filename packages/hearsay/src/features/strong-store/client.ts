@@ -18,12 +18,11 @@ const DEFAULT_TIMEOUT_MS = 5000
 const MIN_BACKOFF_MS = 20
 const MAX_BACKOFF_MS = 500
 /**
- * The minimum timeout of one attempt. A retryable call gives each attempt half of its remaining time, but at least this
- * long.
+ * The minimum timeout for one attempt of a retryable call. An attempt normally gets half of the call's remaining time.
  */
 const MIN_ATTEMPT_MS = 1000
 
-/** A batch of changes to a key range, complete up to `revision`. The batch may be empty. */
+/** The next changes to a key range, up to and including `revision`. There may be none. */
 export interface ChangeBatch {
   readonly revision: number
   readonly changes: readonly StrongChange[]

@@ -22,8 +22,8 @@ import { KeySpace, OVERHEAD_BYTES, sizeOf } from './key-space.ts'
 export const POLL_MS = 10_000
 
 /**
- * The storage keys and key prefixes. An entry is saved under the hash of its key, because the key itself may be too
- * long for the storage.
+ * The keys and key prefixes used in storage. An entry is saved under a hash, because its own key may exceed the
+ * storage's length limit.
  */
 const FORMAT = 'format'
 const REVISION = 'revision'
@@ -34,8 +34,8 @@ const FORMAT_VERSION = 1
 interface Lease extends StrongLease {
   readonly keys: Set<string>
   /**
-   * When the lease expires. Time does not count while this process is paused, because clients cannot renew the lease
-   * then.
+   * When the lease expires, on the `host.now()` clock. That clock stops while this process is paused, so a pause cannot
+   * expire a lease.
    */
   expiresAt: number
   cancelTimer: () => void

@@ -14,15 +14,15 @@ interface QueuedPublish {
 }
 
 /**
- * When a pause ends, queued messages are sent in batches of this size. Between batches, subscribers have time to
+ * How many queued messages are sent at a time when a paused topic resumes. The breaks between batches let subscribers
  * request another pause.
  */
 const RESUME_BATCH_SIZE = 64
 const RESUME_INTERVAL_MS = 10
 
 /**
- * Applies backpressure in both directions. If a local subscriber is slow, it pauses the remote publishers. If a remote
- * subscriber is slow, it queues this node's messages.
+ * Applies backpressure between publishers and subscribers. When a local subscriber is slow, this class pauses the
+ * remote publishers. When a remote subscriber is slow, it queues this node's outgoing messages.
  */
 export class Backpressure {
   readonly #context: PluginContext
@@ -60,8 +60,7 @@ export class Backpressure {
   }
 
   /**
-   * Asks `publisher` to pause a topic because `subscriber` is slow. The pause ends when all slow subscribers are
-   * released.
+   * Asks `publisher` to pause a topic because `subscriber` is slow. The pause lasts until no local subscriber is slow.
    */
   hold(topic: string, subscriber: TopicSubscriber, publisher: string): void {
     const slow = this.#slow.get(topic) ?? new Set()

@@ -7,14 +7,14 @@ export const MAX_VALIDATION_MS = 60_000
 /** The cross-validation operations for one topic. */
 export interface Confirmer {
   /**
-   * Records this node's verdict on a message, so that it can answer other members that ask for confirmation.
-   * @returns A function that asks other members to confirm. It calls `done` once, with an error if no quorum does.
+   * Records whether this node accepted a message, so that it can answer confirmation requests from other members.
+   * @returns A function that requests confirmations and calls `done` once, with an error if too few members confirm.
    */
   record(message: TopicMessage<unknown>, isAccepted: boolean): (done: (error?: Error) => void) => void
   close(): void
 }
 
-/** Connects topics to the optional cross-validation plugin, which sets `open`. */
+/** The hook through which the optional cross-validation plugin attaches to topics. That plugin sets `open`. */
 export const confirmers: Plugin<{ open?: (topic: string, options: ConfirmOptions | undefined) => Confirmer }> = {
   name: 'confirmers',
   isInternal: true,

@@ -8,7 +8,7 @@ import type { Subscription } from './topic.ts'
 
 /** How long listeners run before the event loop gets a turn, in milliseconds. */
 const SLICE_MS = 4
-/** How many messages are pushed to iterators before their consumers get a turn. */
+/** How many messages are pushed to async iterators before the dispatcher yields to let consumers read them. */
 const SLICE_MESSAGES = 256
 
 /** A batch that is being delivered. */
@@ -20,8 +20,8 @@ interface Delivery {
 }
 
 /**
- * Delivers one topic's messages and gaps to the node's handles, in order. It spreads a backlog over turns of the event
- * loop, so that slow listeners do not starve failure detection or other topics.
+ * Delivers one topic's messages and gap events to this node's topic handles, in order. A backlog is spread over several
+ * turns of the event loop, so slow listeners cannot starve failure detection or other topics.
  */
 export class Dispatcher {
   /**

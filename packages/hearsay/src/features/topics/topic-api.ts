@@ -57,7 +57,8 @@ export interface TopicGap {
    * - `lost`: the messages are no longer retained.
    * - `unconfirmed`: a publisher is gone, and did not confirm that this node has its last messages. Often, no message
    *   is missing.
-   * - `quarantined`: this node has quarantined the publisher. Without a `sequence`, any number may be missing.
+   * - `quarantined`: this node has quarantined the publisher. If `sequence` is undefined, the number of missed
+   *   messages is unknown.
    * - `slow`: an iterator's buffer overflowed.
    * - `undecodable`: the codec threw `error`.
    * - `rejected`, `ignored`: the validator returned that verdict.
@@ -115,7 +116,7 @@ export interface TopicOptions<T = Uint8Array> {
    */
   readonly overflow?: OverflowPolicy
   /**
-   * With `overflow: 'block'`, how long a subscriber may go without reading before publishers stop waiting for it, in
+   * With `overflow: 'block'`, publishers stop waiting for a subscriber that has read nothing for this many
    * milliseconds. The subscriber then drops messages until it has caught up. Default: 30000.
    */
   readonly blockTimeoutMs?: number
@@ -192,9 +193,9 @@ export interface PublishResult {
   /** The per-publisher sequence number. */
   readonly sequence: number
   /**
-   * The number of other members that were known to subscribe when the message was published. Subscribers that are
-   * discovered later also get the message. For a node's first message, the count is 0 unless you have awaited
-   * `topic.ready()`.
+   * The number of other members that were known to subscribe when the message was published. The count can be too low:
+   * subscribers that this node discovers later also get the message. For a node's first message, the count is 0 unless
+   * you have awaited `topic.ready()`.
    */
   readonly sentTo: number
 }

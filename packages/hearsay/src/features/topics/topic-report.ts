@@ -20,6 +20,6 @@ export interface TopicReport {
   readonly received: number
   /** The number of gaps caused by the network or a full buffer. */
   readonly gaps: number
-  /** The number of messages that wait for the member's application. */
+  /** The number of buffered messages that the member's application has not read yet. */
   readonly buffered: number
 }

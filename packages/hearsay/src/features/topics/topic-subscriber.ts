@@ -30,7 +30,10 @@ export class TopicSubscriber extends BoundedStream<Message> {
   }
 }
 
-/** The maximum number of buffered bytes. It leaves room for messages that arrive after the publishers are paused. */
+/**
+ * The maximum number of buffered bytes. The limit is generous, because messages in flight still arrive after the
+ * publishers are paused.
+ */
 const MAX_BYTES = 64 * 1024 * 1024
 /** The approximate memory used by a message in addition to its payload, in bytes. */
 const OVERHEAD = 256

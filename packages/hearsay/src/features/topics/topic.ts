@@ -41,7 +41,7 @@ export interface Subscription {
   readonly queue: Pick<ValidationQueue<unknown>, 'after' | 'close'> | undefined
   /** Returns the number of messages buffered in the handle's iterators. */
   waiting(): number
-  /** Returns whether this handle should receive a batch. The batch was published no later than `at`. */
+  /** Returns whether this handle should receive a batch. `at` is an upper bound on the batch's publication time. */
   accepts(stream: object, at: number): boolean
   deliver(message: RawMessage): void
   emitGap(gap: TopicGap): void
@@ -245,8 +245,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   /**
-   * @internal Adds tracing to `message` listeners. The broadcast topic is not traced here, because its listener belongs
-   * to the node.
+   * @internal Adds tracing to `message` listeners. Skips the broadcast topic, whose listener is internal to the node.
    */
   protected wrapListener(event: unknown, listener: MessageListener): MessageListener {
     if (event !== 'message' || this.name === '') return listener

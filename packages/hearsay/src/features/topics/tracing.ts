@@ -24,8 +24,8 @@ export interface MessageArrival {
   readonly afterMs: number
   /**
    * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of two round-trip times: to
-   * this member, and to the publisher. If the publisher did not respond, the member with the earliest arrival takes its
-   * place.
+   * this member, and to the publisher. If the publisher did not respond, the second round trip is to the member that
+   * received the message first.
    */
   readonly errorMs: number
   /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */

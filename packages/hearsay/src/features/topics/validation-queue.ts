@@ -19,8 +19,8 @@ export interface ValidationHost {
   readonly confirmer: Confirmer | undefined
   readonly reputation: Reputation
   /**
-   * Adds `ms` to the time that this node has spent on a publisher's messages. Use it only for work that the dispatcher
-   * does not measure.
+   * Adds `ms` to the time that this node has spent on a publisher's messages. Call it only for deferred work, because
+   * the dispatcher already times the message handlers.
    */
   countTime(this: void, publisher: string, ms: number): void
 }
@@ -53,7 +53,10 @@ class Stage {
 interface Lane {
   readonly key: string
   readonly slots: Fifo<Slot>
-  /** The validation tasks. They must not wait for confirmations: two members could then wait for each other forever. */
+  /**
+   * The validation tasks. They must never wait for confirmations. A member confirms a message only after validating it,
+   * so two members could deadlock.
+   */
   readonly validating: Stage
   readonly confirming: Stage
 }
@@ -136,8 +139,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Discards the messages that are still being checked. Runs all other queued actions, because publishers may be
-   * blocked until those actions run.
+   * Discards the messages that are still being checked. The other queued actions still run, because blocked publishers
+   * may be waiting for them.
    */
   close(): void {
     const lanes = [...this.#lanes.values()]
@@ -163,8 +166,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Processes a lane: at once during {@link add}, and otherwise in a microtask. The microtask keeps listeners from
-   * running inside a vote handler, where their time would be charged to the voter.
+   * Processes a lane: synchronously during {@link add}, and otherwise in a microtask. Without the microtask, listeners
+   * could run while this node handles a member's confirmation. Their running time would then be charged to that member.
    */
   #advance(lane: Lane): void {
     this.#ready.add(lane)

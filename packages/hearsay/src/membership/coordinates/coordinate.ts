@@ -20,7 +20,10 @@ export interface Coordinate {
 export const DIMENSIONS = 8
 /** The maximum `error` of a coordinate, which is also its initial value. */
 export const ERROR_MAX = 1.5
-/** The minimum height, in seconds. A height of zero could never grow. */
+/**
+ * The minimum height, in seconds. An update is proportional to the two nodes' heights, so heights of zero would stay
+ * zero.
+ */
 export const HEIGHT_MIN = 1e-5
 /** The largest plausible value of a coordinate's component, in seconds. */
 const MAX_COMPONENT_S = 1000

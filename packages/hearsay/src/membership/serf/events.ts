@@ -22,7 +22,7 @@ export interface SerfMember {
 export interface SerfMemberEvent extends LayerEvent {
   readonly type: 'join' | 'leave' | 'fail' | 'update' | 'reap' | 'leaving'
   readonly member: SerfMember
-  /** The member's previous address, for a `join` of a member that was already in the table. */
+  /** The member's previous address. Set only when a known member joins again. */
   readonly previousPeer?: PeerId
 }
 

@@ -3,8 +3,8 @@ export interface SerfOptions {
   /** How often failed and left members are checked for reaping, in milliseconds. */
   readonly reapIntervalMs: number
   /**
-   * How long a failed member stays in the member list, in milliseconds. After that, a node keeps pinging the member
-   * only if the node is on the minority side of a partition.
+   * How long a failed member stays in the member list, in milliseconds. After this time, only nodes on the minority
+   * side of a partition keep pinging the member.
    */
   readonly reconnectTimeoutMs: number
   /** How long a member that left is kept, in milliseconds. */
@@ -18,7 +18,7 @@ export interface SerfOptions {
   readonly reconnectPingIntervalMs: number
   /** How long a join or leave intent for an unknown member is kept, in milliseconds. */
   readonly recentIntentMs: number
-  /** The number of Lamport times that the buffer of recent user events covers. Serf peers expect 512. */
+  /** How many Lamport clock ticks of recent user events are buffered. Serf peers expect 512. */
   readonly eventBuffer: number
   /**
    * The maximum size of a user event's name and payload together, in bytes. Serf agents also count the encoding
@@ -34,7 +34,10 @@ export interface SerfOptions {
   readonly queryLimit: number
   /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
-  /** Whether this node closes if another node still holds its name after two minutes of conflict. */
+  /**
+   * Whether this node closes after losing a name conflict. It loses if another node still holds the name after two
+   * minutes.
+   */
   readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean

@@ -29,8 +29,8 @@ export class PrunedNames {
   }
 
   /**
-   * Returns whether an alive record belongs to a pruned member and may be older than the prune. A record is newer if
-   * the member's incarnation has risen since the prune.
+   * Returns whether an alive record may predate its member's prune, because the incarnation has not risen since.
+   * Returns `false` if the member was not pruned.
    */
   isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)

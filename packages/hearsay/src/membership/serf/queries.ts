@@ -89,7 +89,9 @@ export class Queries {
     if (this.clock.witness(seen, true) === undefined) this.#recent.ignoreBefore(seen + 1)
   }
 
-  /** Records that this node has missed some queries. Those queries are ignored if they arrive much later. */
+  /**
+   * Records that this node has missed some queries. If they still arrive, they are accepted only for a limited time.
+   */
   noteMissed(): void {
     this.#expireMissed()
     const overAt = (Math.floor(this.#env.now() / IN_FLIGHT_MS) + 2) * IN_FLIGHT_MS // rounded to bound the list

@@ -7,7 +7,9 @@ export interface Slot<T> {
 /** The result of adding an item to a {@link RecentRing}. */
 export type Admission = 'new' | 'duplicate' | 'ERR_TOO_OLD' | 'ERR_TABLE_FULL'
 
-/** Detects duplicates among the items of the last `size` Lamport times. Older items always count as duplicates. */
+/**
+ * Detects duplicate items within the last `size` ticks of a Lamport clock. Items older than that are always rejected.
+ */
 export class RecentRing<T> {
   readonly #slots: (Slot<T> | undefined)[]
   readonly #equals: (a: T, b: T) => boolean
@@ -82,5 +84,7 @@ const MAX_PER_TIME = 1024
  * too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
-/** When a new Lamport time starts, old items are evicted until this many bytes are free. */
+/**
+ * The free space to make before storing the first item of a new Lamport time, in bytes. Old items are evicted for it.
+ */
 const RESERVED_BYTES = 1 << 20

@@ -14,9 +14,7 @@ const PINGERS = 3
  * The local health score at which this node assumes that it is cut off. It then pings lost members in every interval.
  */
 const CUT_OFF_HEALTH = 2
-/**
- * When one failed member returns, others may be back too. Every node runs this many quick ping rounds to find them.
- */
+/** The number of extra ping rounds after a lost member returns, to find out quickly whether others are back too. */
 const QUICK_ROUNDS = 3
 /** The interval between quick ping rounds, as a fraction of `reconnectPingIntervalMs`. */
 const QUICK_FRACTION = 0.3
@@ -32,8 +30,9 @@ const RECENCY_RANGES = [
 /** The maximum number of reaped members that this node still tries to reconnect to. */
 const MAX_REAPED = 32
 /**
- * The retry schedule for reaped members that are no longer pinged. The cluster makes about one attempt every
- * `intervals` × `reconnectIntervalMs`, and gives up after `timeouts` × `reconnectTimeoutMs`.
+ * How often, and for how long, to try reconnecting to reaped members after pings to them have stopped. The cluster
+ * makes about one attempt every `intervals` × `reconnectIntervalMs`. It gives up after `timeouts` ×
+ * `reconnectTimeoutMs`.
  */
 const DORMANT = { intervals: 6, timeouts: 30 } as const
 
@@ -53,8 +52,8 @@ interface Timers {
 }
 
 /**
- * Heals partitions by pinging lost members. When one answers, this node fetches its member list. The list is merged if
- * it belongs to this node's cluster (see docs/decisions/0014).
+ * Heals partitions by pinging suspected and failed ("lost") members. When a lost member answers, this node fetches its
+ * member list. The list is merged only if it belongs to this node's cluster (see docs/decisions/0014).
  */
 export class Reconnector {
   readonly #env: Env
@@ -131,8 +130,8 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members. If most members are still live, this node also stops pinging the remaining
-   * reaped members. It still retries them occasionally, because both sides of a partition may consider themselves the
+   * Forgets the oldest reaped members. If this node is on the majority side of a partition, it also stops pinging the
+   * other reaped members. Occasional reconnect attempts continue, because both sides may believe that they are the
    * majority.
    */
   prune(): void {
@@ -221,10 +220,12 @@ export class Reconnector {
   }
 
   /**
-   * Returns whether a peer's member list belongs to this cluster. It does if it has a live process that this node
-   * knows. It also does if two known members have restarted at their old addresses. One restarted member is enough if
-   * it is not reaped and is the list's only live member. A restart does not count if this node has stopped pinging the
-   * member: its machine may now run another cluster.
+   * Returns whether a peer's member list belongs to this node's cluster. Any one of these is enough:
+   *
+   * - The list has a live process that this node knows.
+   * - The list's only live member has restarted at its old address, and this node has not reaped it.
+   * - Two known members have restarted at their old addresses. Members that this node no longer pings do not count,
+   *   because their machines may now run another cluster.
    */
   #isSameCluster(theirs: readonly MemberView[]): boolean {
     let restarted = 0

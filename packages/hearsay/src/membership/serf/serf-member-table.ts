@@ -72,9 +72,7 @@ export class SerfMemberTable {
     return names
   }
 
-  /**
-   * Returns the oldest entries beyond {@link MAX_GONE}. Failed members and members that left are counted separately.
-   */
+  /** Returns the oldest failed members in excess of {@link MAX_GONE}, and likewise for members that have left. */
   excessGone(): SerfMemberEntry[] {
     if (this.#entries.size <= MAX_GONE) return []
     return (['failed', 'left'] as const).flatMap((status) =>

@@ -86,8 +86,8 @@ export class Serf implements Layer<SerfMessage> {
   readonly #reconnector: Reconnector
   readonly #pruned = new PrunedNames()
   /**
-   * The events and queries that wait for the reply to this node's first join. The reply's Lamport clocks show which of
-   * them are new.
+   * Events and queries that are held back until this node's first join is answered. The answer carries the cluster's
+   * Lamport clocks, which show whether each held message predates the join.
    */
   #held: HeldMessage[] | undefined
   #hasKnownMember = false
@@ -329,7 +329,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Handles an ack. If the sender was pruned and is not leaving, cancels the prune. */
+  /** Cancels the prune of a member that has sent an ack, unless the member is leaving. */
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
@@ -536,8 +536,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns whether a join reconnects this node to its own cluster. Once this node has reaped a failed member, every
-   * join counts as a return, because it may have forgotten the rest of its cluster.
+   * Returns whether a join reconnects this node to its previous cluster. After reaping a failed member, this node may
+   * no longer recognize that cluster. From then on, every join counts as a reconnection.
    */
   #isReturning({ isFirst, known }: PendingJoin, { statusLtimes }: SerfState): boolean {
     return (
@@ -545,7 +545,7 @@ export class Serf implements Layer<SerfMessage> {
     )
   }
 
-  /** Returns whether this node is waiting for its first join, and that join will skip the cluster's past events. */
+  /** Returns whether this node's first join is pending and does not replay past events. */
   #isAboutToSkip(): boolean {
     return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
   }

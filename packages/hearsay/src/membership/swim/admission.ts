@@ -5,7 +5,7 @@ import { suspicionTimeoutMs } from './formulas.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 
-/** The maximum number of members that may be added unchecked between two successful audits. */
+/** The maximum number of members that may be added without a ping before the next audit succeeds. */
 const MAX_NEWCOMERS = 2048
 /**
  * The settings of an audit, which pings `sample` unproven members to find out whether they exist. An audit starts after
@@ -18,8 +18,9 @@ const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriod
  */
 const MAX_GONE = 128
 /**
- * The limit on challenge pings per period. It applies separately to the members in the table, to the members that each
- * proven sender announces, and to all other announced members.
+ * The maximum number of challenge pings per period. Each proven member has this budget for the members that it
+ * announces. Announcements by unproven senders share one more budget. Pings to members already in the table share
+ * another.
  */
 const CHALLENGES_PER_PERIOD = 256
 /** The maximum number of challenges that await an ack. It also limits how many unproven senders are tracked. */
@@ -60,7 +61,7 @@ export class Admission implements AdmissionRules {
   /** The live unproven members, oldest first. Undefined outside of challenge mode. */
   #unproven: Map<string, Attempts> | undefined
   #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
-  /** The number of challenges that each sender's alive messages have caused in this period. */
+  /** For each sender, how many challenge pings its alive messages have triggered in this period. */
   #spent: Map<PeerId | undefined, number> | undefined
   /** The current time, counted in protocol periods. */
   #period = 0
@@ -187,7 +188,10 @@ export class Admission implements AdmissionRules {
     return (this.#unproven = new Map())
   }
 
-  /** Pings the unproven members that are due for a ping. Removes those that are gone or have missed all their pings. */
+  /**
+   * Pings each unproven member whose next ping is due. Removes unproven members that are dead, have left, or have
+   * missed every ping.
+   */
   #challengeUnproven(before: Map<string, Attempts>): void {
     const { table, options, tolerancePeriods } = this.#context
     const rows = [...table.rows()].filter((row) => table.isLive(row) && !this.isProven(row))

@@ -185,8 +185,8 @@ const MIN_SLOTS = 8
 /** The maximum message size, which is the size limit of a datagram. */
 const MAX_MESSAGE_BYTES = 0xffff
 /**
- * The amount that one transmission adds to a message's sort key (its rank). The rank is `transmissions * TRANSMIT +
- * (MAX_MESSAGE_BYTES - size)`.
+ * The amount that each transmission adds to a message's sort key: `transmissions * TRANSMIT + (MAX_MESSAGE_BYTES -
+ * size)`.
  */
 const TRANSMIT = MAX_MESSAGE_BYTES + 1
 const REMOVED = 0x7fffffff

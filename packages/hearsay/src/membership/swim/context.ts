@@ -10,11 +10,11 @@ import type { TransportHealth } from './transport-health.ts'
 export interface AdmissionRules {
   /** The number of live members that are ignored until they answer a challenge. Updated once per period. */
   readonly excluded: number
-  /** Returns whether a member must be ignored until it has answered. */
+  /** Returns whether a member must be ignored because it has not yet answered a challenge ping. */
   isExcluded(row: Row): boolean
   /**
-   * Returns whether the member in an alive message may be added now. If not, the member is added later, once it answers
-   * a ping. Do not call this method for a live member.
+   * Returns whether the member that an alive message announces may be added now. If not, it is added once it answers a
+   * ping. Call this method only for members that are not already live.
    */
   admits(from: PeerId, alive: Alive): boolean
   /**
@@ -108,7 +108,9 @@ export class SwimContext {
     return Math.max(1, this.table.live - (this.admission?.excluded ?? 0))
   }
 
-  /** The longest pause that a member survives, in milliseconds. 0 unless all members are hearsay nodes. */
+  /**
+   * How long a member may pause without being declared dead, in milliseconds. 0 unless all members are hearsay nodes.
+   */
   get toleranceMs(): number {
     return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
   }

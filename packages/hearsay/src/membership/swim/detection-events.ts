@@ -14,7 +14,7 @@ export interface ProbeFailedEvent {
   readonly afterMs: number
   /** The number of members asked to probe indirectly. */
   readonly helpers: number
-  /** The number of helpers that replied with a nack. */
+  /** The number of members that tried an indirect probe and replied with a nack. */
   readonly nacks: number
   /** The outcome of the TCP ping. `refused` means connection refused. */
   readonly stream: 'untried' | 'silent' | 'refused'

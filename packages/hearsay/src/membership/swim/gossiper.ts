@@ -14,7 +14,9 @@ export const PART_OVERHEAD = 2
 const MAX_PARTS = 127
 /** The maximum number of messages in each application queue. A full queue drops the most-sent messages. */
 const MAX_QUEUED = 4096
-/** The limit on queued membership updates is this number or the number of live members, whichever is higher. */
+/**
+ * The maximum number of queued membership updates. In a cluster with more live members, the limit is the member count.
+ */
 const MAX_QUEUED_UPDATES = 1024
 /** An empty list of queues, shared by all idle nodes. */
 const NO_LANES: readonly BroadcastQueue[] = []
@@ -156,8 +158,8 @@ export class Gossiper {
   }
 
   /**
-   * Adds queued broadcasts to a message. Application broadcasts are added only if `to` is a member, because packets to
-   * other addresses have no replay protection.
+   * Adds queued broadcasts to a message. Non-members get no application broadcasts, because packets to non-members have
+   * no replay protection.
    */
   #piggyback(to: PeerId, message: Message, node: string | undefined): Message {
     const { env, table } = this.#context
@@ -190,8 +192,8 @@ export class Gossiper {
   }
 
   /**
-   * Returns how many times each broadcast is sent. Clusters of up to nine members may get a higher limit than
-   * memberlist's, which is too low to reach every member.
+   * Returns how many times each broadcast is sent. In clusters of up to nine members, this may exceed memberlist's
+   * limit, which is too low to reach every member.
    */
   #transmitLimit(): number {
     const { options, size } = this.#context

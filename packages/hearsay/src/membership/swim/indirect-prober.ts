@@ -16,7 +16,10 @@ export class IndirectProber {
   readonly #context: SwimContext
   readonly #gossip: Gossiper
   readonly #timeouts: ProbeTimeouts | undefined
-  /** The pending relays. Allocated only while relays are pending, to save memory in large simulations. */
+  /**
+   * The pings that this node has sent on behalf of other members. Undefined if none is pending, to save memory in large
+   * simulations.
+   */
   #open: Map<number, Relay> | undefined
 
   constructor(context: SwimContext, gossip: Gossiper, timeouts: ProbeTimeouts | undefined) {

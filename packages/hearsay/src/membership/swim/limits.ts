@@ -9,14 +9,14 @@ export const MAX_NAME_BYTES = 128
 /** memberlist's limit on a member's metadata, in bytes. */
 export const MAX_META_BYTES = 512
 /**
- * The largest increase in a member's incarnation that an unsolicited message may cause. This node learns of larger
- * increases by starting a push-pull.
+ * The most that an unsolicited message may raise a member's incarnation. For a larger increase, this node starts a
+ * push-pull to learn the incarnation.
  */
 export const MAX_INCARNATION_STEP = 1024
 
 /**
- * Returns the highest valid incarnation: 2^30, plus one per second since 1970. The limit must keep rising, because a
- * member refutes an accusation by raising its incarnation. A member accused at a fixed limit could never refute.
+ * Returns the highest valid incarnation: 2^30, plus one per second since 1970. To refute an accusation, a member must
+ * raise its incarnation. With a fixed limit, an accusation at that limit could never be refuted.
  */
 export function maxIncarnation(wallMs: number): number {
   return Math.min(0x40000000 + Math.floor(Math.max(0, wallMs) / 1000), 0xffff0000)

@@ -61,9 +61,9 @@ export interface Members {
   /** Returns the time of the last state change, in milliseconds on the node's clock. */
   changedAt(row: Row): number
   suspicion(row: Row): Suspicion | undefined
-  /** Returns whether further suspect messages can no longer change the member's current suspicion. */
+  /** Returns whether the member's current suspicion is final, so that further suspect messages have no effect. */
   isSettled(row: Row): boolean
-  /** Records that further suspect messages cannot change the member's current suspicion. */
+  /** Marks the member's current suspicion as final, so that further suspect messages have no effect. */
   settle(row: Row): void
   setSuspicion(row: Row, suspicion: Suspicion | undefined): void
   /** Records that a suspect or dead message about another member was received. */

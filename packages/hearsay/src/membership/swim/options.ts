@@ -21,9 +21,9 @@ import {
  */
 export interface SwimOptions {
   /**
-   * Extension: the longest pause that a member survives, in milliseconds. After a longer silence, a few members vote to
-   * declare the member dead. The time does not grow with the cluster size. The option applies only if all members are
-   * hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist. Default: `suspicionMult` ×
+   * Extension: how long a member may pause without being declared dead, in milliseconds. After a longer silence, a few
+   * members vote on whether it is dead. This time does not grow with the cluster size. The option applies only if all
+   * members are hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist. Default: `suspicionMult` ×
    * `probeIntervalMs`.
    */
   readonly pauseToleranceMs: number
@@ -85,8 +85,8 @@ export interface SwimOptions {
   /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
   readonly eagerGossip: boolean
   /**
-   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. More members do so
-   * while many confirmations are still missing.
+   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. The more
+   * confirmations are missing, the more members probe the suspect.
    */
   readonly probeSuspectsFirst: boolean
   /**
@@ -100,8 +100,8 @@ export interface SwimOptions {
    */
   readonly earlyIndirectProbes: boolean
   /**
-   * Extension: a member is notified directly when it is suspected, and again before it is declared dead. The member
-   * also replies directly, instead of relying on gossip.
+   * Extension: a suspect is notified directly when the suspicion starts, and again before it is declared dead. The
+   * suspect sends its refutation directly too, instead of relying on gossip.
    */
   readonly notifySuspects: boolean
   /**

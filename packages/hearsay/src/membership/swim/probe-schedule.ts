@@ -4,7 +4,10 @@ import type { Row } from './members.ts'
 
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */
 const SPREAD = 0.1
-/** The largest adjustment that aligns a probe period with the wall clock, as a fraction of the probe interval. */
+/**
+ * The most that a probe period is lengthened or shortened to align it with the wall clock, as a fraction of the probe
+ * interval.
+ */
 const MAX_SLEW = 0.1
 
 /**
@@ -20,7 +23,8 @@ export class ProbeSchedule {
   #order: readonly Row[] | undefined = []
   #revision = -1
   /**
-   * The current pass over all members. `distances` says how many positions ahead each period's target is on the ring.
+   * The current pass over all members. For each period, `distances` holds the target's offset from this node on the
+   * ring.
    */
   #round = { number: -1, distances: [] as number[] }
 
@@ -53,8 +57,8 @@ export class ProbeSchedule {
   }
 
   /**
-   * Returns how many positions ahead on the ring this period's probe target is. All nodes shuffle the distances in the
-   * same way, because a fixed order would make network coordinates oscillate.
+   * Returns the offset on the ring from this node to this period's probe target. The offsets are shuffled, because a
+   * fixed order would make network coordinates oscillate. All nodes use the same shuffle.
    */
   #distance(period: number, others: number): number {
     const number = Math.floor(period / others)

@@ -5,8 +5,8 @@ const RTT_GAIN = 1 / 8
 const VARIATION_GAIN = 1 / 4
 const VARIATIONS = 4
 /**
- * The least that a probe timeout exceeds the smoothed round-trip time, as a fraction of `probeTimeoutMs` (RFC 6298's
- * G).
+ * The minimum margin that a probe timeout adds to the smoothed round-trip time, as a fraction of `probeTimeoutMs` (RFC
+ * 6298's G).
  */
 const MIN_MARGIN_FRACTION = 0.1
 

@@ -1,7 +1,7 @@
 import type { TimerId } from '../../core/env.ts'
 import { NO_ROW, type Row } from './members.ts'
 
-/** The target of a ping: its row in the member table, and its name. Rows are reused, so the name must still match. */
+/** The target of a ping. The name is stored to detect that the table row has been reused for another member. */
 export interface PingTarget {
   readonly sequence: number
   readonly row: Row
@@ -25,7 +25,7 @@ export class Probe implements PingTarget {
   minDurationMs = 0
   /** Whether the target's own ack has been used as a round-trip sample. */
   isMeasured = false
-  /** The timer for the next step if no ack arrives. */
+  /** The timer that starts the probe's next step if no ack arrives. */
   timer: TimerId = 0
   /** Whether indirect probes have been requested. */
   indirect = false

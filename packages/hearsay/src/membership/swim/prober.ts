@@ -44,7 +44,7 @@ export class Prober {
   /** Suspects to probe out of turn, so that their suspicions are confirmed sooner. */
   #preferred: Set<string> | undefined
   #sequence = 0
-  /** Whether the latest probe's datagram ping still lacks a direct ack. */
+  /** Whether the target of the latest probe has yet to ack the datagram ping directly. */
   #isPingMissed = false
   readonly #latest = new Probe()
   /** The latest probe's target, if it has answered only over a connection and not by datagram. */
@@ -87,7 +87,8 @@ export class Prober {
   }
 
   /**
-   * Decides at random whether to probe a suspect next. The probability grows with the number of missing confirmations.
+   * Decides at random whether this node's next probe goes to a suspect. The more confirmations the suspicion lacks, the
+   * higher the probability.
    */
   onSuspicion(row: Row): void {
     const { table, options, random, live } = this.#context

@@ -12,7 +12,7 @@ import type { StateRules } from './rules.ts'
 import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
 
-/** The minimum time between two push-pulls that rejected input triggers, in milliseconds. */
+/** Rejected input triggers at most one push-pull in this many milliseconds. */
 const CATCH_UP_INTERVAL_MS = 1000
 
 /** Returns the application's part of a push-pull. */

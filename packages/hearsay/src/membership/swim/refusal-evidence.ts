@@ -27,7 +27,7 @@ export class RefusalEvidence {
   readonly #context: SwimContext
   readonly #nextSequence: () => number
   readonly #listener: RefusalListener
-  /** The callbacks to run if a TCP ping is refused, by ping sequence number. */
+  /** For each pending TCP ping, the callback to run if the connection is refused. Keyed by sequence number. */
   #checks: Map<number, () => void> | undefined
 
   constructor(context: SwimContext, nextSequence: () => number, listener: RefusalListener) {

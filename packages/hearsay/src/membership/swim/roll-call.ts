@@ -18,9 +18,7 @@ const ENOUGH_SURVIVORS = 0.4
 const PASS_PERIODS = 6
 /** The minimum number of pings per member. It is enough to try a direct, an indirect and a TCP ping. */
 const MIN_CALLS = 4
-/**
- * The timeout of a roll call in which at least one member has answered, as a fraction of the maximum suspicion timeout.
- */
+/** The timeout of a roll call once any member has answered, as a fraction of the maximum suspicion timeout. */
 const WITNESSED_TIMEOUT = 2 / 3
 
 /** A member that has not answered. */
@@ -103,8 +101,8 @@ export class RollCall {
   }
 
   /**
-   * Returns whether the roll call is over. Each answer extends the roll call until every silent member has been pinged
-   * again, because the network may have just healed.
+   * Returns whether the roll call is over. An answer may mean that the network has just healed, so every silent member
+   * must be pinged again after it.
    */
   #isOver(): boolean {
     if (this.#absent.size === 0) return true

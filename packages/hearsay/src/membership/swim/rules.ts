@@ -30,7 +30,7 @@ export class StateRules {
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
   readonly #onClaim: (row: Row) => void
-  /** For each name that two nodes claim, the address of the latest rejected claimant. */
+  /** The latest address that tried and failed to claim each member name. */
   #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
@@ -170,7 +170,7 @@ export class StateRules {
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /** Notifies a node that was refused a member name, once that name is free. The node then claims the name again. */
+  /** Tells a rejected claimant that the member name it wanted is now free, so that it claims the name again. */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
@@ -402,8 +402,8 @@ const MAX_CLAIMANTS = 1024
 /** The number of probe intervals between two polls of the observers, once a suspicion has timed out. */
 const POLL_RETRY_PERIODS = 4
 /**
- * How long an overloaded node waits for the observers' vote on a suspect, as a multiple of the maximum suspicion
- * timeout.
+ * How long a suspicion may last while an overloaded node waits for the observers' vote, as a multiple of the maximum
+ * suspicion timeout.
  */
 const BACKLOG_TIMEOUTS = 3
 

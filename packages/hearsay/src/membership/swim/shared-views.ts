@@ -28,8 +28,8 @@ export function changedViews(
 }
 
 /**
- * Returns the records in which a list differs from its base list, as they are `now` and as they were `before`. Returns
- * `undefined` if the list has no base.
+ * Returns the records that differ between a list and its base list. `now` holds the list's versions, and `before` holds
+ * the base's. Returns `undefined` if the list has no base.
  */
 export function changedRecords(
   list: readonly MemberRecord[],

@@ -31,8 +31,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Returns the milliseconds until a suspect gets its last warning or, after that, until its deadline. The warning is
-   * sent one probe timeout before the deadline.
+   * Returns the milliseconds until a suspect's last warning, which is due one probe timeout before the deadline. After
+   * the warning, returns the milliseconds until the deadline.
    */
   nextStepMs(suspicion: Suspicion): number {
     const { env, options } = this.#context
@@ -107,8 +107,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells a peer that a member has left, if the peer still gossips that member as alive. Otherwise the peer would
-   * reject a new node with the same name.
+   * Corrects a peer that gossips a departed member as alive. Otherwise the peer would keep that member's name reserved,
+   * and reject a new node with the same name.
    */
   reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
     const { table, options } = this.#context

@@ -3,15 +3,18 @@ import { dynamicSuspicionMs } from './formulas.ts'
 
 /** A running suspicion: its confirmations and its deadline. */
 export class Suspicion {
-  /** The timer for the final notice or the deadline. */
+  /** The timer that sends the suspect's last warning, and later ends the suspicion at its deadline. */
   timer: TimerId = 0
   /** Whether the suspect has received its final notice. */
   isNotified = false
-  /** The timer for the final refusal check, or 0. */
+  /** The timer for the last connection attempt to the suspect, or 0 if there is none. */
   checkTimer: TimerId = 0
   /** The timer for the poll of observers, or 0. */
   pollTimer: TimerId = 0
-  /** When this node will ask the observers to vote on the suspect. Infinite if no vote is planned or it has started. */
+  /**
+   * When this node will ask the observers to vote on the suspect. `Infinity` if no vote is planned, or the vote has
+   * already started.
+   */
   pollAt: number = Number.POSITIVE_INFINITY
   readonly #k: number
   readonly #minMs: number
@@ -67,8 +70,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns whether the suspect has refused connections from `self` and from one more member. If `others` is 0, a
-   * refusal to `self` is enough.
+   * Returns whether the suspect has refused connections from both `self` and another member. If there are no other
+   * members (`others` is 0), `self` alone is enough.
    */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true

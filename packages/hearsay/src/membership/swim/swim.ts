@@ -45,13 +45,12 @@ const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 /**
- * When a roll call (a ping to all members) starts: after `failures` failed probes in a row, in a cluster of at least
+ * A roll call pings all members. It starts after `failures` failed probes in a row, if the cluster has at least
  * `minMembers` members.
  */
 const ROLL_CALL = { failures: 2, minMembers: 5 } as const
 /**
- * The maximum number of members that are told directly when the observers declare a member dead. Gossip reaches the
- * others.
+ * When a vote declares a member dead, this node tells at most this many members directly. Gossip reaches the others.
  */
 const MAX_VERDICT_RECIPIENTS = 1024
 
@@ -65,15 +64,15 @@ export interface SwimIdentity {
   /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
   /**
-   * Returns the milliseconds since the Unix epoch. The highest valid incarnation, like other counter limits, rises with
+   * Returns the milliseconds since the Unix epoch. The upper limits of counters, such as the incarnation, grow with
    * this time. Default: always 0.
    */
   readonly wallClock?: () => number
   /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
   readonly metaSize?: (meta: Uint8Array) => number
   /**
-   * If the process that sent `alive` has been removed from the member table, returns its last known incarnation.
-   * Default: always `undefined`.
+   * Returns the last known incarnation of the process that sent `alive`, if that process was removed from the member
+   * table. Default: always `undefined`.
    */
   readonly formerIncarnation?: (alive: Alive) => number | undefined
   /**
@@ -174,8 +173,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Whether the first peer that this node contacted did not list it, or listed it as dead. Undefined before that
-   * contact.
+   * Whether this node was missing or marked dead in its first peer's member table. Undefined until that table arrives.
    */
   get wasAbsent(): boolean | undefined {
     return this.#exchange.wasAbsent
@@ -236,10 +234,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#context.onDetection = listener
   }
 
-  /**
-   * Sets a listener for probes that arrive while this node knows no other member. This can happen after a restart, when
-   * other members still remember this node.
-   */
+  /** Sets a listener for probes that arrive while this node knows no other member, for example just after a restart. */
   onProbedAlone(listener: (prober: PeerId) => void): void {
     this.#onProbedAlone = listener
   }
@@ -552,8 +547,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Handles an observer's nack. If the nack completes a vote, tells the members directly that the suspect is dead,
-   * which is faster than gossip.
+   * Counts an observer's nack as a vote that a suspect is dead. If the vote passes, tells the members directly, without
+   * waiting for gossip.
    */
   #onObserverNack(sequence: number): void {
     const row = this.#observers?.onNack(sequence)

@@ -19,8 +19,8 @@ export class TransportHealth {
   /** False until a transport fails or a peer opens a connection. While it is false, all packets go out as datagrams. */
   #mayNeedConnections = false
   /**
-   * The number of peers that datagrams have failed to reach since a datagram last succeeded. It starts just below the
-   * limit, so at startup one blocked peer reaches the limit.
+   * The number of peers that became unreachable by datagram since the last successful datagram. At startup, one such
+   * peer is enough to reach `MAX_BLOCKED_PEERS`.
    */
   #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
@@ -65,7 +65,10 @@ export class TransportHealth {
     if (missed === MAX_CONSECUTIVE_MISSES && stateOf(flags, 'stream') !== 'down') this.observe(peer, 'datagram', false)
   }
 
-  /** Records a failed stream. Streams are marked as down only if the peer later answers a datagram. */
+  /**
+   * Records a failed stream. The peer may simply be down, so its streams count as blocked only if it later answers a
+   * datagram.
+   */
   onStreamFailure(peer: PeerId): void {
     this.#flags.set(peer, this.#flagsOf(peer) | STREAM_FAILED)
   }
@@ -107,7 +110,7 @@ export class TransportHealth {
   }
 }
 
-/** Transport states by code. Each transport uses two bits. */
+/** The transport states, indexed by their two-bit code. */
 const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
 /** The peer does not support packet connections. */
 const CONNECTION_UNSUPPORTED = 1 << 4

@@ -29,8 +29,7 @@ export function areInvalidVersions(versions: Versions): boolean {
 export type Versioned = Pick<MemberRecord, 'node' | 'state' | 'versions'>
 
 /**
- * Checks the protocol versions in two member tables. Each member's current version must be supported by all alive
- * members.
+ * Checks that all alive members of two member tables support each member's current protocol version.
  * @returns A message that names an incompatible member, or `undefined`.
  */
 export function findIncompatible(local: readonly Versioned[], remote: readonly Versioned[]): string | undefined {

@@ -16,7 +16,8 @@ import {
 import type { Gateway } from './gateway.ts'
 
 /**
- * How often a watch checks that its etcd member still answers. Silence alone could just mean that no key has changed.
+ * How often a watch checks that its etcd member is still up. The watch itself cannot tell, because it is also silent
+ * when no key changes.
  */
 const PROBE_INTERVAL_MS = 3000
 

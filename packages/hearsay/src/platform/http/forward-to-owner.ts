@@ -20,9 +20,9 @@ export interface ForwardOptions<Request = IncomingMessage> {
   /** The HTTP port of all members, or the name of the tag that holds each member's port. Default: the tag `'http'`. */
   readonly port?: number | string | undefined
   /**
-   * How long to wait for a response to start after forwarding a request, in milliseconds. This includes the upload and
-   * all retries. It also limits each pause in the response, and the wait for a key to move to its new owner. Default:
-   * 30000.
+   * How long to wait for a response to start after forwarding a request, in milliseconds. The wait includes the upload
+   * and all retries. The same limit applies to each pause in the response, and to waiting for a key to move to its new
+   * owner. Default: 30000.
    */
   readonly timeoutMs?: number | undefined
   /** The maximum number of times that a request is forwarded while members disagree about its owner. Default: 16. */
@@ -50,13 +50,13 @@ interface Exchange {
 }
 
 /**
- * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep it below 5 s, the idle
- * timeout of a Node.js server.
+ * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep it below 5 s, after which a
+ * Node.js server closes idle connections.
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long a request still holds its ring key after the client has disconnected. Keep it below 5 s, the ring's timeout
- * for evicting a held key.
+ * How long a request keeps its key on this member after the client has disconnected. Keep it below 5 s, after which the
+ * ring takes the key away.
  */
 const ABORT_GRACE_MS = 4000
 /**
@@ -134,7 +134,10 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   return (request, response, next) => void handle(request, response, next)
 }
 
-/** Resolves with a hold on the key if this member owns it, and otherwise with the owner's response. */
+/**
+ * Routes a request. If this member owns the key, resolves with a `KeyHold`. Otherwise forwards the request, and
+ * resolves with the owner's response.
+ */
 async function route(key: string, exchange: Exchange): Promise<KeyHold | IncomingMessage> {
   const { ring, agent, request, response, maxHops } = exchange
   if (request.readableDidRead && hasBody(request))

@@ -4,8 +4,8 @@ import type { Member } from '../../node/api.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
 /**
- * How long a request waits for a key to move to its new owner. The request then borrows the key from the old owner. An
- * unlimited wait could deadlock: a handler that holds the key may itself be waiting for this request.
+ * How long a request waits for a ring key to move to its new owner, before borrowing the key from the old owner.
+ * Without this limit, a handler that holds the key and awaits the request would deadlock.
  */
 const BORROW_AFTER_MS = 500
 
@@ -34,8 +34,8 @@ export function trackMembers(ring: Owners): void {
 }
 
 /**
- * Resolves with a hold on `key` if this node owns the key, or else with the member to forward to. If the ring has
- * closed, it picks a random member.
+ * If this node owns `key`, acquires the key and resolves with its `KeyHold`. Otherwise, resolves with the member to
+ * forward the request to. If the ring has closed, that member is chosen at random.
  */
 export async function holdOrLocate(
   ring: Owners,

@@ -100,8 +100,8 @@ function lost(cause: unknown): HearsayError {
 }
 
 /**
- * An HTTP agent whose sockets can still read a response after a write has failed. A server may reject an upload and
- * close the connection before the whole body is sent.
+ * An HTTP agent whose sockets can still read a response after a write has failed. This matters when a server rejects an
+ * upload and closes the connection early.
  */
 export class ProxyAgent extends Agent {
   override createConnection(options: TcpNetConnectOpts): Socket {

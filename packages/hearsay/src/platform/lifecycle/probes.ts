@@ -36,8 +36,8 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 }
 
 /**
- * Creates the handlers for liveness and readiness probes. A partition or another member's failure does not fail either
- * probe. Otherwise, all replicas would go out of service at once.
+ * Creates the handlers for liveness and readiness probes. Neither probe fails because of a partition or another
+ * member's failure. If they did, one fault could take all replicas out of service.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

@@ -26,7 +26,10 @@ export class ServerDrain {
   readonly #responses = new Set<ServerResponse>()
   #isDraining = false
 
-  /** @param servers - If undefined, every HTTP server of the process is added when it gets a request. */
+  /**
+   * @param servers - The servers to drain. If undefined, each HTTP server in the process is tracked from its first
+   * request.
+   */
   constructor(servers: readonly Server[] | undefined) {
     this.#servers = new Set(servers)
     if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onExchange)

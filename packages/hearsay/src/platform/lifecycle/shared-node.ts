@@ -14,7 +14,9 @@ interface Slot {
   node?: Promise<BaseNode>
   /** The result of the newest setup. */
   current?: Promise<unknown>
-  /** Resolves the pending `current` promise with the result of a newer `setup`. */
+  /**
+   * Resolves the pending `current` promise when a hot reload replaces `setup`. Waiting callers then get the new result.
+   */
   supersede?: (result: Promise<unknown>) => void
   hasFailed?: boolean
 }
@@ -23,11 +25,11 @@ interface Slot {
 const RELOAD_LEAVE_MS = 2000
 
 /**
- * Keeps a single node per process, even if the calling module is evaluated several times, as with hot reloading and
- * Next.js bundles. Call it at the top level of one module.
+ * Keeps a single node per process, even if the calling module is evaluated several times. This happens with hot
+ * reloading and Next.js bundles. Call it at the top level of one module.
  *
- * Unless `NODE_ENV` is `production`, each evaluation makes the running node leave, and starts another with the new options
- * and `setup`. Stop your own timers on the node's `close` event.
+ * Unless `NODE_ENV` is `production`, evaluating the module again replaces the node. The old node leaves, and a new node
+ * starts with the new options and `setup`. If `setup` starts timers, stop them on the node's `close` event.
  *
  * @param setup - Opens the handles and registers the listeners of a new node. If it throws, that node leaves.
  * @returns A function that starts the node if necessary, and resolves with the result of the newest `setup`. Call it

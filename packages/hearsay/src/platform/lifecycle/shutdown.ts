@@ -34,8 +34,8 @@ export interface ShutdownOptions {
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const
 /**
- * The deadline of each shutdown step, as a fraction of `timeoutMs`. Even if one step hangs, the later steps still get
- * time.
+ * The deadline of each shutdown step, as a fraction of `timeoutMs`. Separate deadlines keep a hanging step from using
+ * up all the time.
  */
 const DEADLINES = { servers: 0.5, beforeLeave: 0.6, handover: 0.85, leave: 0.9, afterLeave: 1 } as const
 const DEFAULT_TIMEOUT_MS = 25_000
@@ -62,8 +62,8 @@ let running = 0
  * over, leaves the cluster and exits. Call it before you await `node.ready()`, and before the servers listen.
  *
  * The exit code is normally 0. It is 1 if a step failed, a request was cut off, or the node could not hand over state
- * that is not on disk. The reason goes to the node's logger, or else to standard error. A second signal, at least a
- * second later, exits immediately.
+ * that is not on disk. The reason goes to the node's logger, or else to standard error. Another signal exits the
+ * process immediately, unless it arrives within one second of the first.
  *
  * @returns A function that removes the signal handlers. They are also removed when the node has left.
  * @throws {HearsayError} `ERR_BAD_OPTION`

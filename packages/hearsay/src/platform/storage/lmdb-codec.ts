@@ -69,7 +69,7 @@ export function isRecordKey(bytes: DataView, start: number, end: number): boolea
 const POOL_BYTES = 32_768
 let pool = new ArrayBuffer(POOL_BYTES)
 let poolUsed = 0
-/** Caches the `buffer` and `byteOffset` of the last array that was decoded, because these getters are slow. */
+/** Caches the `buffer` and `byteOffset` of the most recently decoded `Uint8Array`, because these getters are slow. */
 let last: { readonly source?: Uint8Array; readonly buffer: ArrayBufferLike; readonly offset: number } = {
   buffer: pool,
   offset: 0,
@@ -79,7 +79,7 @@ let last: { readonly source?: Uint8Array; readonly buffer: ArrayBufferLike; read
 export const recordEncoder = {
   encode: (record: Uint8Array): Uint8Array => record,
 
-  /** @param source - LMDB's reusable buffer, whose `length` property is overridden with the length of the record. */
+  /** @param source - A buffer that LMDB reuses. LMDB sets its `length` property to the length of the record. */
   decode(source: Uint8Array): Uint8Array {
     const { length } = source
     if (source !== last.source) last = { source, buffer: source.buffer, offset: source.byteOffset }

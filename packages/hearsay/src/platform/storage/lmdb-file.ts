@@ -25,13 +25,13 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   /** Each `batch` call is exactly one transaction. */
   eventTurnBatching: false,
   /**
-   * Allows only one reader, so that the reader slot acts as an exclusive lock. LMDB releases the slot even if the
-   * process crashes.
+   * Allows only one reader, which gives this process exclusive access. LMDB frees the reader's slot even if the process
+   * crashes.
    */
   maxReaders: 1,
   /**
-   * Starts with a large memory map, because LMDB keeps each outgrown map in memory. Only 64-bit Linux is safe: other
-   * systems may run out of address space or enlarge the file.
+   * Starts with a large memory map, because LMDB never frees the old map when it grows. This is done only on 64-bit
+   * Linux: other systems may run out of address space or enlarge the file.
    */
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
@@ -129,9 +129,9 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
 }
 
 /**
- * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Keep both checks for readers. Without
- * the first, LMDB blocks for ten seconds if a reader in another container has the same pid. Without the second, two
- * processes could both succeed if the lock file allows several readers.
+ * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Without the `readerList()` check,
+ * LMDB blocks for ten seconds when a reader in another container has the same pid. Without the `numReaders` check, two
+ * processes could both open a database whose lock file allows several readers.
  */
 function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {

@@ -43,7 +43,7 @@ export function inUseError(path: string): HearsayError {
 }
 
 /**
- * Checks a file's layout version, and then its structure. In the opposite order, a file with another layout could be
+ * Checks a file's layout version and structure. The version is checked first, so that a file in another format is not
  * reported as damaged.
  */
 async function checkFile(pages: LmdbPages, path: string): Promise<void> {
@@ -246,8 +246,8 @@ class TreeCheck {
   }
 
   /**
-   * Checks a list of free pages: a count, followed by page numbers. A negative number gives the length of the next run
-   * of consecutive pages.
+   * Checks a list of free pages: a count, followed by page numbers. An entry of -n means that the next entry starts a
+   * run of n consecutive pages.
    */
   #checkFreePages(number: number, list: DataView): void {
     this.#file.assertPage(number, list.byteLength >= ID_BYTES && (uint64(list, 0) + 1) * ID_BYTES <= list.byteLength)

@@ -47,7 +47,7 @@ export class LmdbPages {
   readonly transaction: number
   readonly pageBytes: number
   readonly lastPage: number
-  /** The number of complete pages in the file. The free list may name pages beyond this count. */
+  /** The number of complete pages in the file. The list of free pages may contain higher page numbers. */
   readonly count: number
   /** Whether the file is known to be a hearsay store. If so, errors describe the file as damaged. */
   isStore = false
@@ -130,8 +130,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads the leading pages of the sorted list `pages` in a single read, stopping at a large gap or when `buffer` is
-   * full. Returns the numbers of the pages read.
+   * Reads as many of the sorted `pages` as fit in one file read. Stops at a large gap between page numbers, or when
+   * `buffer` is full. Returns the numbers of the pages read.
    */
   async #readRun(pages: Float64Array, buffer: Uint8Array): Promise<Float64Array> {
     const start = (pages[0] ?? 0) * this.pageBytes

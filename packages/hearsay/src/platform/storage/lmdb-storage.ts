@@ -53,8 +53,8 @@ export class LmdbStorage implements RecordStorage {
   }
 
   /**
-   * Reads a record. This method still works after `close()` until the final flush completes, so that `onDurable`
-   * callbacks can read. Once the flush is complete, it throws `ERR_CLOSED`.
+   * Reads a record. After `close()`, reads keep working until the final flush completes, because `onDurable` callbacks
+   * may need them. Later reads throw `ERR_CLOSED`.
    */
   get(key: string): Uint8Array | undefined {
     if (this.#isClosed) throw this.#closedError()

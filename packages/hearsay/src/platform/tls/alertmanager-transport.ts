@@ -11,7 +11,7 @@ const MAX_FRAME_BYTES = 131_072
 const FIRST_FRAME_TIMEOUT_MS = 10_000
 /** The idle timeout of an outbound packet connection, in milliseconds. */
 const IDLE_MS = 60_000
-/** The send buffer limit per connection. Further packets are lost, as datagrams would be. */
+/** The send buffer limit per connection. Packets are dropped while the buffer is full. */
 const MAX_QUEUED_BYTES = 1 << 20
 
 /** Options for {@link AlertmanagerTransport}. */

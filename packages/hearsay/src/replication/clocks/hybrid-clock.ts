@@ -6,8 +6,8 @@ export interface HybridClockOptions {
   /** A uint32 that is unique to this clock, either assigned or random. */
   readonly node: number
   /**
-   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000, which is far
-   * more than synchronized clocks differ.
+   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000, which is well
+   * above the normal skew between synchronized clocks.
    */
   readonly maxAheadMs: number
 }

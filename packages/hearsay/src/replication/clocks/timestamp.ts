@@ -19,9 +19,9 @@ export const MAX_LOGICAL = 0xffff
 export const MAX_CLOCK_MS = 0x4000_0000_0000
 
 /**
- * How far ahead of the local clock a received timestamp may be: about 4,460 years. Without a limit, a forged maximum
- * timestamp would beat every later write. The limit must exceed {@link MAX_CLOCK_MS}, so that writes from a node with a
- * wrong clock are still accepted.
+ * How far ahead of the local clock a received timestamp may be: about 4,460 years. Without a limit, a write with the
+ * highest possible timestamp could never be overwritten. The limit must exceed {@link MAX_CLOCK_MS}, so that writes
+ * from a node with a wrong clock are still accepted.
  */
 export const MAX_FUTURE_MS: number = 2 * MAX_CLOCK_MS
 

@@ -11,8 +11,8 @@ import { overlay } from './index.ts'
 export type TreeEvent = DeliveredEvent | NeighborEvent
 
 /**
- * The Plumtree options of the broadcast tree. Retention and announcements are minimal, because anti-entropy recovers
- * missed messages.
+ * The Plumtree options of the broadcast tree. The tree retains and announces as few messages as it can, because
+ * anti-entropy recovers missed messages.
  */
 const OPTIONS: Partial<PlumtreeOptions> = {
   channel: 'connection',
@@ -39,8 +39,8 @@ export function mountTree(
 }
 
 /**
- * A Plumtree over the overlay's neighbors. It ignores neighbors that do not speak its protocol, and emits `neighbor`
- * events for the rest.
+ * A Plumtree over the overlay's neighbors. It uses only the neighbors that support the tree's protocol, and emits
+ * `neighbor` events for them.
  */
 export class OverlayTree extends Plumtree {
   readonly #env: Env<PlumtreeMessage, TreeEvent>

@@ -4,10 +4,11 @@ import type { MissingMember, MissingMembers } from './protocol/witness.ts'
 
 /** The minimum time between two checks of whether a missing member has exited. */
 const CHECK_INTERVAL_MS = 1000
-/** How long it takes a small cluster to register its interests with a new member. */
+/** The time that the members of a small cluster need to register their interests with a new member. */
 const REGISTRATION_MS = 500
 /**
- * The maximum number of other members in a cluster that counts as small. It equals the number of trackers per interest.
+ * A cluster counts as small if it has at most this many members besides this node. The value equals the number of
+ * trackers per interest.
  */
 const MAX_PREDECESSORS = 3
 
@@ -29,8 +30,8 @@ export function trackMissingMembers({
       if (name === member.node || peer === member.peer) missing.delete(name)
   })
   /**
-   * The members that were alive when this node last joined. Each maps to whether it has answered a probe since. Empty
-   * unless the cluster was small.
+   * The members that were alive when this node last joined a small cluster. The value is true once the member has
+   * answered a probe.
    */
   let predecessors = new Map<string, boolean>()
   let joinedAt = 0

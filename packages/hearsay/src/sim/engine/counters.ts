@@ -26,8 +26,8 @@ export class Counters {
   streamsFailed = 0
   streamBytes = 0
   /**
-   * The number of messages sent, indexed by tag. A packet of several messages counts under its own tag and under each
-   * message's tag. For a mounted protocol, use {@link sent}.
+   * The number of messages sent, indexed by message tag. A packet that bundles several messages counts once under the
+   * packet's tag, and once under the tag of each message. For a mounted protocol, use {@link sent}.
    */
   readonly byTag: number[] = new Array<number>(256).fill(0)
 

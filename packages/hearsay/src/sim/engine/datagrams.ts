@@ -23,7 +23,7 @@ export class Datagrams {
     return this.#inFlight.size
   }
 
-  /** Sends a datagram, which is lost, delivered once or duplicated. */
+  /** Sends a datagram. The network may lose or duplicate it. */
   send(from: SimNode, to: PeerId, message: Message): void {
     const { network, counters, wheel, wire } = this.#world
     const bytes = wire?.encode(message)

@@ -1,9 +1,9 @@
 /**
- * The kinds of simulation event. They are stored in the low bits of a timing wheel entry's `kind`. For a timer, the
- * high bits hold the timer's own kind.
+ * The kinds of simulation event. A timing wheel entry stores one in the low bits of its `kind` field. For a timer
+ * event, the high bits store which of the layer's timers it is.
  */
 export const EVENT = {
-  /** A layer's timer fires. Owner: the node. Key: the layer's key. */
+  /** A layer's timer fires. Owner: the node. Key: the key that the layer gave the timer. */
   timer: 0,
   /** A datagram arrives. Owner: the receiver. Key: its slot in the in-flight pool. */
   datagram: 1,
@@ -14,13 +14,13 @@ export const EVENT = {
   /** A resumed node receives its lag event. Owner: the node. */
   wake: 4,
   /**
-   * A scheduled action of the workload or fault schedule runs. Owner: the node, if the action is an input to a node.
+   * A scheduled action runs, such as a fault or a workload step. Owner: the node that receives it as input, if any.
    * Key: the action id.
    */
   action: 5,
   /** A periodic invariant is due. Key: its index. */
   check: 6,
-  /** A node's CPU finishes processing a message. Owner: the node. */
+  /** The simulated CPU time for one message has elapsed, so the message is delivered. Owner: the node. */
   serve: 7,
 } as const
 
@@ -31,8 +31,8 @@ export const EVENT_MASK = 7
 /** Virtual ticks are microseconds. */
 export const TICKS_PER_MS = 1000
 /**
- * A paused node's timers are postponed by this offset (about 36 years), so that they do not fire. Adding and
- * subtracting the offset causes no rounding error.
+ * The number of ticks (about 36 years) that is added to a paused node's timers, so that they do not fire. It is small
+ * enough to add and subtract without rounding errors.
  */
 export const PARKED = 0x4000000000000
 

@@ -1,6 +1,6 @@
 /**
- * A node's local clock. It follows virtual time, but stops during the node's pauses and runs faster or slower with the
- * node's drift. The clock never goes back: after a backward jump, it stands still for the length of the jump.
+ * A node's local clock. It follows virtual time at a rate set by the node's drift, and stops while the node is paused.
+ * The clock never goes back: a backward jump makes it stand still for that long instead.
  */
 export class NodeClock {
   #rate: number
@@ -26,8 +26,8 @@ export class NodeClock {
   }
 
   /**
-   * Returns the virtual tick at which a new timer starts counting. If the node is paused, this is the start of the
-   * pause.
+   * Returns the virtual tick from which a new timer's delay is measured: `tick`, or the start of the pause if the node
+   * is paused.
    */
   base(tick: number): number {
     return this.#pausedAt ?? tick

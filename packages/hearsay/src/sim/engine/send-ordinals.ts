@@ -1,5 +1,6 @@
 /**
- * Numbers each sender's messages within a tick. The number is part of the seed for the message's random delay and loss.
+ * Numbers the messages that each node sends within one tick. The number helps to seed each message's random delay and
+ * loss.
  */
 export class SendOrdinals {
   /** Two numbers per sender: the tick of its last send, and how many messages it has sent in that tick. */

@@ -23,7 +23,7 @@ export interface NodeHost {
   emit(node: SimNode, event: LayerEvent): void
   /** Called after a crash. `held` is the queued input that the process never read. */
   onCrash(node: SimNode, held: readonly QueuedInput[]): void
-  /** Delivers queued input that the node's CPU has finished processing. */
+  /** Delivers a queued input to the node, once its simulated processing delay has elapsed. */
   read(node: SimNode, input: QueuedInput): void
 }
 
@@ -117,7 +117,7 @@ export class SimNode {
     return this.#pauses
   }
 
-  /** Whether the node has resumed from a pause, but has not yet received the `lag` event that reports the pause. */
+  /** Whether the node has resumed from a pause, but has not yet received its `lag` event. */
   get isWaking(): boolean {
     return this.#isWaking
   }
@@ -354,7 +354,10 @@ export class SimNode {
     return this.#conditions
   }
 
-  /** Delivers the queued input if the node can read. A node with a slow CPU gets one message at a time. */
+  /**
+   * Delivers the queued input, unless the node is down, paused or held by a fault. A node with a slow CPU gets one
+   * message at a time.
+   */
   #deliverQueued(): void {
     if (this.#state !== 'up' || this.#isHeld) return
     if (this.#isSlow) this.#serveNext()

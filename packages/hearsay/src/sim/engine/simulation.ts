@@ -15,7 +15,7 @@ import { type QueuedInput, type LayerFactory, type NodeHost, SimNode } from './s
 import { Streams } from './streams.ts'
 import { STREAM, World } from './world.ts'
 
-/** Receives each event that a node's stack emits, synchronously during the handler that emits it. */
+/** Receives each event that a node's protocol stack emits. It is called synchronously. */
 export type EventListener = (node: SimNode, event: LayerEvent) => void
 
 /**
@@ -82,7 +82,7 @@ export class Simulation {
     return this.#world.network
   }
 
-  /** @internal The engine's shared state. Transports that are simulated outside the engine use it. */
+  /** @internal The engine's shared state, for transports that are simulated outside the engine. */
   get world(): World {
     return this.#world
   }
@@ -243,8 +243,8 @@ export class Simulation {
   }
 
   /**
-   * Executes events until `count` events have run or virtual time reaches `untilMs`. If fewer than `count` events are
-   * due, time still advances to `untilMs`.
+   * Executes up to `count` events, but none after the virtual time `untilMs`. If fewer than `count` events run, time
+   * advances to `untilMs`.
    *
    * @returns The number of events executed.
    * @throws {InvariantError} If an invariant is violated.

@@ -199,8 +199,8 @@ export class Streams {
   }
 
   /**
-   * Returns the exchange in which `to` waits for a reply from `node`. Prefers the exchange that is being handled, and
-   * then the oldest.
+   * Returns the exchange in which `to` awaits a reply from `node`. If there are several, returns the one whose request
+   * `node` is handling now, or else the oldest.
    */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
     const pending = this.#pendingRequests.get(node.index)
@@ -231,8 +231,8 @@ export class Streams {
   }
 
   /**
-   * Discards an exchange that its dialer has abandoned, and returns whether it did. A request that has already reached
-   * the remote machine is not discarded.
+   * Discards an exchange if the dialer has stopped waiting, and returns true if so. A request that has already reached
+   * the remote machine is kept.
    */
   #discardIfAbandoned(exchange: Exchange): boolean {
     if (exchange.isOpen || (exchange.leg === 'request' && exchange.isReceived)) return false
@@ -311,10 +311,10 @@ function expectsReply(message: StreamRequest): boolean {
   return message.expectsReply === true
 }
 
-/** When a node has this many unanswered requests, it discards the requests that the senders have abandoned. */
+/** When a node has this many unanswered requests, it discards each request whose sender has stopped waiting. */
 const MAX_PENDING_REQUESTS = 32
 
-/** A phase of a stream exchange. Each leg is one simulation event. */
+/** A phase of a stream exchange. Each phase is one simulation event. */
 export type Leg = 'connect' | 'request' | 'waiting' | 'reply' | 'refused' | 'reset'
 
 /** A simulated stream: a request and an optional reply. */
@@ -322,7 +322,7 @@ export interface Exchange {
   readonly id: number
   readonly from: number
   readonly to: number
-  /** How many processes the accepting node had started at connection time. Used to detect a restart. */
+  /** The accepting node's process count when the connection was made. If the count changes, that node has restarted. */
   toProcess: number
   readonly request: Message
   readonly requestSize: number

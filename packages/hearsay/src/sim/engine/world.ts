@@ -107,7 +107,8 @@ export class World {
   }
 
   /**
-   * Reschedules each of a node's timers and timeouts at the tick that `to` returns. Events for CPU work are not moved.
+   * Moves each of a node's timers and timeouts to a new tick. `to` maps the old tick to the new one. Events for CPU
+   * work are not moved.
    */
   moveAllOwned(node: number, to: (at: number) => number): void {
     for (const entry of this.timers.entriesOf(node)) {

@@ -8,7 +8,7 @@ const MAX_NODE_INDEX = 0xffffff
 
 const time: FieldCheck = (value, field) => atLeast(value, 0, field)
 const duration: FieldCheck = positive
-/** Checks that a flapping interval is at least 1 ms, because virtual time would not advance with a shorter interval. */
+/** Checks that a flapping interval is at least 1 ms. A shorter interval could stall virtual time. */
 const interval: FieldCheck = (value, field) => atLeast(value, 1, field)
 const jump: FieldCheck = (value, field) => atLeast(value, -MAX_MAGNITUDE, field)
 const drift: FieldCheck = (value, field) => {

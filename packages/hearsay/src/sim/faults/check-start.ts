@@ -5,7 +5,7 @@ import type { Fault, Repetition, Trigger } from './fault.ts'
 
 const time: FieldCheck = (value, field) => atLeast(value, 0, field)
 const count: FieldCheck = (value, field) => integer(value, 1, field)
-/** Checks that a period is at least 1 ms, because virtual time would not advance with a shorter period. */
+/** Checks that a period is at least 1 ms. A shorter period could stall virtual time. */
 const period: FieldCheck = (value, field) => atLeast(value, 1, field)
 const countByType: FieldCheck = (value, field) => {
   for (const [type, times] of Object.entries(object(value, field))) count(times, `${field}.${type}`)

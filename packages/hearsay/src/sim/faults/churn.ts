@@ -18,8 +18,8 @@ export interface ChurnOptions {
 }
 
 /**
- * Generates crashes and restarts as an independent Poisson process per node. Each node has its own random stream, so
- * changing the node count does not affect the other nodes.
+ * Generates random crashes and restarts, as an independent Poisson process per node. Adding or removing nodes does not
+ * change the crashes of the other nodes.
  *
  * @throws {RangeError} If an option is invalid.
  * @example

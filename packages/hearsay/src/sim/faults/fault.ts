@@ -87,8 +87,8 @@ export interface LatencyFault extends TimedFault {
 }
 
 /**
- * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. A node accepts corrupt
- * data if no checksum detects it, so the cluster may never converge.
+ * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. Corruption that no
+ * checksum detects is accepted as valid data, and may keep the cluster from converging.
  */
 export interface CorruptionFault extends TimedFault {
   readonly kind: 'corruption'

@@ -39,8 +39,8 @@ export interface RandomScheduleOptions {
   /** The fraction of faults that wait for suspicions, refutations or failures before they start. Default: 0. */
   readonly triggered?: number
   /**
-   * The fraction of faults that repeat, among those without a trigger. A fault repeats only if the schedule has enough
-   * time left. Default: 0.
+   * The fraction of faults that repeat. Faults with a trigger are not counted, and never repeat. A fault repeats only
+   * if the schedule has enough time left. Default: 0.
    */
   readonly repeated?: number
 }
@@ -101,7 +101,10 @@ class FaultSampler {
     return { ...this.#sample(kind, at, durationMs), ...this.#sampleStart(at, durationMs) }
   }
 
-  /** Randomly gives a fault a trigger, a repetition or neither. The fault always ends within the schedule. */
+  /**
+   * Decides at random whether a fault waits for a trigger, repeats, or simply starts once. In each case the fault ends
+   * before the schedule does.
+   */
   #sampleStart(at: number, durationMs: number): Pick<Fault, 'when' | 'every'> {
     const spare = Math.floor(this.#options.durationMs - durationMs - at)
     if (this.#occurs(this.#options.triggered)) {

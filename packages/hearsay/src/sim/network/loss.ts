@@ -31,8 +31,8 @@ export function lossSampler(loss: Loss, seed: number, field = 'loss'): LossSampl
 }
 
 /**
- * Loss bursts are generated separately for each window of time. A window lasts this many average cycles of one good and
- * one bad period.
+ * Time is divided into windows, and loss bursts are generated separately for each. A window lasts this many times
+ * `goodMs + badMs`.
  */
 const CYCLES_PER_WINDOW = 32
 const TICKS_PER_MS = 1000

@@ -137,7 +137,7 @@ export class Network {
     return this.#heals
   }
 
-  /** Removes all rules, which restores the behavior given in the options. */
+  /** Removes all rules, so that the network again behaves as its options specify. */
   heal(): void {
     this.#rules = []
     this.#heals++
@@ -163,7 +163,8 @@ export class Network {
   }
 
   /**
-   * Queues a message on its sender's interface. Call it once per message, even if the message will be lost.
+   * Queues a message on its sender's network interface. Call it once per message, even if the network will lose the
+   * message.
    *
    * @returns Milliseconds until it has been sent, or -1 for a datagram that was dropped from a full queue.
    */
@@ -221,8 +222,8 @@ export class Network {
   }
 
   /**
-   * Evaluates the rules and returns whether the message passes. The resulting loss, corruption and extra latency are
-   * stored in fields, to avoid an allocation.
+   * Applies the rules to a message, and returns false if a rule drops it. Stores the loss, corruption and extra latency
+   * in fields, to avoid allocating a result object.
    */
   #applyRules(from: PeerId, to: PeerId, channel: Channel, tick: number): boolean {
     this.#lossNow = this.#loss(from, to, tick)
@@ -264,7 +265,7 @@ const SECOND_LATENCY = 4
 const SECOND_JITTER = 5
 const REORDERING = 6
 const REORDERING_DELAY = 7
-/** The key from which the seed for burst loss is derived. */
+/** The key for deriving the burst loss seed from the network's seed. */
 const BURSTS = 8
 /**
  * The ids of two random sequences. The first decides whether a datagram is corrupted, and the second selects the bit to

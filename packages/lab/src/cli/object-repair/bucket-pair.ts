@@ -43,8 +43,8 @@ export interface PairOptions {
 type Member = Side & { readonly region: Region; readonly peer: string; readonly peerUrl: string }
 
 /**
- * Two buckets to repair. Each bucket is managed by a `Region` from the object-repair case study. Both run in this
- * process and communicate over encrypted loopback sockets.
+ * Two buckets to repair. Each bucket is managed by a `Region` from the object-repair case study. Both regions run in
+ * this process and communicate over encrypted loopback sockets.
  */
 export class BucketPair implements AsyncDisposable {
   readonly #nodes: readonly HearsayNode[]

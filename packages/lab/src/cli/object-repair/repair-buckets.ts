@@ -33,7 +33,7 @@ export interface RepairOptions extends PairOptions {
 }
 
 /**
- * Makes two buckets equal, applying only the steps that were approved. Returns `undefined` if the plan was not
+ * Plans the steps that make two buckets equal, and applies them after approval. Returns `undefined` if the plan was not
  * approved.
  */
 export async function repairBuckets(

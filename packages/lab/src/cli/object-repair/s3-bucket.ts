@@ -250,8 +250,8 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Returns an If-Match condition for the object. Throws if the object has changed, because If-Match misses changes to
-   * metadata.
+   * Returns an If-Match condition for the object. If-Match does not detect metadata changes, so this method also checks
+   * the object, and throws if it has changed.
    */
   async #ifUnchanged(object: ObjectInfo): Promise<{ readonly IfMatch: string }> {
     if (!isUnchanged(object, await this.stat(object.key))) throw new Error(CHANGED)

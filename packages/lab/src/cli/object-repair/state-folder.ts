@@ -179,7 +179,7 @@ export class StateFolder implements AsyncDisposable {
   }
 }
 
-/** Locks the folder. If it is already locked, waits long enough for the lock of a killed process to expire. */
+/** Locks the folder. If the folder is already locked, waits for that lock to expire, in case its process was killed. */
 async function lockFolder(path: string, stop: AbortController): Promise<() => Promise<void>> {
   const onCompromised = (): void => stop.abort(new CliError(EXIT.failed, `the lock on ${path} was lost`))
   for (let retries = 0; retries < LOCK_RETRIES; retries++) {

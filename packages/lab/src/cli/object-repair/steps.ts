@@ -4,7 +4,7 @@ import { type Action, conflictKeyOf, tagOf } from '../../studies/object-repair/v
 
 /** A change to one bucket, as the plan shows it. */
 export interface Step {
-  /** A hash of the change and of the object that it replaces. If either changes, the step needs a new approval. */
+  /** A hash of the change and of the existing object. A step whose hash has changed needs a new approval. */
   readonly id: string
   readonly kind: Action['kind']
   /** The URL of the bucket that changes. */
@@ -30,8 +30,8 @@ export function stepOf(bucket: string, { kind, local, version }: Action): Step {
 }
 
 /**
- * For a conflict, returns the step that copies the losing version to `otherBucket`. For other actions, returns no
- * steps.
+ * Returns the extra step that a conflict needs: copying the losing version to `otherBucket`. Returns an empty list for
+ * other actions.
  */
 export function followUpOf(otherBucket: string, { kind, local }: Action): Step[] {
   if (kind !== 'conflict' || local === undefined) return []
@@ -40,8 +40,8 @@ export function followUpOf(otherBucket: string, { kind, local }: Action): Step[]
 }
 
 /**
- * Returns a function that tells why a step is unsafe, or returns undefined for a safe step. Some servers treat keys as
- * file paths. On SeaweedFS, for example, writing `a/b` hides the object `a`.
+ * Creates a check for unsafe steps. The check returns the reason, or undefined if the step is safe. A write can be
+ * unsafe because some servers treat keys as file paths: on SeaweedFS, writing `a/b` hides the object `a`.
  *
  * @param keys - The keys in both buckets, including folder markers.
  */

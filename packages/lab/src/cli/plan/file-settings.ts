@@ -13,7 +13,7 @@ export interface FileSettings extends NodeSettings {
 
 type AgentSettings = ReturnType<typeof agentOptions>
 
-/** Settings that affect a real node, but that the simulation always leaves at their defaults. */
+/** The simulation supports only the default values of these settings. */
 const FIXED = {
   dialect: 'serf',
   transport: 'udp+tcp',

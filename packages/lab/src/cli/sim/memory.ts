@@ -13,7 +13,7 @@ export interface MemoryLimits {
 }
 
 /**
- * Rejects a scenario that would run out of memory. The estimate does not include a full trace.
+ * Throws if a scenario would run out of memory. The memory needed for a full trace is not counted.
  *
  * @param field - The location of the node count, for the error message.
  * @throws CliError that says how many nodes would fit.

@@ -57,8 +57,8 @@ async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
 }
 
 /**
- * Runs push-sum, and returns the rounds needed to reach each error bound. `change` is the relative drift of the total
- * sum and weight, ideally 0.
+ * Runs push-sum, and returns the number of rounds needed to reach each bound in `ERRORS`. Push-sum should conserve the
+ * total sum and weight; `change` is how far they drifted, as a fraction.
  */
 function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
   const random = createRandom(seed)

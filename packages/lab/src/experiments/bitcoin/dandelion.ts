@@ -73,8 +73,8 @@ async function run(context: RunContext): Promise<Measurements> {
 }
 
 /**
- * Measures how many hops the stem phase takes. Each node sends one message per epoch, and messages are discarded when
- * their stem ends.
+ * Measures how many hops messages travel in Dandelion's stem phase. Each node sends one message per epoch. Messages are
+ * not flooded afterwards.
  */
 async function measureStems(seed: number, context: RunContext): Promise<Measurement> {
   const nodes = Math.max(40, Math.round(STEM_NODES * context.scale))
@@ -136,8 +136,8 @@ async function measureSpies(seed: number, context: RunContext): Promise<Record<s
 }
 
 /**
- * Sends one message from every node that is not in `excluded`, and returns each message's origin. Sending takes under a
- * minute, so almost all nodes stay in the same epoch.
+ * Sends one message from every node that is not in `excluded`, and returns each message's origin. It finishes within a
+ * minute, so few nodes start a new epoch meanwhile.
  */
 async function sendOneEach(
   network: StemNetwork,
@@ -163,8 +163,8 @@ function scaledSize(nodes: number, { scale }: RunContext): number {
 /** How well an adversary identifies the senders of messages. */
 export interface Precision {
   /**
-   * How precisely the adversary identifies senders, averaged over all senders. If the adversary attributes k messages
-   * to a sender, the score is 1/k if one is correct, and otherwise 0 (Dandelion, SIGMETRICS 2017, section 2).
+   * The adversary's mean score per sender (Dandelion, SIGMETRICS 2017, section 2). Suppose that it attributes k
+   * messages to a sender. The score is 1/k if the sender's real message is among them, and 0 otherwise.
    */
   readonly precision: number
   /** The fraction of messages that are attributed to the correct sender. */

@@ -9,7 +9,7 @@ export type CheckMethod = 'simulation' | 'loopback' | 'formula' | 'public record
 
 /** The result of a check, and the verdict that it implies. */
 export interface CheckResult {
-  /** The computed values, and the values needed for the statement to be true. Each key includes the unit. */
+  /** The computed values, and the values that would make the statement true. Each name includes its unit. */
   readonly figures: Measurements
   /** The verdict that follows from the figures alone. It must match the verdict of the ledger entry. */
   readonly verdict: LedgerVerdict
@@ -33,8 +33,8 @@ export interface LedgerEntry {
   /** The line number in the notes. */
   readonly line: number
   /**
-   * The statement, paraphrased from the research notes. It may be wrong. Unverifiable figures are omitted, so that
-   * nobody cites them from here.
+   * The statement, paraphrased from the research notes. It may be wrong. Unverifiable figures are left out, so that
+   * nobody quotes them as facts.
    */
   readonly statement: string
   readonly method: CheckMethod
@@ -50,8 +50,9 @@ export interface LedgerEntry {
   /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
   /**
-   * The case-study claim that tests this statement. The `studies` check requires the claim to hold for a `right` or
-   * `plausible` verdict, and to fail for `dubious` or `wrong`. It requires nothing for `unverifiable`.
+   * The claim in a case study that tests this statement. The `studies` check fails if the claim contradicts the
+   * verdict. The claim must hold for `right` or `plausible`, and must fail for `dubious` or `wrong`. For
+   * `unverifiable`, any result is accepted.
    */
   readonly study?: { readonly name: string; readonly claim: string }
   readonly run?: LedgerCheck

@@ -15,8 +15,8 @@ import { theoryClaims } from './theory-claims.ts'
 import type { LedgerEntry } from './ledger-entry.ts'
 
 /**
- * An assessment of each statement in the research notes, the unsourced text on gossip protocols that this project
- * started from.
+ * The assessments of all statements in the research notes. The notes are an unsourced text on gossip protocols, from
+ * which this project started.
  */
 export const ledger: readonly LedgerEntry[] = [
   ...theoryClaims,

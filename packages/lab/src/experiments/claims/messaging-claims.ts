@@ -5,7 +5,8 @@ const DAILY_BILLIONS = 60
 const FESTIVAL_BILLIONS = 10
 
 /**
- * Checks whether the research notes' figures show at least `factor` times the usual message volume on a festival day.
+ * Checks whether a festival day has at least `factor` times the usual message volume, using the figures in the research
+ * notes.
  */
 function festivalRun(factor: number): LedgerCheck {
   return {

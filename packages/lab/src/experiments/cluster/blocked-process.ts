@@ -5,13 +5,13 @@ import { type Gate, GatedEnv } from './gated-env.ts'
 
 /** Describes the threads of a simulated process. */
 export interface ThreadModel {
-  /** Returns the thread that a timer wakes, or `undefined` if the timer has a dedicated thread. */
+  /** Returns the id of the thread that handles this kind of timer, or `undefined` if the timer gets its own thread. */
   readonly threadOf: (timerKind: number) => number | undefined
-  /** Returns whether a timer is periodic. A blocked thread handles periodic timers after its other work. */
+  /** Returns whether a timer is periodic. When a blocked thread resumes, it handles periodic timers last. */
   readonly isTick: (timerKind: number) => boolean
   /**
-   * Returns the period of a timer's ticker in milliseconds, or 0 if it has no ticker. A ticker is a periodic clock with
-   * a random phase per process.
+   * Returns the tick interval for this kind of timer, in milliseconds. The timer is delayed until the next tick, and
+   * each process ticks at a random offset. With 0, the timer is not delayed.
    */
   readonly tickerMs: (timerKind: number) => number
   /** The time that the reader thread needs per datagram, in milliseconds. */
@@ -58,8 +58,8 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   }
 
   /**
-   * Handles the pending streams, resumes the blocked threads, runs their pending ticks and starts the reader, in that
-   * order.
+   * Unblocks the process. It first handles waiting streams, then resumes blocked threads, then fires overdue periodic
+   * timers, and finally reads datagrams.
    */
   open(): void {
     this.#gatedEnv.isClosed = false

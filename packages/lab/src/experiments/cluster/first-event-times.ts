@@ -2,8 +2,8 @@ import type { MembershipEvent } from 'hearsay/core'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**
- * Records the first time that any node emits an event of the given type about each member. Call this before running the
- * cluster.
+ * Records, for each member, when the first event of the given type was emitted about it by any node. Call this before
+ * running the cluster.
  *
  * @returns Virtual time in milliseconds by member index. The map fills as the cluster runs.
  */

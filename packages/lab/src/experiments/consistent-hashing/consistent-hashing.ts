@@ -60,7 +60,10 @@ export function jumpHash(keyHigh: number, keyLow: number, buckets: number): numb
  * The standard deviation of a node's load on a hash ring, keyed by the number of points per node (Lamping and Veach).
  */
 const DEVIATIONS = { 1: 0.9979, 10: 0.3152, 100: 0.0997, 1000: 0.0316 }
-/** The Maglev paper's results by table size: the extra capacity in percent that 1,000 backends need. */
+/**
+ * Results from the Maglev paper, by table size. `karger` and `rendezvous` are the spare capacity that 1,000 backends
+ * need with each algorithm, in percent.
+ */
 const TABLES = [
   { size: 65_537, karger: 29.7, rendezvous: 49.5, runs: 20 },
   { size: 655_373, karger: 10.3, rendezvous: 12.3, runs: 4 },

@@ -2,8 +2,8 @@ import { Rng } from 'hearsay-common'
 
 const CIRCLE = 0x100000000
 /**
- * The maximum number of nodes. Each ring point is stored as position × `MAX_NODES` + node, so that a typed array can
- * sort the points.
+ * The maximum number of nodes. A ring point is packed into one number, `position * MAX_NODES + node`, so that a typed
+ * array can sort the points.
  */
 const MAX_NODES = 0x10000
 

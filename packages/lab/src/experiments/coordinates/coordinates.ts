@@ -39,11 +39,11 @@ function errorsOf(
 
 const SEEDS = 100
 const RADIUS = 0.1
-/** The allowance for sampling error: a median result may be up to this many times its reference value. */
+/** A median result may be up to this many times its reference value, to allow for sampling error. */
 const ALLOWANCE = 1.15
 /** How far hearsay's pass rate may fall below Serf's. This margin is about three standard deviations. */
 const SHARE_TOLERANCE = 0.15
-/** Serf's circle test bounds each node's height. The bounds are fractions of the radius. */
+/** The limits on Vivaldi heights in Serf's circle test, as fractions of the circle's radius. */
 const [MIN_CENTER_HEIGHT, MAX_OTHER_HEIGHT] = [0.97, 0.03]
 
 /** The relative error of RTT estimates: the mean over all pairs, and the maximum. */
@@ -109,7 +109,7 @@ const TRIALS: readonly Trial[] = [
   },
 ]
 
-/** The result for one seed. Heights are fractions of the radius and are only meaningful for the circle. */
+/** The result for one seed. The Vivaldi heights apply only to the circle topology, and are fractions of its radius. */
 interface Outcome extends Errors {
   readonly center: number
   readonly others: number

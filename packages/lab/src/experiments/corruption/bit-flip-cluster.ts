@@ -83,6 +83,6 @@ export class BitFlipCluster {
 
 /** How often the members' state is checked. It is shorter than the 20 ms between rounds of eager gossip. */
 const POLL_MS = 10
-/** How long to let an update spread: five times as long as it needs to reach every member. */
+/** How long to wait for an update to spread. Reaching every member takes about a fifth of this time. */
 const SPREAD_MS = 1500
 const MAX_MS = 180_000

@@ -19,7 +19,7 @@ export interface PartitionScenario {
   readonly partitioned: number
   readonly partitionMs: number
   /**
-   * How many nodes on the deleting side keep their storage. The rest of that side restarts empty before the partition
+   * How many of the nodes that saw the deletions keep their storage. The others restart empty before the partition
    * heals. Default: all keep their storage.
    */
   readonly retaining?: number

@@ -14,11 +14,11 @@ const ATTACKS: readonly Attack[] = [
   { name: 'attack at dawn', honest: 50, sybils: 4, reach: 0.5, arriveMs: 0, dropMs: 0, drops: 'all' },
 ]
 /**
- * The attacks that are expected to defeat GossipSub v1.0. Their success shows that the experiment can detect a failure.
+ * The attacks that should defeat GossipSub v1.0. They are a control: they show that the experiment can detect a defeat.
  */
 const DEFEATS_V1_0 = ['eclipse of the network', 'cold boot']
 
-/** Explains why the share of Sybils in the meshes neither passes nor fails. */
+/** Explains why the claim about the share of Sybils in the meshes is only informative. */
 const SYBIL_SHARE_NOTE =
   'a Sybil that follows the protocol is pruned only once mesh deliveries are scored, after the report’s 60 s activation, and another peer is then tried: three minutes allow three attempts'
 
@@ -114,7 +114,10 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
 /** A run length that is enough for GossipSub v1.0 to fail. */
 const ONE_MINUTE = 60_000
 
-/** Returns how close a run is to failing; 1 or more is a failure. A run fails at 5% loss or a delay of 6 s. */
+/**
+ * Returns how close a run is to failing, where 1 or more means failure. A run fails if it loses 5% of deliveries or
+ * delays one by 6 s.
+ */
 function failureRatio({ deliveredShare, maxMs }: AttackRun): number {
   return Math.max((1 - deliveredShare) / 0.05, maxMs / 6000)
 }

@@ -40,7 +40,9 @@ export const VERSION_1_0: GossipSubConfig = {
 }
 /** simsub's v1.1 configuration: flood publishing, with gossip to a quarter of the peers. */
 export const VERSION_1_1: GossipSubConfig = { options: { dontWantBytes: 0x40000000 } }
-/** A configuration in which a mesh link that delivers duplicates switches to sending only announcements. */
+/**
+ * A configuration in which a mesh peer that delivers duplicates switches from sending messages to only announcing them.
+ */
 export const LAZY: GossipSubConfig = {
   modes: { floodPublish: false, lazyMesh: true },
   options: { gossipFactor: 0, dontWantBytes: 0x40000000 },

@@ -13,11 +13,12 @@ const MESSAGES = 10
 const MESSAGES_BEFORE = 40
 /** While more than this share of links is dead, the overlay counts as unhealed and is not tested. */
 const MAX_DEAD_LINKS = 0.005
-/** A cycle counts as unhealed if its first message falls this many percentage points below the original reliability. */
-const MAX_SHORTFALL = 0.5
 /**
- * Divide this value by √n to get the standard deviation of reliability, in percent, for n nodes with a fan-out of 4.
+ * In each cycle, one test message is sent first. If its reliability is this many percentage points below the level
+ * before the failure, the overlay has not healed yet.
  */
+const MAX_SHORTFALL = 0.5
+/** With n nodes and a fan-out of 4, the standard deviation of reliability is this value divided by √n, in percent. */
 const RELIABILITY_DEVIATION = 15
 /** The number of cycles after which the measurement gives up. */
 const MAX_CYCLES = 250

@@ -8,13 +8,14 @@ import { type SettledOverlays, settle } from './setup.ts'
 const NODES = 10_000
 const MIN_NODES = 300
 /**
- * The base number of messages to send after a failure. It is scaled up as more nodes fail, because results vary more.
+ * The number of messages to send after a failure, before dividing by the share of live nodes. With fewer live nodes,
+ * results vary more and need more samples.
  */
 const FLOODS = 5
 /** Replaces `FLOODS` when at least `SCATTERED_FROM` percent of the nodes fail. */
 const SCATTERED_FLOODS = 15
 const SCATTERED_FROM = 80
-/** The number of messages to send with CyclonAcked. It is twice as many as the views need to stop changing. */
+/** The number of messages to send with CyclonAcked. The nodes' views stop changing after half as many. */
 const ACKED_MESSAGES = 60
 const PAPER_MESSAGES = 1000
 

@@ -4,7 +4,7 @@ import { yieldToEventLoop, meanOf } from '../measure.ts'
 import { restoreOverlay, MESSAGE_MS, type Protocol } from './runs.ts'
 import type { SettledOverlays } from './setup.ts'
 
-/** One point of figure 2: a protocol, a failure percentage and the number of messages to send. */
+/** The parameters for one data point in figure 2 of the HyParView paper. */
 export interface FailureRun {
   readonly protocol: Protocol
   readonly failedPercent: number
@@ -16,8 +16,8 @@ export interface FailureRun {
 }
 
 /**
- * Fails many nodes at once, and sends messages from random live nodes before the next cycle. Returns the percentage of
- * live nodes that the messages reach.
+ * Crashes many nodes at once, and then sends messages from random live nodes before the next shuffle cycle. Returns the
+ * percentage of live nodes that the messages reach.
  *
  * @throws The signal's reason if it is aborted.
  */
@@ -42,8 +42,8 @@ export async function reliabilityAfter(
 }
 
 /**
- * Estimates the mean of `messages` results from the shorter list `shares`. Each missing result is assumed to equal the
- * mean of the last third of `shares`.
+ * Estimates the mean result of `messages` messages when only the first results, `shares`, were measured. Each missing
+ * result is taken to be the mean of the last third of `shares`.
  */
 export function extrapolatedMean(shares: readonly number[], messages: number): Measurement {
   const last = meanOf(shares.slice(-Math.ceil(shares.length / 3)))

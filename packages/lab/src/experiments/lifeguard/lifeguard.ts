@@ -18,8 +18,8 @@ const RUN_MS = 60_000
 const NETWORK = { latency: { kind: 'uniform', minMs: 0.03, maxMs: 0.1 } } as const
 const CRASHES = 60
 /**
- * The parameters for measuring full detection latency: how many members are blocked at once (as in the paper), and how
- * often each case is repeated.
+ * The parameters for measuring full detection latency. `concurrent` lists how many members are blocked at once, as in
+ * the Lifeguard paper.
  */
 const FULL_DETECTION = { concurrent: [1, 4, 8, 12, 16, 20, 24, 28, 32], repeats: 10 } as const
 const MAIN = ['swim', 'probe', 'suspicion', 'buddy', 'lifeguard', 'hearsay'] as const
@@ -108,7 +108,10 @@ function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: nu
   }
 }
 
-/** Counts the adjacent pairs of variants whose false positives rank in the same order as in the paper. */
+/**
+ * Sorts the variants by their false positives in the Lifeguard paper, and counts the adjacent pairs whose measured
+ * order agrees.
+ */
 function order(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const inOrder = (names: readonly (typeof MAIN)[number][]): number => {
     const counts = names.map((name) => totals[name].falsePositives)

@@ -32,7 +32,7 @@ export interface BroadcastPlan {
 export interface BroadcastOutcome {
   readonly operations: number
   readonly messagesPerOperation: number
-  /** For each value, the milliseconds until every read contains it (Maelstrom's stable latency). */
+  /** For each value, Maelstrom's "stable latency": the milliseconds until all further reads contain the value. */
   readonly latencies: readonly number[]
   /**
    * For each message, the milliseconds from publishing until every node has it. Empty if the nodes emit no publication

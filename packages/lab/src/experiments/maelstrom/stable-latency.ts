@@ -7,8 +7,8 @@ interface ValueHistory {
 }
 
 /**
- * Computes stable latencies as Maelstrom does with Jepsen's `set-full` checker. A value's stable latency is how long
- * reads still miss the value after it is first acknowledged or read.
+ * Computes stable latencies as Maelstrom does with Jepsen's `set-full` checker. A value's stable latency starts when
+ * the value is first acknowledged or read. It ends at the last read that lacks the value.
  */
 export class StableLatency {
   readonly #seen = new Map<number, ValueHistory>()
@@ -44,7 +44,7 @@ export class StableLatency {
     return latencies
   }
 
-  /** Returns the known values that are missing from at least one node's final read. */
+  /** Returns the values that were acknowledged or read, but are missing from some node's final read. */
   lost(lastReads: readonly ReadonlySet<number>[]): number[] {
     const known = [...this.#seen].filter(([, { knownAt }]) => knownAt !== undefined)
     return known.map(([value]) => value).filter((value) => lastReads.some((values) => !values.has(value)))

@@ -1,8 +1,8 @@
 import type { OverlayNode, OverlayRun } from './overlay-run.ts'
 
 /**
- * A message counts as reaching everyone if it reaches this percentage of the live nodes. The margin allows for a few
- * nodes that a mass failure has isolated.
+ * The percentage of live nodes that counts as "every node". It is below 100, because a mass failure can isolate a few
+ * survivors.
  */
 const ALL_PERCENT = 99.5
 const MESSAGES = 3

@@ -118,7 +118,10 @@ export class OverlayRun<N extends OverlayNode> {
     return (100 * reached) / this.#live.length
   }
 
-  /** The record of the current broadcast, until the gossip layer returns the message's id. */
+  /**
+   * The delivery statistics of the broadcast being started. The gossip layer delivers locally before it returns the
+   * message's id, so `#deliveries` has no entry yet.
+   */
   #starting: Delivery | undefined
 
   #onEvent(event: LayerEvent): void {

@@ -63,7 +63,7 @@ function measure(context: RunContext): Measurements {
   return { ...Object.fromEntries(convictions), ...unitTest(), ...edgeCases() }
 }
 
-/** Returns how long a peer must be silent to be declared down, as a multiple of its mean recent heartbeat interval. */
+/** Returns how long a peer must be silent to be declared down, measured in its average heartbeat intervals. */
 function meansUntilConviction(threshold: number, random: () => number): number {
   const detector = new CassandraPhiAccrual({ threshold })
   const meanMs = 200 + 1300 * randomFloat(random)

@@ -11,10 +11,7 @@ const PHIS = [0.5, 1, 2, 3, 4] as const
 /** The number of heartbeats between checks of the abort signal. */
 const STRIDE = 100_000
 
-/**
- * Checks the definition of φ: with a threshold of Φ, one heartbeat in 10^Φ should arrive after the threshold is
- * reached.
- */
+/** Checks the definition of φ. For a threshold T, only one heartbeat in 10^T should arrive so late that φ reaches T. */
 export const phiDefinition: Experiment = {
   id: 'phi-definition',
   title: 'φ is calibrated: with normally distributed arrivals, one heartbeat in 10^Φ arrives after φ reaches Φ',
@@ -65,7 +62,7 @@ function countMistakes(phi: number, mistakes: Float64Array): void {
   for (let i = 0; i < PHIS.length && phi >= (PHIS[i] as number); i++) mistakes[i] = (mistakes[i] as number) + 1
 }
 
-/** Returns the mistake rate relative to the rate that the definition predicts. */
+/** Returns the measured rate of false suspicions, divided by the rate that the definition of φ predicts. */
 function relative(mistakes: number, heartbeats: number, phi: number): Measurement {
   const { value, low = value, high = value, n = heartbeats } = proportionOf(mistakes, heartbeats)
   const expected = Math.pow(10, -phi)

@@ -14,8 +14,8 @@ const QUIET_MS = 300_000
 const MIN_QUIET_MS = 5000
 
 /**
- * The heartbeat settings to compare. `probes` has no heartbeats. `aggressive` has the shortest pause that tolerates one
- * lost heartbeat.
+ * The heartbeat settings to compare. `probes` disables heartbeats. `aggressive` sets `acceptablePauseMs` just high
+ * enough to tolerate one lost heartbeat.
  */
 const VARIANTS = {
   probes: undefined,
@@ -123,8 +123,8 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<M
 }
 
 /**
- * Returns the mean of the per-cluster means. Clusters serve as the samples, because crashes within one cluster are not
- * independent.
+ * Averages the values within each cluster, then averages those means. Crashes within one cluster are not independent,
+ * so each cluster counts as one sample.
  */
 function meanOfClusters(
   clusters: readonly (readonly DetectionTimes[])[],

@@ -8,7 +8,10 @@ export interface WanMoments {
   readonly delayDeviationMs: number
   /** The probability that a loss burst starts at a given heartbeat. */
   readonly burstProbability: number
-  /** The probability that a burst is long. `shortBurst` and `longBurst` are the mean lengths, in heartbeats. */
+  /**
+   * The probability that a loss burst is long. The mean length of a burst, in heartbeats, is `longBurst` or
+   * `shortBurst`.
+   */
   readonly longShare: number
   readonly shortBurst: number
   readonly longBurst: number

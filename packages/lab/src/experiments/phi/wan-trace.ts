@@ -95,7 +95,10 @@ interface Tally {
   sum: number
   squares: number
   readonly mistakes: number[]
-  /** For each threshold Φ, the sampled lengths of silence after which φ reaches Φ. */
+  /**
+   * The sampled detection times, one array per threshold. A detection time is how long φ takes to reach the threshold
+   * after the last heartbeat.
+   */
   readonly detection: number[][]
 }
 

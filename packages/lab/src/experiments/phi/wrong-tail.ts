@@ -92,7 +92,7 @@ function lowerTailPhi({ mean, deviation }: Pick<Stream, 'mean' | 'deviation'>, s
   return -log10UpperTail((mean - silence) / deviation)
 }
 
-/** Returns whether `phi` reaches the threshold between the time of the next expected heartbeat and the timeout. */
+/** Returns whether `phi` reaches the threshold for any length of silence from `start` to `TIMEOUT_MS`. */
 function convicts(phi: (silence: number) => number, start: number): boolean {
   for (let silence = start; silence <= TIMEOUT_MS; silence += POLL_MS) if (phi(silence) >= THRESHOLD) return true
   return false

@@ -24,8 +24,8 @@ const PROBE_BYTES = 160
 const MEMBER_BYTES = 100
 const UPDATE_BYTES = 70
 /**
- * The number of updates gossiped when a member is replaced: a suspicion or leave intent, a death, an alive message and
- * a join intent.
+ * The number of updates gossiped when a member is replaced. The old member causes a suspicion (or leave intent) and a
+ * death. The new member causes an alive message and a join intent.
  */
 const UPDATES_PER_CHANGE = 4
 

@@ -6,7 +6,10 @@ const VACANT_MS = 60_000
 const MS_PER_HOUR = 3_600_000
 /** The delay before retrying a postponed join or departure. */
 const WAIT_MS = 1000
-/** Churn leaves at least this many established members. A trial needs one to crash, and one to accept joins. */
+/**
+ * Churn never shrinks the cluster below this many fully joined members. A trial crashes one member and needs another
+ * through which to rejoin.
+ */
 const MIN_SETTLED = 2
 
 /** Returns how many extra simulator nodes to reserve for members that join during churn. */

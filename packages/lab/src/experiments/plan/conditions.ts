@@ -7,8 +7,8 @@ import { ExperimentOptionError } from '../option-error.ts'
 export const MAX_PROBE_INTERVAL_MS = 5000
 
 /**
- * The minimum probe timeout, as a multiple of the mean one-way latency. The slowest round trip takes three times the
- * mean.
+ * The minimum probe timeout, as a multiple of the mean one-way latency. It must exceed the slowest round trip, which
+ * takes three times that latency.
  */
 export const LATENCIES_PER_PROBE = 4
 

@@ -16,7 +16,7 @@ export interface DynamicClusterOptions extends ProcessOptions {
 export type DeathKind = 'process' | 'host'
 
 const JOIN_RETRY_MS = 2000
-/** How long a new member's peers need to learn that it has joined. */
+/** The time allowed for the cluster to learn that a new member has joined. */
 const SETTLED_MS = 1000
 
 /**
@@ -61,7 +61,8 @@ export class DynamicCluster {
   }
 
   /**
-   * How often a live member was declared dead by live members. Reports of the same death by several members count once.
+   * How many times a live member was wrongly declared dead by another live member. Several reports of the same death
+   * count once.
    */
   get falseDeaths(): number {
     return this.#falseDeaths.size
@@ -77,7 +78,10 @@ export class DynamicCluster {
     return this.#live.filter((slot) => this.#isSettled(slot))
   }
 
-  /** Starts waiting for each member in `settled`, other than `except`, to emit a matching event or depart. */
+  /**
+   * Starts tracking which members emit a matching event. It waits for every member in `settled` other than `except`,
+   * unless that member departs.
+   */
   expectEvent(matches: (event: SerfEvent) => boolean, except: number): PendingEvent {
     const pending = new PendingEvent(
       this.settled.filter((slot) => slot !== except),
@@ -123,8 +127,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Returns whether a member has been live for at least a second. Until then, other members may still report the death
-   * of its previous process.
+   * Returns whether a member has been live for at least a second. In the first second after a restart, a reported death
+   * may refer to the member's previous process.
    */
   #isLiveAndSettled(slot: number): boolean {
     return this.#live.includes(slot) && this.#isSettled(slot)

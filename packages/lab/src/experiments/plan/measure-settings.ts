@@ -105,8 +105,8 @@ export function quantileOf(values: readonly number[], fraction: number): Measure
 }
 
 /**
- * Returns events per unit of time, with a 95 % interval for a Poisson count (Garwood's limits in Byar's approximation).
- * A count of 0 has an upper limit of 3.7.
+ * Returns `count / time` with a 95 % confidence interval, assuming a Poisson process (Garwood's limits in Byar's
+ * approximation). For a count of 0, the interval ends at `3.7 / time`.
  */
 export function rateOf(count: number, time: number): Measurement {
   const above = count + 1

@@ -70,7 +70,7 @@ export function performanceRows(performance: Performance, evaluated: readonly Ev
   })
 }
 
-/** Returns a report's legend, which explains the verdicts and unknown bounds in that report. */
+/** Returns the legend that explains the verdicts and unknown interval bounds in a report. */
 export function legend(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[] {
   const verdicts = Object.entries(VERDICTS).filter(([name]) => evaluated.some(({ verdict }) => verdict === name))
   const hasUnknown = METRICS.some(([key]) => describe(performance[key]).includes('unknown'))

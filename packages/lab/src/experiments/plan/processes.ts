@@ -53,7 +53,7 @@ export interface Processes {
   run(ms: number, isDone?: () => boolean): Promise<void>
 }
 
-/** How long a new cluster runs before it counts as idle. The overlay shuffles often at first, and then slows down. */
+/** How long a new cluster runs before it counts as idle. Overlay shuffles cause extra traffic at first. */
 const REST_MS = 60_000
 
 /** Runs default nodes in the virtual cluster. They know each other from the start. */
@@ -121,7 +121,10 @@ export function membershipLayers(
   }
 }
 
-/** The size of a default node's metadata. The metadata compresses well, because it is almost identical on all nodes. */
+/**
+ * The size of a default node's metadata after compression. It compresses well, because it is almost identical on all
+ * nodes.
+ */
 const METADATA_BYTES = 35
 const INSTANCE_BYTES = 6
 

@@ -203,7 +203,10 @@ function latest(tried: readonly Evaluation[]): Evaluation[] {
   return [...new Map(tried.map((item) => [item.settings, item])).values()]
 }
 
-/** Returns a function that corrects an estimate by the average error of the estimates that were already simulated. */
+/**
+ * Returns a function that corrects estimates. It scales each metric by the mean ratio of measured to estimated values
+ * in the simulations so far.
+ */
 function calibration(considered: readonly Candidate[], tried: readonly Evaluation[]): (expected: Estimate) => Estimate {
   const ratio = (select: (item: Estimate) => number, measured: (item: Performance) => number): number => {
     const ratios = latest(tried).map(({ settings, performance }) => {
@@ -237,7 +240,7 @@ interface Candidate {
 }
 
 /**
- * Sorts candidates so that those whose estimates come closest to the targets are first. Used when no candidate is
+ * Sorts candidates by how close their estimates come to the targets, closest first. Used when no candidate is
  * promising.
  */
 function byDistance(all: readonly Candidate[], targets: Targets): Candidate[] {
@@ -250,9 +253,7 @@ function byDistance(all: readonly Candidate[], targets: Targets): Candidate[] {
   return all.toSorted((a, b) => excess(a) - excess(b))
 }
 
-/**
- * Returns how far `value` exceeds `target`, as a fraction of `value` from 0 to 1. This also works for a target of 0.
- */
+/** Returns the fraction of `value` that lies above `target`, from 0 to 1. Dividing by `value` lets `target` be 0. */
 function overshoot(value: number, target: number = Number.POSITIVE_INFINITY): number {
   return value > target ? 1 - target / value : 0
 }

@@ -31,8 +31,8 @@ export interface TrialSpec {
 /** The measurements of one trial. */
 export interface TrialResult {
   /**
-   * For each host failure, the milliseconds until every survivor detected it. A failure is omitted if all other members
-   * departed before they detected it.
+   * For each host failure, the milliseconds until every survivor detected it. A failure is omitted if churn removed all
+   * survivors first.
    */
   readonly detectMs: readonly number[]
   /** For each process crash, the milliseconds until every survivor detected it. */
@@ -53,8 +53,8 @@ export const EVENT_BYTES = 64
 /** The pause between two user events. */
 export const EVENT_GAP_MS = 250
 /**
- * The pause between a failed member's return and the next failure. A random fraction of a probe interval is added to
- * the pause.
+ * The pause between restarting a failed member and causing the next failure. A trial adds a random fraction of a probe
+ * interval.
  */
 export const RECOVERY_MS = 1000
 /** The warm-up time before measuring. */
@@ -63,9 +63,9 @@ const IDLE_WITHOUT_PUSH_PULL_MS = 20_000
 const EVENT_TIMEOUT_MS = 20_000
 const DETECTION_TIMEOUT_MS = 400_000
 const REJOIN_TIMEOUT_MS = 60_000
-/** The idle phase lasts until churn has replaced about this many members. */
+/** The idle phase of a trial lasts until churn has replaced about this many members. */
 const IDLE_CHURN_CHANGES = 4
-/** The idle phase is extended so that churn can be observed, but not beyond this length. */
+/** The longest that the idle phase is extended in order to observe churn. */
 const MAX_IDLE_MS = 180_000
 
 /**

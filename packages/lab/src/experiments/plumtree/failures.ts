@@ -11,7 +11,7 @@ const WARM_UP_MESSAGES = 5
  * A message that reaches less than this percentage of the live nodes is considered to have died out near its sender.
  */
 const SPREAD_PERCENT = 10
-/** Short graft timeouts. They speed up tree repair, which waits for one timeout per hop. */
+/** Short graft timeouts, to speed up the experiment. Repairing the tree takes one timeout per hop. */
 const FAST_GRAFT = { graftTimeoutMs: 40, graftRetryMs: 20 }
 const FAST_REPAIR_MS = 1500
 /** The number of cycles after which the measurement gives up. */
@@ -19,7 +19,7 @@ const MAX_CYCLES = 30
 
 /**
  * Measures the percentage of live nodes that messages reach right after a mass failure. Messages are sent as datagrams,
- * so nodes do not notice the failures. Announcements repair the tree, but nothing repairs the overlay.
+ * so nodes do not notice the failures and never replace dead neighbors. Only Plumtree's announcements repair the tree.
  *
  * @throws The signal's reason if it is aborted.
  */

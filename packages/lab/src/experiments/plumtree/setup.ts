@@ -39,8 +39,8 @@ export interface TreePlan {
   readonly seed: number
   readonly plumtree: Partial<PlumtreeOptions>
   /**
-   * Whether the nodes shuffle their views periodically. Default: false, because shuffles change no neighbors unless
-   * nodes fail.
+   * Whether the nodes shuffle their views periodically. Default: false, because shuffles affect a node's neighbors only
+   * after a failure.
    */
   readonly cycles?: boolean
 }
@@ -68,8 +68,8 @@ export function createPlumtreeRun(
 }
 
 /**
- * The Plumtree settings that match the paper. Every duplicate prunes a link at once, and each announcement is sent at
- * once in its own message. The tree optimization is disabled by a threshold that is too high to reach.
+ * The Plumtree settings that match the paper. Every duplicate message prunes a link at once. Announcements are not
+ * batched. An unreachably high threshold disables the tree optimization.
  */
 const PAPER_SETTINGS: Partial<PlumtreeOptions> = {
   settleMs: 0,

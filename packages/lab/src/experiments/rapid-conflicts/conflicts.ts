@@ -1,8 +1,8 @@
 import { randomInt } from 'hearsay-common'
 
 /**
- * Rapid's two thresholds for failure reports. Rapid calls a process unstable from `low` reports, and stable from
- * `high`.
+ * Rapid's two thresholds for failure reports. A process with at least `high` reports is "stable". One with fewer, but
+ * at least `low`, is "unstable".
  */
 export interface Watermarks {
   readonly high: number
@@ -21,10 +21,10 @@ export interface ConflictSetup {
 }
 
 /**
- * Delivers failure alerts in `orders` random orders, and counts the conflicts for each pair of watermarks. In a
- * conflict, the receiver's first proposal omits a failed process (Rapid paper, section 8.2).
+ * Delivers failure alerts in `orders` random orders, and counts the conflicts for each pair of watermarks. A conflict
+ * occurs when the receiver first proposes to remove only some of the failed processes (Rapid paper, section 8.2).
  *
- * A process proposes as soon as at least one failed process has `high` reports, and no failed process has between `low`
+ * The receiver proposes once at least one failed process has `high` reports, and no failed process has between `low`
  * and `high` − 1 reports.
  */
 export function countConflicts(setup: ConflictSetup, orders: number, random: () => number): number[] {
@@ -63,7 +63,7 @@ function alertsOf({ failures, observers }: ConflictSetup): Uint8Array {
 
 /** Rapid's cut detection at one process, for one pair of watermarks. */
 class CutDetector {
-  /** The number of sampled alert orders in which the first proposal omitted a failure. */
+  /** The number of alert orders for which the first proposed membership change omitted a failed process. */
   conflicts = 0
   readonly #high: number
   readonly #low: number

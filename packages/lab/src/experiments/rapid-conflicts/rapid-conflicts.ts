@@ -40,13 +40,13 @@ const TABLE: readonly (readonly [string, number, number])[] = [
   ['9-3', 4, 0.03],
 ]
 
-/** Explains why one result of the pilot run neither passes nor fails. */
+/** Explains why one claim taken from the pilot run is not graded. */
 const PILOT_NOTE =
   "the pilot sampled too few orders for this cell: the exact probability, which this experiment computes, is outside the pilot's band"
 
 /**
- * Measures how often Rapid's cut detection proposes only some of the failed processes. Rapid's almost-everywhere
- * agreement relies on this being rare.
+ * Measures how often Rapid's cut detection proposes to remove only some of the failed processes. Rapid's
+ * "almost-everywhere agreement" requires this to be rare.
  */
 export const rapidConflicts: Experiment = {
   id: 'rapid-conflicts',

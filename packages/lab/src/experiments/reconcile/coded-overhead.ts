@@ -4,7 +4,7 @@ import { CodedSymbols, DifferenceDecoder } from 'hearsay-extras/unstable'
 import { RandomItems } from './random-items.ts'
 
 /**
- * To save time, coded symbols are added in batches. The batch size is the number of differing items divided by this.
+ * The number of differing items is divided by this to get the size of a batch of coded symbols. Batching saves time.
  */
 const STEPS = 2000
 

@@ -7,8 +7,8 @@ import { type FixedTable, isDecodable } from './fixed-table.ts'
 
 const DIFFERENCE = 10_000
 /**
- * The cells per symbol that a large table needs in order to decode (the peeling threshold), keyed by the number of
- * hashes.
+ * The minimum number of cells per symbol at which a large table can be decoded (the peeling threshold). Keyed by the
+ * number of hash functions.
  */
 const THRESHOLDS: Readonly<Record<number, number>> = { 3: 1.222, 4: 1.295, 5: 1.425 }
 /** How far below and above the decoding threshold to measure, as a fraction of the threshold. */
@@ -88,7 +88,7 @@ async function measure(context: RunContext): Promise<Measurements> {
   return { ...measured, 'few-symbols': { value: cells }, 'rateless-symbols': { value: rateless / cells } }
 }
 
-/** Finds the smallest table that decodes a small difference often enough, and returns its size in cells per symbol. */
+/** Returns the minimum number of cells per symbol at which a table decodes a small set difference reliably enough. */
 async function cellsForSmallDifference(runner: SeriesRunner): Promise<number> {
   for (let subtableCells = 1; subtableCells < MAX_SUBTABLE_CELLS; subtableCells++) {
     const { value } = await decodeRate(runner, 4000, { symbols: SMALL_DIFFERENCE, hashes: 3, subtableCells })

@@ -10,7 +10,7 @@ interface TreePosition {
 export interface LeafRepair {
   /** The number of leaves that differ. */
   readonly leaves: number
-  /** The number of items that one side streams: all items in the differing leaves. */
+  /** The number of items in the leaves that differ. The repair transfers all of them. */
   readonly streamed: number
 }
 

@@ -22,7 +22,8 @@ export class RandomItems {
   }
 
   /**
-   * Returns a modified version of an item. Its new hash has the same first four bytes, so the item keeps its position.
+   * Returns a modified version of an item. The new id keeps the first four bytes, so the item's sort position is
+   * unchanged.
    */
   rewritten({ time, id }: Item): Item {
     const words = this.#words(WORDS)

@@ -12,7 +12,8 @@ import {
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
 /**
- * The standard deviations of a run's results, estimated with the `population` model. `runs` is how many runs to make.
+ * The standard deviation of each result between runs, as estimated with the `population` model, and the number of runs
+ * to make.
  */
 interface Deviations {
   readonly residue: number
@@ -28,7 +29,7 @@ function deviations(figures: string, runs = 100): Deviations {
 }
 
 /**
- * The standard deviations and run counts, keyed by the paper's table and the parameter k. Rows with a small residue
+ * The standard deviations and run counts for each table row in Demers et al. Rows in which the rumor misses few sites
  * need more runs.
  */
 const DEVIATIONS: Readonly<Record<string, Deviations>> = {

@@ -17,8 +17,8 @@ import type { RumorRun } from './rumor-cluster.ts'
 const RUNS: Readonly<Record<number, number>> = { 10: 60, 12: 12 }
 const POWERS = [10, 12] as const
 /**
- * The standard deviation of a run's round count in the `population` model. `LOSSY_DEVIATION` is the value when 20% of
- * calls are lost.
+ * The standard deviation of the number of rounds per run, in the `population` model. `LOSSY_DEVIATION` applies when 20%
+ * of calls are lost.
  */
 const DEVIATION = 0.53
 const LOSSY_DEVIATION = 0.79
@@ -28,7 +28,9 @@ const LIMITED_NODES = 10_000
 const LIMITED_RUNS = 4
 /** The maximum age of a rumor. It is only a safeguard against nodes that never stop spreading. */
 const NO_CUT_OFF = 150 // in cycles
-/** How many runs to make in search of a node that never stops spreading. About one run in twelve has such a node. */
+/**
+ * The number of runs in the test for nodes that never stop spreading a rumor. About one run in twelve has such a node.
+ */
 const ENDLESS_RUNS = 60
 
 /** Measures the median-counter rule of Karp et al. with the production rumor layer. */
@@ -121,7 +123,7 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return all
 }
 
-/** @param small - The runs with 2^10 nodes and the same counter limit. */
+/** @param small - The results for 2^10 nodes, to be compared with a new series for 2^12 nodes. */
 async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[]): Promise<Measurements> {
   const large = await repeater.run(seriesOf(12, 2))
   const silences = [...small.map((one) => one.silentAfter / 10), ...large.map((one) => one.silentAfter / 12)]

@@ -59,10 +59,13 @@ const MAX_LATENCY_MS = 20
  * cycle.
  */
 const LATENCY = { kind: 'uniform', minMs: 5, maxMs: MAX_LATENCY_MS } as const
-/** When a rumor starts, as a fraction of a cycle. By then, all messages sent in that cycle have arrived. */
+/**
+ * The point within a cycle at which a new rumor starts, as a fraction. It is late enough for all of that cycle's
+ * messages to have arrived.
+ */
 const START_PHASE = 0.9
 const MAX_CYCLES = 5000
-/** A placeholder for the id of the rumor that is being created. */
+/** Stands in for a new rumor's id until `broadcast()` returns the real id. */
 const PENDING_ID = -2
 
 /** Simulates rumors one at a time on the production layer, in synchronous cycles as the papers assume. */

@@ -15,7 +15,7 @@ const SECOND = MAP.sites - MAP.first
 const CROSSINGS = (2 * MAP.first * SECOND) / (MAP.sites - 1)
 /** The distance exponents in tables 4 and 5 of Demers et al. The value 0 stands for uniform peer selection. */
 const EXPONENTS = [0, 1.2, 1.4, 1.6, 1.8, 2]
-/** The number of runs, keyed by distance exponent. The exponents that the claims use get the most runs. */
+/** The number of runs, keyed by distance exponent. Exponents that a claim checks get the most runs. */
 const RUNS: Readonly<Record<number, number>> = { 0: 150, 1.2: 10, 1.4: 10, 1.6: 10, 1.8: 10, 2: 80 }
 const LIMITS = { free: 1000, limited: 1 } as const
 type Limit = keyof typeof LIMITS
@@ -29,7 +29,7 @@ const LINE_LAWS = [
 ]
 const LINE_SIZES = [64, 128, 256, 512]
 const LINE_CYCLES = 60
-/** Runs with the distance exponent 2 are lengthened by this factor, because their traffic is noisy. */
+/** How many times longer the runs with distance exponent 2 last. Their traffic is noisy, so they need more cycles. */
 const CYCLE_FACTOR_A2 = 12
 /**
  * The counter limit k for uniform peer selection. With this limit, only one rumor in several thousand misses a site.

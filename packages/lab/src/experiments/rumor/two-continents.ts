@@ -19,7 +19,10 @@ interface Point {
 
 const FIRST_SIDE = 16
 const SECOND_SIDE = 7
-/** Outlying sites on the second continent. They model the far ends of the Xerox Corporate Internet in Demers et al. */
+/**
+ * The outlying sites of the second continent. They model the most remote sites of the Xerox network that Demers et al.
+ * studied.
+ */
 const REMOTE_SITES: readonly Point[] = [
   { x: 40, y: 3 },
   { x: -40, y: 3 },
@@ -28,9 +31,9 @@ const REMOTE_SITES: readonly Point[] = [
 ]
 
 /**
- * Returns a stand-in for the unpublished Xerox Corporate Internet topology of Demers et al.: two square grids of 256
- * and 49 sites, plus four outposts. Links within a grid run straight and diagonally. The long-distance link joins the
- * two centers.
+ * Approximates the Xerox network that Demers et al. studied, whose topology is unpublished. It has two square grids of
+ * 256 and 49 sites, plus four outlying sites. Links within a grid run straight and diagonally. One long-distance link
+ * joins the centers of the grids.
  */
 export function twoContinents(): TwoContinents {
   const points = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...REMOTE_SITES]

@@ -11,13 +11,11 @@ export interface ObservedCluster {
 export interface AgreementOptions {
   /** Returns true if the node's membership view is known to be correct and need not be checked. */
   readonly canSkip?: (node: SimNode) => boolean
-  /** The names of the members that were replaced, and therefore no longer run on any machine. */
+  /** The names of replaced members, which no longer run on any machine. */
   readonly replaced?: readonly string[]
 }
 
-/**
- * The member whose status is being checked: either the current member on a machine, or the name of a replaced member.
- */
+/** A member whose status is checked: a `SimNode` for a current member, or a name for a replaced member. */
 type Subject = SimNode | string
 
 /** Checks whether every running node knows correctly which nodes are alive. */
@@ -25,8 +23,8 @@ export class AgreementChecker {
   readonly #cluster: ObservedCluster
   readonly #options: AgreementOptions
   /**
-   * The node and member of the last incorrect status. The next check starts with this pair, which is probably still
-   * wrong.
+   * The most recent mismatch found: a node, and the member about which that node was wrong. The next check tries this
+   * pair first, because it is probably still wrong.
    */
   #last: readonly [SimNode, Subject] | undefined
 

@@ -10,7 +10,8 @@ import { rejectUnknownFields } from './reject-unknown-fields.ts'
 import type { Scenario, ScenarioEvent } from './scenario.ts'
 
 /**
- * The maximum number of nodes for each stack. Default nodes have a lower limit, because each holds a full member table.
+ * The maximum cluster size for each value of `stack`. The limit for `node` is lower, because each such node holds a
+ * full member table.
  */
 const MAX_NODES = { node: 5000, swim: 100_000 }
 const MAX_DURATION_MS = 86_400_000

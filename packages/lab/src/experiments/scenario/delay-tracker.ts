@@ -1,10 +1,13 @@
 import type { SimNode } from 'hearsay/unstable'
 
-/** Statistics on how long nodes took to learn of items, such as messages. Each (item, node) pair is one sample. */
+/**
+ * Statistics on how long items, such as messages, took to reach the nodes. Each arrival of an item at a node is one
+ * sample.
+ */
 export interface Delays {
-  /** The number of (item, node) pairs in which the node learned of the item. */
+  /** The number of times that an item reached a node. */
   readonly count: number
-  /** The number of (item, node) pairs in which the node is still running but has not learned of the item. */
+  /** The number of outstanding arrivals. Each item counts once for every running node that it has not reached. */
   readonly missed: number
   /** The median delay, rounded to a tenth of a millisecond, or `null` if `count` is 0. */
   readonly medianMs: number | null
@@ -24,13 +27,13 @@ const STEPS_PER_MS = 10
 /** Measures how long nodes take to learn of items, such as messages or failures. */
 export class DelayTracker<K> {
   readonly #pending = new Map<K, PendingItem>()
-  /** A histogram that maps each delay to its number of samples. It keeps the memory of a long run bounded. */
+  /** The number of samples for each delay. Storing counts instead of samples bounds the memory of a long run. */
   readonly #histogram = new Map<number, number>()
   #count = 0
 
   /**
-   * Starts waiting for nodes to learn of the item `key`. `isWaiting` has a 1 for each of those nodes. The tracker
-   * modifies that array.
+   * Starts tracking the item `key`. `isWaiting` holds a 1 for each node that should receive the item. The tracker
+   * modifies this array.
    */
   expect(key: K, at: number, isWaiting: Uint8Array): void {
     const waiting = isWaiting.reduce((sum, flag) => sum + flag, 0)

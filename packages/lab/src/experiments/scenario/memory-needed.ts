@@ -10,8 +10,8 @@ const BASE_BYTES = 100 * 2 ** 20
 const NODE_BYTES = 400_000
 const PAIR_BYTES = 1600
 /**
- * The memory costs of a SWIM-only node: a base cost, plus costs per probed member and per faulty member. Runs with 500
- * to 3,000 nodes used at most 70 % of this estimate.
+ * The memory that a SWIM-only node needs: a fixed amount, plus an amount for each member that it probes or that a fault
+ * affects. Runs with 500 to 3,000 nodes used at most 70 % of this estimate.
  */
 const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 700 }
 

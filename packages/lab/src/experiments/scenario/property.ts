@@ -10,7 +10,7 @@ export type Incident = (typeof INCIDENTS)[number]
 /** A property that a scenario's run must satisfy. */
 export type ScenarioProperty =
   | { readonly never: Incident }
-  /** Requires the incident to occur at least once, which shows that the run exercised that case. */
+  /** Requires the incident to occur at least once during the run. */
   | { readonly sometimes: Incident }
   | EventualAgreement
 

@@ -42,7 +42,10 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
   }
 }
 
-/** Scenario fields that are optional in a replay file, or stored outside its `options`. */
+/**
+ * The scenario fields that a replay file's `options` may omit. They are either optional or stored elsewhere in the
+ * file.
+ */
 const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set([
   'seed',
   'faults',

@@ -120,8 +120,8 @@ export class ScenarioRun {
   }
 
   /**
-   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. Default nodes always finish
-   * the current millisecond, because stopping midway would reorder promise callbacks.
+   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. With default nodes, it always
+   * completes the current virtual millisecond. Stopping midway would reorder promise callbacks.
    *
    * @returns The number of events run.
    */

@@ -8,9 +8,9 @@ import type { ScenarioProperty } from './property.ts'
 export interface Scenario {
   readonly seed: number
   /**
-   * What each node runs. With `node`, each is a default node in the virtual cluster, which starts alone and then joins.
-   * With `swim`, each runs only the SWIM layer and knows all others from the start. `swim` scales to 10^5 nodes,
-   * because the member tables share their common data.
+   * What each node runs. `node`: a complete node with default options, which starts alone and then joins the cluster.
+   * `swim`: only the SWIM layer, which knows all members from the start. `swim` scales to 10^5 nodes, because the
+   * nodes' member tables share their common data.
    */
   readonly stack: 'node' | 'swim'
   /** The number of nodes. All start at once. */

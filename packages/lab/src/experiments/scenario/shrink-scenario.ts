@@ -14,7 +14,7 @@ export interface ShrunkScenario {
   readonly shrunk: ShrinkResult
 }
 
-/** The smallest cluster that shrinking tries, because the first three nodes are the seeds. */
+/** Shrinking never goes below this cluster size, because the first three nodes are the seed nodes. */
 const MIN_NODES = 3
 
 /**

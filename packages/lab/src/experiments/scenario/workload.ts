@@ -17,8 +17,8 @@ export interface EventSpread {
 }
 
 /**
- * Delivery statistics for one topic's messages or one store's writes. They cover the running nodes other than the
- * sender.
+ * Delivery statistics for one topic's messages or one store's writes. Every running node except the sender counts as a
+ * recipient.
  */
 export interface Deliveries extends Delays {
   readonly kind: 'topic' | 'store'

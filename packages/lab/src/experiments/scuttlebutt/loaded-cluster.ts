@@ -23,7 +23,7 @@ export interface LoadedOptions {
 export interface Staleness {
   /** The age of the oldest update that some node is missing, in milliseconds. */
   readonly maxMs: number
-  /** How many participants' updates a node has not fully received, on average. */
+  /** The mean number of participants for which a node's copy is out of date. */
   readonly participants: number
   /** The mean number of outdated mappings per node. */
   readonly mappings: number

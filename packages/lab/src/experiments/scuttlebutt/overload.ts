@@ -15,8 +15,8 @@ export const MTU_BYTES = 1398
 /** The number of updates that fit into MTU_BYTES without any overhead. */
 export const MTU_UPDATES: number = Math.floor(MTU_BYTES / 22)
 /**
- * The timeline in virtual seconds, counted from the end of a `settle`-second warm-up. The overload lasts from `begin`
- * to `end`, and the run stops at `over`.
+ * The timeline of a run, in virtual seconds. `settle` is the length of the warm-up, and the other times count from its
+ * end. The overload lasts from `begin` to `end`. The run stops at `over`.
  */
 export const TIMES = { settle: 15, begin: 15, end: 75, over: 120 } as const
 /** The update rate before and during the overload, as a multiple of the highest rate that the MTU allows. */

@@ -8,7 +8,7 @@ import { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 import { scuttlebuttSize } from './size-of.ts'
 import { WriteHistory } from './write-history.ts'
 
-/** One step of a schedule. Indexes are taken modulo the number of choices. */
+/** One step of a test schedule. An index that is out of range wraps around. */
 export type Step =
   | { readonly kind: 'write'; readonly node: number; readonly key: number }
   | { readonly kind: 'exchange'; readonly node: number; readonly with: number }
@@ -20,7 +20,7 @@ export interface ScheduleOptions {
   readonly nodes: number
   readonly seed: number
   readonly ordering: ScuttlebuttOptions['ordering']
-  /** Whether each node receives a start counter when it starts. */
+  /** Whether each new Scuttlebutt instance is given an increasing start count. Otherwise, it is given 0. */
   readonly countsStarts: boolean
 }
 

@@ -22,10 +22,13 @@ const PARTICIPANTS = 128
 const SCHEDULES = 10_000
 /** The time that flow control is given to equalize the rates, in seconds. */
 const EQUAL_AFTER = 20
-/** The time until the backlog becomes visible, in seconds. */
+/** The seconds from the start of the overload until the backlog becomes measurable. */
 const GROWS_AFTER = 10
 
-/** Scuttlebutt's invariants, its behavior under overload with and without flow control, and its two orderings. */
+/**
+ * Checks Scuttlebutt's invariants, measures overload with and without flow control, and compares its two orders of
+ * sending updates.
+ */
 export const scuttlebutt: Experiment = {
   id: 'scuttlebutt',
   title: 'Scuttlebutt: no gaps, staleness under overload, flow control, depth and breadth',
@@ -103,7 +106,7 @@ function measureControl(samples: readonly Sample[]): Measurements {
   }
 }
 
-/** Compares the two orderings from the start of the overload to the end of the run. */
+/** Compares the scuttle-depth and scuttle-breadth orderings, from the start of the overload to the end of the run. */
 function compare(depth: readonly Sample[], breadth: readonly Sample[], suffix: string): Measurements {
   const ratio = (of: (sample: Sample) => number): Measurement => {
     const [ours, theirs] = [depth, breadth].map((samples) => mean(between(samples, TIMES.begin, TIMES.over).map(of)))

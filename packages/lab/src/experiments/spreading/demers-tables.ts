@@ -72,8 +72,8 @@ export const DEMERS_MIXED = [
 export const DEMERS_MIXED_K = 2
 
 /**
- * Tolerances for an experiment with few runs, each equal to four standard errors. They can only widen the default
- * tolerances.
+ * Tolerances for an experiment with few runs. Each is four standard errors, and applies only if it exceeds the default
+ * tolerance.
  */
 export interface DemersErrors {
   readonly residue: number
@@ -156,8 +156,8 @@ function rounding(figure: string): number {
 }
 
 /**
- * Returns the tolerance for a residue. Smaller residues get a larger relative tolerance, because they are measured from
- * fewer missed sites.
+ * Returns the tolerance for a residue, which is the fraction of sites that a rumor misses. Small residues are noisier,
+ * so their relative tolerance is larger.
  */
 function residueBand(residue: number): number {
   if (residue >= 0.01) return 0.06 * residue
@@ -165,7 +165,8 @@ function residueBand(residue: number): number {
 }
 
 /**
- * Claims that residue = e^-traffic. Each push misses a given site with probability 1 - 1/n, under any stopping rule.
+ * Returns the claim that the fraction of missed sites is e^-m, where m is the number of pushes per site. This law holds
+ * for any stopping rule.
  */
 export function demersLaw(id: string, error = 0): Claim {
   const margin = Math.max(0.05, error)

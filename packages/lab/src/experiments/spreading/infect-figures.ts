@@ -15,8 +15,8 @@ export const LOSSY_INFECT = { fanout: 5, loss: 0.2 }
 export const INFECT_FANOUTS: readonly number[] = [...new Set([...COVERAGE_FANOUTS, ...REACH_FANOUTS])]
 
 /**
- * Tolerances for an experiment with few runs, each equal to four standard errors. They can only widen the default
- * tolerances.
+ * Tolerances for an experiment with few runs. Each is four standard errors, and applies only if it exceeds the default
+ * tolerance.
  */
 export interface InfectErrors {
   coverage(fanout: number): number
@@ -62,7 +62,7 @@ function formulaClaim(id: string, text: string, value: number, tolerance: number
   return { id, text, measure: id, published: value, provenance: 'formula', band }
 }
 
-/** @param tolerance - Covers the pilot's sampling error and rounding. */
+/** @param tolerance - Allows for the sampling error and rounding in `hop`, which comes from a pilot run. */
 function lastHopClaim(fanout: string, hop: number, tolerance: number): Claim {
   const id = `last-hop-f${fanout}`
   const band = { min: hop - tolerance, max: hop + tolerance }

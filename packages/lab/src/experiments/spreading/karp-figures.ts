@@ -15,7 +15,7 @@ export const SILENT_WITHIN = 3
 /**
  * Returns the claim about the number of transmissions per node at a given `ctrMax`.
  *
- * @param error - Four standard errors of the mean. It replaces the default band if wider.
+ * @param error - Four standard errors of the mean. Used as the tolerance if it exceeds the default.
  */
 export function sentClaim(ctrMax: number, error = 0): Claim {
   const tolerance = Math.max(0.3, error)
@@ -35,7 +35,7 @@ export function allClaim(ctrMax: number): Claim {
 /**
  * Returns the claim about the number of rounds needed to inform every node.
  *
- * @param tolerance - Four standard errors of the mean plus the pilot's rounding.
+ * @param tolerance - Four standard errors of the mean plus the rounding error of `published`.
  */
 export function roundsClaim(id: string, label: string, published: number, tolerance: number): Claim {
   const band = { min: published - tolerance, max: published + tolerance }

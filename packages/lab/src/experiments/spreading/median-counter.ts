@@ -13,7 +13,10 @@ import {
 } from './karp-figures.ts'
 import { meanOver, sentPerNode, SpreadRepeater, type SpreadSeries } from './repeat-spread.ts'
 
-/** The number of runs, keyed by log2 of the cluster size. Large clusters vary less. */
+/**
+ * The number of runs, keyed by log2 of the cluster size. Large clusters need fewer runs, because their results vary
+ * less.
+ */
 const RUNS: Readonly<Record<number, number>> = { 10: 1000, 12: 300, 14: 150, 16: 100, 18: 40 }
 const LIMITED_NODES = 10_000
 /** The counter limit for runs with lost calls. It comes from the paper's formula, log2 ln n, for 2^10 nodes. */

@@ -7,8 +7,8 @@ import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 const N = 1000
 const RUNS = 2000
 /**
- * The number of cycles in each run that starts with half of the sites informed. Push usually finishes within this many
- * cycles.
+ * The length in cycles of the runs that start with half of the sites informed. It is usually enough for push to inform
+ * all sites.
  */
 const CYCLES = 10
 const HALF = 500
@@ -18,7 +18,8 @@ const TAIL = 100
 const TAIL_AFTER_PUSH = (TAIL / N) * exp((N - TAIL) * ln(1 - 1 / N))
 
 /**
- * The final phase of anti-entropy: each cycle of pull squares the uninformed share, while push only divides it by e.
+ * Measures the final phase of anti-entropy. Each pull cycle squares the fraction of uninformed sites, while each push
+ * cycle only divides it by e.
  */
 export const pullSurvival: Experiment = {
   id: 'pull-survival',
@@ -123,7 +124,7 @@ interface Series {
 /**
  * Returns the uninformed share after each cycle of each run.
  *
- * @param from - The overall progress when this series starts. The series adds 0.25 to it.
+ * @param from - The reported progress rises from this value to `from + 0.25`.
  */
 async function repeat({ seed, signal, progress }: RunContext, series: Series, from: number): Promise<number[][]> {
   const all: number[][] = []
@@ -148,10 +149,7 @@ function sharesOf({ calls, informed, cycles }: Series, random: () => number): nu
   return shares
 }
 
-/**
- * Returns the mean share at `cycle`. The confidence interval is clamped at 0, because the normal approximation can go
- * negative.
- */
+/** Returns the mean fraction of uninformed sites at `cycle`. A negative lower confidence bound is raised to 0. */
 function meanAt(shares: readonly number[][], cycle: number): Measurement {
   const mean = meanOf(shares.map((run) => run[cycle] as number))
   return mean.low === undefined ? mean : { ...mean, low: Math.max(0, mean.low) }

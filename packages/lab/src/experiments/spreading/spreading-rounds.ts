@@ -64,7 +64,10 @@ function pilotClaim(measure: string, text: string, published: number, tolerance:
   return { id: `pilot-${measure}`, text, measure, published, provenance: 'pilot', band }
 }
 
-/** Returns the claim that the measured rounds differ from the formula by the same amount at 10^3 and 10^6 nodes. */
+/**
+ * Returns the claim that the formula predicts how the number of rounds grows. The formula's error must be the same at
+ * 10^3 and 10^6 nodes.
+ */
 function driftClaim(mode: SpreadMode, law: string, provenance: 'memory' | 'formula'): Claim {
   const band = { min: -0.4, max: 0.4 }
   const text = `${mode}: rounds are ${law}; change in the O(1) term from 10^3 to 10^6 nodes`

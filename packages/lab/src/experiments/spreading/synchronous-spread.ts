@@ -19,7 +19,7 @@ export interface SpreadOptions {
 
 /**
  * Spreads one update among n members in synchronous rounds, as in the theory of rumor spreading (Demers et al. 1987,
- * section 1.3; Karp et al. 2000). Every call is evaluated against the state at the start of the round.
+ * section 1.3; Karp et al. 2000). A member that receives the update cannot pass it on until the next round.
  */
 export class SynchronousSpread {
   /** The number of informed members. */

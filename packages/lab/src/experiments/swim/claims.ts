@@ -144,7 +144,7 @@ const SUSPICION: readonly Claim[] = [
   },
 ]
 
-/** Explains why the claim `infection-retains-more` neither passes nor fails. */
+/** Explains why the claim `infection-retains-more` is not graded. */
 const UNSPECIFIED_NOTE =
   'the paper does not say what a process does after it is falsely declared dead, or how it is kept out; here no members remain in either protocol by the end'
 

@@ -7,16 +7,20 @@ import { meanOfRandom, meanOfRoundRobin, randomFirstDetection, randomWait } from
 /** The group sizes for which detection is timed. */
 export const GROUPS = [8, 16, 32, 56, 128, 1000] as const
 /**
- * The number of simulated crashes per group size. With this many, three standard errors equal the tolerance of 0.03.
+ * The number of simulated crashes per group size. It is chosen so that the tolerance of 0.03 equals three standard
+ * errors.
  */
 export const CRASHES = 8000
 /**
- * Virtual milliseconds between hypothetical crashes. Avoid multiples of the probe period, or every crash falls at the
- * same point of a period.
+ * The virtual milliseconds between simulated crashes. It must not be a multiple of the probe period, or every crash
+ * would occur at the same point in the period.
  */
 const EVERY_MS = 3137
 
-/** Measures the first detection time and the wait for the first probe, for each group size (section 3.1). */
+/**
+ * Measures how long a crashed member takes to be first probed and first detected, for each group size (SWIM paper,
+ * section 3.1).
+ */
 export async function measureDetection(
   seed: number,
   scale: number,

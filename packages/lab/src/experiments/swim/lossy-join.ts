@@ -8,8 +8,8 @@ export interface LossyJoin {
   readonly seed: number
   readonly swim: Partial<SwimOptions>
   /**
-   * Which of the SWIM paper's protocols to run. By default, members behave as in hearsay: they can rejoin after being
-   * falsely declared dead.
+   * The protocol variant from the SWIM paper. The default is hearsay's behavior, in which a member can rejoin after
+   * being falsely declared dead.
    */
   readonly variant?: ProtocolVariant
 }
@@ -17,7 +17,8 @@ export interface LossyJoin {
 /**
  * Runs the scenario of section 5.3 of the paper: processes join one at a time with 10% datagram loss, for 175 s.
  *
- * @returns The number of members, including itself, that the first remaining process sees at the end.
+ * @returns The final size of the member list on the first process that was not expelled.
+ *   The list includes that process.
  */
 export function membersSeen({ seed, swim, variant }: LossyJoin): number {
   const processes: SelfTerminatingProcess[] = []

@@ -8,8 +8,8 @@ interface Snapshot {
 }
 
 /**
- * Records every probe in a healthy SWIM cluster. The log shows how soon a crash would have been detected, because
- * members probe in the same way until they detect it.
+ * Records every probe in a healthy SWIM cluster, to compute how soon a crash would have been detected. No real crash is
+ * needed: an undetected crash does not change which members are probed.
  */
 export class ProbeLog {
   readonly members: number
@@ -18,8 +18,8 @@ export class ProbeLog {
   readonly #snapshots: Snapshot[] = []
 
   /**
-   * @param everyMs - The interval between snapshots. Avoid multiples of the probe period, so that snapshots fall at
-   *   every point of a period.
+   * @param everyMs - The interval between snapshots. Avoid multiples of the probe period, or all snapshots will fall
+   *   at the same point of a period.
    */
   constructor(seed: number, members: number, snapshots: number, everyMs: number) {
     this.members = members
@@ -81,9 +81,10 @@ export class ProbeLog {
 
 const PERIOD_MS = 1000
 /**
- * The number of periods to wait for a first probe. A longer wait has a probability of about e^-15, or 3 in ten million.
+ * How many periods the log keeps recording after the last snapshot. The chance that a member goes unprobed for this
+ * long is about 3 in ten million (e^-15).
  */
 const TAIL_PERIODS = 16
-/** Larger groups get a shorter warm-up before the first snapshot. */
+/** A group with more members than this gets a shorter warm-up before the first snapshot. */
 const LARGE_GROUP = 100
 const SHARE_OF_CYCLE = 0.02

@@ -4,8 +4,7 @@ import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { PAPER_SWIM } from './load.ts'
 
 /**
- * Returns the SWIM paper's suspicion timeout, in probe periods. The same number is how many times an update is
- * piggybacked.
+ * Returns the SWIM paper's suspicion timeout, in probe periods. The paper also piggybacks each update this many times.
  */
 export function paperPeriods(members: number): number {
   return 3 * Math.ceil(ln(members + 1))
@@ -26,8 +25,8 @@ export interface CrashOutcome {
 }
 
 /**
- * Crashes one member. Runs until half of the other members have heard the suspicion, and the first suspecting member
- * has declared the crashed member dead.
+ * Crashes one member, and runs the simulation until two things have happened. Half of the other members have heard the
+ * suspicion, and the first member to suspect has declared the crashed member dead.
  */
 export function crashOne(seed: number, members: number, swim: Partial<SwimOptions>): CrashOutcome {
   const cluster = new SwimCluster({ seed, size: members, swim })

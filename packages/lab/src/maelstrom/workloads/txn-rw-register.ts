@@ -29,9 +29,9 @@ interface Register extends Timestamp {
 }
 
 /**
- * The `txn-rw-register` workload, totally available. A transaction runs against local state, and its writes are
- * broadcast as one update. The write with the later timestamp wins (Lamport, "Time, Clocks, and the Ordering of
- * Events", CACM 21(7), 1978).
+ * The `txn-rw-register` workload. Every node stays available during a partition. A transaction runs against local
+ * state, and its writes are broadcast as one update. The write with the later timestamp wins (Lamport, "Time, Clocks,
+ * and the Ordering of Events", CACM 21(7), 1978).
  *
  * The isolation level is read committed (Adya's PL-2). A transaction's writes become visible together, and get a later
  * timestamp than every value that the transaction read. Lost updates are possible.

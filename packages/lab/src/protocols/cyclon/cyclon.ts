@@ -21,7 +21,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   readonly #env: Env<CyclonMessage>
   readonly #options: CyclonOptions
   readonly #view: View
-  /** For each peer, the value of `#round` at which its age was 0. */
+  /** For each peer, the round in which its age was 0. The peer's age is `#round` minus this value. */
   readonly #createdAt = new Map<PeerId, number>()
   readonly #random: () => number
   readonly #contacts: Contacts | undefined
@@ -95,7 +95,9 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     this.#shuffle()
   }
 
-  /** Drops peers that are known to be gone, without waiting for them to become the oldest. */
+  /**
+   * Drops a peer as soon as it is known to be gone. Otherwise, it would stay until it was the oldest peer in the view.
+   */
   onEvent(event: LayerEvent): void {
     const knownEvent = event as RuntimeEvent | MembershipEvent
     if (knownEvent.type === 'undeliverable' || knownEvent.type === 'unreachable') this.#removePeer(knownEvent.to)

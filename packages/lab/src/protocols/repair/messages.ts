@@ -15,13 +15,13 @@ export interface LogState {
   /** The highest sequence number received. */
   readonly highest: number
   /**
-   * The sequence number of the oldest recent message. A node that has just discovered the publisher requests messages
-   * from this number on.
+   * The sequence number of the publisher's oldest message within the retention period. A node that has just discovered
+   * the publisher requests messages from this number on.
    */
   readonly floor: number
 }
 
-/** A summary of the recently active logs of a node. */
+/** A summary of a node's publications, with one entry per recently active publisher. */
 export interface Digest extends Message {
   readonly tag: typeof REPAIR_TAGS.digest
   readonly logs: readonly LogState[]

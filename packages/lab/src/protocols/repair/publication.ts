@@ -7,8 +7,8 @@ export interface Publication {
   /** Starts at 1. */
   readonly sequence: number
   /**
-   * The sequence number of the publisher's oldest recent message. A node that has just discovered the publisher
-   * requests messages from this number on.
+   * The sequence number of the publisher's oldest message within the retention period. A node that has just discovered
+   * the publisher requests messages from this number on.
    */
   readonly floor: number
   readonly body: Uint8Array

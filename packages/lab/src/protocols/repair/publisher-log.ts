@@ -61,8 +61,8 @@ export class PublisherLog {
   }
 
   /**
-   * Accepts a publication from before the start of the log, and returns whether it is new. This happens when a digest
-   * overtakes the publication and opens the log.
+   * Accepts a publication that precedes the start of the log, and returns whether it is new. A log can start too late
+   * if a digest opens it while the publication is still in flight.
    */
   acceptEarly(sequence: number): boolean {
     if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
@@ -115,7 +115,10 @@ export class PublisherLog {
     return lost.map(({ first, last }) => ({ first, last: Math.min(last, before - 1) }))
   }
 
-  /** The sequence number to skip to if the log is more than {@link MAX_AHEAD} behind. Otherwise undefined. */
+  /**
+   * The sequence number to skip to, if a missing publication is more than {@link MAX_AHEAD} behind the newest one.
+   * Otherwise undefined.
+   */
   get tooFarBehind(): number | undefined {
     const lowest = this.#known - MAX_AHEAD
     return this.#through < lowest ? lowest + 1 : undefined

@@ -120,7 +120,10 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     this.#env.setTimer(this.#phase(), TIMER.exchange, 0)
   }
 
-  /** Publishes a message. Every node emits a {@link PublicationEvent}, the local node before this method returns. */
+  /**
+   * Publishes a message. Every node emits a {@link PublicationEvent}. The local node emits it before this method
+   * returns.
+   */
   publish(body: Uint8Array): void {
     this.#origin ??= this.#env.random() * 0x10000 + (this.#env.random() >>> 16) // 48 bits
     this.#below.broadcast(encodePublication({ origin: this.#origin, ...this.#sequencer.next(this.#env.now()), body }))
@@ -265,7 +268,10 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     if (log.hasHoles) this.#scheduleRepair(log, from)
   }
 
-  /** Returns the last sequence number to skip when a new publisher is discovered. */
+  /**
+   * Returns where a newly discovered publisher's log starts. Publications up to the returned sequence number are not
+   * requested.
+   */
   #initialSequence({ origin, sequence, floor }: Publication): number {
     return this.#isReady && origin !== this.#origin ? floor - 1 : sequence - 1
   }
@@ -336,8 +342,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Sends a repair message. Non-members get it over a connection, so that a request with a spoofed address cannot flood
-   * a victim with datagrams.
+   * Sends a repair message. A non-member gets it over a connection. With datagrams, an attacker could spoof a request's
+   * address and flood a victim with the responses.
    */
   #send(to: PeerId, message: RepairMessage): void {
     const isNonMember = this.#sampler.includes?.(to) === false

@@ -3,7 +3,8 @@ import type { FlowOptions } from './options.ts'
 
 /**
  * Limits this node's update rate (Scuttlebutt paper, section 4). The rate rises when all updates fit into an exchange,
- * and falls when they do not. Two nodes that exchange updates also share their rates according to demand.
+ * and falls when they do not. In an exchange, the two nodes also add up their rates and divide the total according to
+ * demand.
  */
 export class ScuttlebuttFlowControl {
   readonly #options: FlowOptions

@@ -6,8 +6,8 @@ import { randomInt } from 'hearsay-common'
  */
 const PER_GENERATION = 0x100000
 /**
- * Received instance ids must be below this limit. A node can therefore always pick a larger id than one that it has
- * accepted.
+ * Received instance ids must be below this limit. The limit leaves room to pick an id that is larger than any accepted
+ * id.
  */
 const ID_LIMIT = 0x10000000000000
 

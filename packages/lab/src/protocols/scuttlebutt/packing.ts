@@ -92,8 +92,8 @@ function findBacklogs(
 }
 
 /**
- * Finds participants whose version matches the peer's digest but whose checksum does not. This happens when a node
- * skips an overwritten update, and the participant dies before the newer update has spread.
+ * Finds participants whose maps have the same version here and at the peer, but different checksums. This happens when
+ * a node skips an overwritten update, and the participant dies before the newer update has spread.
  *
  * Returns updates to resend for each of these participants: its whole map, or a random suffix. The participants are
  * shuffled, because some mismatches never resolve and would otherwise fill every message.
@@ -133,7 +133,7 @@ class Packing {
     this.#size = this.#emptySize
   }
 
-  /** Announces a new instance that has no updates yet. Returns false if that does not fit. */
+  /** Adds a participant's new instance to the message, without any updates. Returns false if there is no room. */
   announce(backlog: Backlog): boolean {
     return this.#fits(this.#groupSize(backlog, [])) && this.#open(backlog, [])
   }

@@ -73,7 +73,7 @@ export class ParticipantMap {
     if (this.#log.length > 2 * this.#byKey.size + SLACK) this.#log = this.#log.filter((one) => this.#isCurrent(one))
   }
 
-  /** Returns whether the map lacks an update although the map's version already covers it. */
+  /** Returns whether an update is missing from the map, even though the update's version is not above the map's. */
   lacks({ key, version }: Update): boolean {
     return version <= this.#version && (this.#byKey.get(key)?.version ?? 0) < version
   }
@@ -131,5 +131,5 @@ function hashVersion(version: number): number {
   return z ^ (z >>> 15)
 }
 
-/** How many extra overwritten updates the log tolerates before it is compacted. */
+/** The log is compacted once its overwritten updates outnumber its current ones by more than this. */
 const SLACK = 16

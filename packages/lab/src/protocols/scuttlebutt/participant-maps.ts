@@ -13,7 +13,7 @@ export type ParticipantLimits = Pick<
 
 /** The result of applying a delta group. */
 export interface ApplyResult {
-  /** Whether the group came from a previously unknown instance. */
+  /** Whether the updates came from a previously unknown instance of the participant. */
   readonly isNewInstance: boolean
   readonly updates: readonly Update[]
 }
@@ -22,7 +22,7 @@ export interface ApplyResult {
 export interface RejectionCounts {
   /** The number of delta groups that were rejected because earlier updates were missing. */
   gaps: number
-  /** Groups and updates rejected because a limit was reached. */
+  /** The number of delta groups and single updates that were rejected because a limit was reached. */
   overLimit: number
 }
 
@@ -72,8 +72,8 @@ export class ParticipantMaps {
   }
 
   /**
-   * Applies the updates in a group that this node lacks, up to the size limits. Returns undefined if the group is stale
-   * or rejected.
+   * Applies a group's updates, up to the size limits, and skips those that this node already has. Returns undefined if
+   * the group is stale or rejected.
    */
   take(group: DeltaGroup): ApplyResult | undefined {
     if (group.peer === this.#self || !isInstanceId(group.instance)) return undefined

@@ -26,9 +26,9 @@ export interface ScuttlebuttCounters {
   updates: number
   /** Exchanges in which not all updates fit. */
   truncations: number
-  /** Groups rejected because they would have left a gap. */
+  /** The number of delta groups that were rejected because earlier updates were missing. */
   gaps: number
-  /** Groups and updates rejected because a limit was reached. */
+  /** The number of delta groups and single updates that were rejected because a limit was reached. */
   overLimit: number
 }
 
@@ -172,8 +172,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Sends a peer the updates that it lacks. If the peer sent its rates, also redistributes the two nodes' combined
-   * rate.
+   * Sends a peer the updates that it lacks. If the peer sent its update rates, also splits the combined rate between
+   * the two nodes.
    */
   #sendDeltas(peer: PeerId, lines: readonly DigestEntry[], theirs?: Rates): void {
     const digest = this.#read(lines)
@@ -209,8 +209,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Switches to a higher instance id if a peer's digest shows that state from this node's previous run would override
-   * its current state.
+   * Raises this node's instance id if a peer holds state from this node's previous run that would override the current
+   * state.
    */
   #supersede({ instance, version }: DigestEntry): void {
     const { own } = this.#replicas

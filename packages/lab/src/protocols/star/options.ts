@@ -2,10 +2,7 @@ import { DURATION, resolveOptions } from 'hearsay-common'
 
 /** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {
-  /**
-   * How long a node waits to hear from its hub after sending it a message, in milliseconds. The node then pings the
-   * hub. Default 1000.
-   */
+  /** How long a node waits for its hub to answer a message before it pings the hub, in milliseconds. Default 1000. */
   readonly silentMs: number
   /**
    * How long a node waits for the hub's response before it abandons the hub, in milliseconds. Allow several round

@@ -29,7 +29,7 @@ export class Star implements Layer<StarMessage>, PeerSampler {
   #neighbors: readonly PeerId[] = []
   /** When the oldest unanswered message was sent to the hub. */
   #unansweredSince: number | undefined
-  /** When the hub was pinged. Undefined once any message from the hub has arrived. */
+  /** When this node pinged the hub. Reset to undefined when any message arrives from the hub. */
   #pingedAt: number | undefined
   #renewedAt: number
   #searchedAt = Number.NEGATIVE_INFINITY

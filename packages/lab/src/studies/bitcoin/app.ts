@@ -54,7 +54,7 @@ export function bitcoinRelay(options: BitcoinRelayOptions): ReturnType<typeof re
 }
 
 /**
- * Returns false if `check` returns false or throws. Malformed input from a peer is normal, so it must not cause a
+ * Returns false if `check` returns false or throws. The error is swallowed so that a peer's malformed input causes no
  * warning.
  */
 function succeeds(check: () => unknown): boolean {

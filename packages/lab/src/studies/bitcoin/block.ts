@@ -72,7 +72,7 @@ export function hasProofOfWork(header: Uint8Array, bits: number): boolean {
   return BigInt(`0x${hash256(header).reverse().toString('hex')}`) <= target
 }
 
-/** @throws Error unless the header and the coinbase commit to its transactions */
+/** @throws Error unless the hashes in the block's header and coinbase match its transactions */
 export function verifyBlock({ header, transactions }: Block): void {
   const parsed = transactions.map(parseTransaction)
   const ids = parsed.map(({ idParts }) => hash256(...idParts))

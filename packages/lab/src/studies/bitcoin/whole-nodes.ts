@@ -16,7 +16,7 @@ export const TRANSACTION_RATE = 7
 export const LATENCY = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
 const TIMEOUT_MS = 120_000
 
-/** Publishes a block, and returns the Merkle root that each other node computes after rebuilding it. */
+/** Publishes a block from one node. The other nodes rebuild the block, and their Merkle roots are returned. */
 export function rebuildBlock(context: Context, block: Block): Promise<string[]> {
   const bits = Buffer.from(block.header).readUInt32LE(72)
   return withNodes(context, bits, 1, async (net, [miner, ...others]) => {

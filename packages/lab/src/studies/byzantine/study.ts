@@ -15,8 +15,8 @@ import { type Payment, Payments, signing } from './app.ts'
 const ZONES = ['east', 'west'] as const
 
 /**
- * The payee's name in each kind of false payment. Only the study uses these names to recognize lies; the members do
- * not.
+ * The payee's name in each kind of false payment. The study recognizes false payments by these names, but the members
+ * do not.
  */
 const FALSE_PAYEES = { conflict: 'accomplice', forgery: 'thief' } as const
 
@@ -35,8 +35,7 @@ async function lie(attack: Attack, payments: Payments, observed: Payment | undef
 }
 
 /**
- * A plugin for colluding attackers. It runs the `evidence` plugin but drops its messages, so the node never reports
- * another attacker.
+ * A replacement for the `evidence` plugin that sends no messages, so that colluding attackers never report each other.
  */
 const silentAuditor: Plugin = {
   name: 'evidence',
@@ -56,10 +55,10 @@ const silentAuditor: Plugin = {
 type Parameter = 'attackerShare' | 'lieRate' | 'payments' | 'intervalMs'
 type Context = StudyContext<Parameter>
 
-/** An attacker makes this many payments for each payment of an honest member. */
+/** Attackers pay this many times as often as honest members. */
 const HONEST_INTERVALS = 30
 const SETTLE_TIMEOUT_MS = 60_000
-/** The points that the point system deducts for a conflicting payment and for a forged one. */
+/** The points that a member loses for a conflicting or a forged payment, under the research notes' point system. */
 const PENALTIES: Readonly<Record<Attack, number>> = { conflict: 5, forgery: 10 }
 
 /** The lie rates to test, in addition to the `lieRate` parameter. */
@@ -242,8 +241,8 @@ async function runAttack(context: Context, net: StudyNetwork, attack: Attack, li
 }
 
 /**
- * Returns when the point system from the research notes would quarantine each attacker. It assumes that every member
- * recognizes each lie at once, so one row of results covers all members.
+ * Returns when the research notes' point system would quarantine each attacker. All members are assumed to recognize
+ * each lie at once, so they share one list of times.
  */
 function applyPoints({ attack, histories }: Observations): Observations['quarantinedAt'] {
   const quarantinedAt = (history: History): number | undefined => {
@@ -280,8 +279,8 @@ function percent(share: number): string {
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes the lie rates at which the point system matches or beats hearsay. The number of quarantined attackers
- * decides, and speed breaks ties.
+ * Describes the lie rates at which the point system matches or beats hearsay. The system that quarantines more
+ * attackers wins; in a tie, the faster one wins.
  */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)

@@ -17,7 +17,7 @@ export type Level = 'one' | 'local-quorum' | 'local-all' | 'two-regions'
 
 /**
  * How many replicas must confirm a write at each consistency level. `regionSize` is the number of nodes in the writer's
- * region. Requiring more replicas than that guarantees a copy in another region.
+ * region, so `regionSize + 1` replicas guarantee a copy in another region.
  */
 export const LEVELS: Readonly<Record<Level, (regionSize: number) => number>> = {
   one: () => 1,
@@ -115,8 +115,8 @@ export class Database extends EventEmitter<{ down: [member: string] }> {
 }
 
 /**
- * Creates Cassandra's failure detector. It initially expects a heartbeat every `gossipMs`, like a node that has run for
- * a long time. A newly started Cassandra node expects twice that interval.
+ * Creates Cassandra's failure detector, which initially expects a heartbeat every `gossipMs`. That models a
+ * long-running Cassandra node; a newly started one would expect twice the interval.
  */
 export function createDetector(threshold: number, gossipMs: number): CassandraPhiAccrual {
   return new CassandraPhiAccrual({ threshold, firstIntervalMs: gossipMs, maxIntervalMs: 2 * gossipMs })

@@ -10,7 +10,7 @@ const THRESHOLDS: readonly number[] = [1, 2, 3, 4, 6, 8]
 const WARM_UP_ROUNDS = 16
 const HEALTHY_ROUNDS = 14
 const MAX_ROUNDS = 200
-/** The partition detector from the research notes counts the peers that a node has heard from within this time. */
+/** The time window of the research notes' partition detector, which counts the peers that a node has heard from. */
 const SKETCH_WINDOW_MS = 10_000
 const NO_DETECTOR = { heartbeat() {}, isAvailable: () => true, resume() {} }
 
@@ -33,12 +33,13 @@ export interface Convictions {
 /** The result of {@link measureDetection}. */
 export interface Detection {
   readonly byThreshold: readonly Convictions[]
-  /** How many hours each node monitored each live peer, added up. */
+  /** The total hours of monitoring, summed over all pairs of a node and a live peer. */
   readonly pairHours: number
   /** How many times a surviving node missed a crash at the highest phi threshold. */
   readonly undetected: number
   /**
-   * The share of nodes that the partition detector from the research notes would make read-only in a healthy cluster.
+   * The share of nodes in a healthy cluster that would wrongly become read-only under the research notes' partition
+   * detector.
    */
   readonly readOnlyShare: number
 }

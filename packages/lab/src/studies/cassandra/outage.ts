@@ -24,7 +24,7 @@ export interface Outage {
   readonly writes: readonly Write[]
   /** The acknowledged writes that at least one replica lacks at the end. */
   readonly lost: readonly Write[]
-  /** For each failure detector, the seconds until every survivor had reported every failure. */
+  /** For each failure detector, the seconds until all surviving nodes had reported all failed nodes. */
   readonly detectionSeconds: Readonly<Record<'phi' | 'swim', number>>
   /** The seconds from the restart until all replicas were equal. */
   readonly repairSeconds: number

@@ -12,8 +12,8 @@ export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRe
   readonly observations: Observations
   readonly bytesPerSecond: number
   /**
-   * The results of the research notes' design, as counts of members. `stale` members still listed an instance after its
-   * host had failed.
+   * The results of the research notes' design, as counts of members. `stale` counts the members that still listed an
+   * instance after its host had failed.
    */
   readonly sketch: Record<'seen' | 'missed' | 'stale', number>
 }
@@ -82,8 +82,8 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Starts the research notes' design, which sends each registration once to a few members. The receivers never forward
- * or expire it. The notes do not say how receivers use it, so here they list the instance as healthy.
+ * Starts the research notes' design, which sends each service registration once to a few members. The receivers list
+ * the instance as healthy, which is an assumption of this study. They never forward or expire the registration.
  */
 function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: DiscoveryNode[]) => DiscoveryNode[]) {
   const listed = new Map(nodes.map((node) => [node, new Set<string>()]))

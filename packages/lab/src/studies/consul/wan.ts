@@ -11,7 +11,7 @@ export interface WanResult extends Record<'replicated' | 'onDemand' | 'duringOut
   readonly observations: Observations
   /** The duration of the first lookup in each remote datacenter, in milliseconds. */
   readonly lookups: number[]
-  /** The number of datacenters that lost power. `affected` is the number of clients that were using them. */
+  /** The number of datacenters that lost power. `affected` counts the clients that were using those datacenters. */
   readonly failed: number
   readonly affected: number
   readonly localFailures: number

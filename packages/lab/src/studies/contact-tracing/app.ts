@@ -14,7 +14,10 @@ export const RECORD_BYTES = 85
 const SIGNED_BYTES = 21
 const ID_BYTES = 32
 const RETENTION = 14 * ROLLING_PERIOD
-/** How early or late an identifier may be heard, in intervals (two hours). Otherwise it counts as a replay. */
+/**
+ * How far from its expected time an identifier may be heard, in intervals (12 intervals are two hours). Outside this
+ * range, it counts as a replay.
+ */
 const TOLERANCE = 12
 /**
  * The key for set reconciliation. It need not be secret, because only the health authority can add items to the set.
@@ -42,7 +45,7 @@ export class Phone {
   readonly #ownKeys = new Map<number, { readonly key: Uint8Array; readonly identifiers: readonly string[] }>()
   /** The identifiers that this phone has heard. They are never sent to anyone. */
   readonly #sightings = new Map<string, { readonly interval: number; seconds: number }>()
-  /** The diagnosis keys by id, each with the time that this phone spent near its owner. */
+  /** The diagnosis keys by id. Each entry includes the time that this phone spent near the key's owner. */
   readonly #diagnoses = new Map<string, { readonly record: Buffer; readonly seconds: number }>()
   readonly #ids = new CodedSet(new ItemSet(), RECONCILE_KEY, { changeLogSize: 256 })
   readonly #responder = new AnyResponder(this.#ids)

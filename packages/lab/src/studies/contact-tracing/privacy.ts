@@ -21,8 +21,9 @@ export function guessSketchIdentifiers(people: number, beacons: readonly Beacon[
 }
 
 /**
- * Simulates an eavesdropper who links beacons into tracks. Beacons are linked if their identifiers are equal or in the
- * same entry of `groups`. Returns the beacons of all tracks over 15 minutes, and the longest track's duration.
+ * Simulates an eavesdropper who links beacons into tracks. Two beacons are linked if their identifiers are equal, or
+ * are in the same entry of `groups`. Returns the beacons of all tracks that last over 15 minutes, and the longest
+ * track's duration.
  */
 export function link(beacons: readonly Beacon[], groups: readonly string[][]): { linked: Beacon[]; longestS: number } {
   const owners = new Map(groups.flatMap((group, owner) => group.map((identifier) => [identifier, owner] as const)))

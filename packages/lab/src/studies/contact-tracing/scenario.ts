@@ -8,7 +8,10 @@ const EPOCH_S = Date.UTC(2020, 3, 6) / 1000
 /** The PKCS #8 header of an Ed25519 private key. */
 const KEY_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** At `atS`, a patient starts to isolate, and the health worker's phone receives the signed keys. */
+/**
+ * A diagnosis at time `atS`: the patient starts to isolate, and the health worker's phone receives the patient's signed
+ * keys.
+ */
 export type Diagnosis = Readonly<Record<'atS' | 'patient' | 'worker', number>>
 
 /** The contacts, in the order of time, and the diagnoses. */
@@ -23,10 +26,13 @@ export interface Outbreak {
  */
 export type Alerts = Map<number, number>
 
-/** A broadcast identifier. Only the scenario knows its `person`. */
+/**
+ * An identifier that a phone has broadcast. `person` is the sender, which is known to the scenario but not to other
+ * phones.
+ */
 export type Beacon = Readonly<{ person: number; atS: number; identifier: string }>
 
-/** The outcome of a replay. `records` are all diagnosis keys. */
+/** The outcome of replaying an outbreak. `records` holds every diagnosis key. */
 export interface Replay {
   readonly alerts: Alerts
   readonly beacons: readonly Beacon[]

@@ -6,7 +6,7 @@ export type Header = { readonly slot: number; readonly parent: string; readonly 
 /** An attestation: the block that a validator considers the head of the chain in a slot. */
 export type Vote = { readonly slot: number; readonly validator: number; readonly head: string }
 
-/** The public schedule of which member may sign each header and vote. */
+/** A public schedule that says which member may sign each header and each vote. */
 export interface Duties {
   proposerOf(slot: number): string
   /**

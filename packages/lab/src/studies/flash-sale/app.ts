@@ -19,7 +19,7 @@ const PURCHASE_TIMEOUT_MS = 2000
 export class Shop {
   readonly node: ShopNode
   readonly #stock: ReplicatedValue<Stock>
-  /** The start time, and the stock replica of each shop. */
+  /** The sale's replicated plan: the start time, and the id of each shop's stock replica. */
   readonly #plan: ReplicatedValue<LwwMap>
   #isOpen = false
 

@@ -20,7 +20,7 @@ export class ChannelGossip {
   readonly plugin: ReturnType<typeof relay>
   /** The number of signatures in the accepted messages. `node.stats().relay` counts the rejected messages. */
   verifiedSignatures = 0
-  /** Maps each update that arrived before its channel's announcement to the channel id, oldest first. */
+  /** The channel updates that arrived before their channel was announced, oldest first. Each maps to its channel id. */
   readonly #orphans = new Map<Uint8Array, string>()
   #relay: Relay | undefined
 
@@ -75,8 +75,8 @@ export class ChannelGossip {
   }
 
   /**
-   * Publishes the updates that arrived before this channel's announcement. The relay rejected them on arrival, so they
-   * have not been forwarded.
+   * Publishes the updates that arrived before this channel was announced. They have not been forwarded yet, because the
+   * relay rejected them on arrival.
    */
   #adoptOrphans(channel: string): void {
     for (const [bytes, awaited] of this.#orphans)

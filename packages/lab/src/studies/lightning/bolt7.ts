@@ -16,7 +16,7 @@ export interface Policy {
   readonly maxMsat: number
 }
 
-/** A `channel_announcement`, or a `channel_update` by the channel's first or second node. Ids and keys are in hex. */
+/** A `channel_announcement`, or a `channel_update` from one of the channel's two nodes. Ids and keys are in hex. */
 export type Gossip = { readonly channel: string; readonly signatures: readonly Buffer[]; readonly signed: Buffer } & (
   | { readonly type: 'announcement'; readonly keys: readonly string[] }
   | { readonly type: 'update'; readonly direction: number; readonly policy: Policy }

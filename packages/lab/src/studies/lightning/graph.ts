@@ -54,7 +54,7 @@ export class ChannelGraph {
     return edges?.find((edge) => edge.channel === channel && edge.direction === direction)
   }
 
-  /** Sets the policy of an edge, unless it already has a newer one. */
+  /** Sets the policy of an edge, unless the edge's current policy is at least as recent. */
   update({ channel, direction }: EdgeId, policy: Policy): void {
     const old = this.edge(channel, direction)
     if (old === undefined || (old.policy?.timestamp ?? -1) >= policy.timestamp) return

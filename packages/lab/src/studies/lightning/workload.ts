@@ -49,8 +49,8 @@ export function loadMessages(data: DataFolder, random: Random, count: number): B
 }
 
 /**
- * Loads the real channel graph, or generates `count` channels if there is no data. Nodes are identified by number,
- * except the node with the most channels. Its id is `publicKey('hub')`.
+ * Loads the real channel graph, or generates `count` channels if there is no data. The node with the most channels has
+ * the id `publicKey('hub')`. All other nodes are numbered.
  */
 export function loadGraph(data: DataFolder, random: Random, count: number): ChannelGraph {
   const ends = [0]

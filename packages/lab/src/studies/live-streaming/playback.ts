@@ -22,7 +22,10 @@ export class Player {
   }
   readonly #policy: Policy
   readonly #maxBufferS: number
-  /** A controller that ignores other viewers' reports. The player compares its own choices with this controller's. */
+  /**
+   * A second controller that ignores other viewers' reports. It shows what the player would choose without those
+   * reports.
+   */
   readonly #alone = new BitrateController()
   #download: { readonly kbit: number; leftKbit: number; elapsedS: number } | undefined
   #bufferS = 0

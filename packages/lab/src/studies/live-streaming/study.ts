@@ -11,7 +11,10 @@ type Context = StudyContext<Parameter>
  * The number of gossip exchanges per aggregation round. It is low to keep reports fresh, at a small cost in accuracy.
  */
 const CYCLES = 8
-/** The safety margins to try for viewers that ignore reports. Viewers that use reports always get the first margin. */
+/**
+ * The fractions of the estimated throughput to try for viewers that ignore reports. Viewers that use reports always get
+ * the first value.
+ */
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
 /**
@@ -42,7 +45,10 @@ const REPORTING: readonly { name: string; create: (cell: Gauge) => Policy; false
   { name: 'sketch-high-lies', create: sketch, falseKbps: 1e6 },
 ]
 
-/** Plays the stream once for each policy. The policies share the nodes, but each has its own gauge and radio capacity. */
+/**
+ * Plays the stream once for each bitrate policy. All policies run on the same nodes, but each has its own gauge and
+ * radio capacity.
+ */
 async function stream(context: Context, net: StudyNetwork) {
   const { nodes: count, durationS, bufferS, liars, roundS, speed } = context.parameters
   const radio = createRadio(context)

@@ -18,8 +18,8 @@ export interface Chat {
 }
 
 /**
- * Where a busy edge server forwards a message. `home` does not forward it, `random` picks any peer, and `gossip` picks
- * a peer with spare capacity.
+ * Where a busy edge server forwards a message: nowhere (`home`), to any peer (`random`), or to a peer with spare
+ * capacity (`gossip`).
  */
 export type Routing = 'home' | 'random' | 'gossip'
 
@@ -102,8 +102,8 @@ export class EdgeServer {
   }
 
   /**
-   * Picks a random peer, weighted by spare capacity. If every server picked the idlest peer instead, they would
-   * overload that peer.
+   * Picks a random peer, weighted by spare capacity. The choice is random so that servers do not all overload the
+   * idlest peer.
    */
   #pickPeer(): string | undefined {
     const { routing, random } = this.#options

@@ -17,7 +17,7 @@ const VARIANTS = [
   { name: 'gossip', routing: 'gossip', label: 'By gossiped capacity' },
 ] as const
 
-/** Counts the messages that were neither shown nor reported, and those that were shown more than once. */
+/** Counts the lost messages (neither shown nor reported as expired) and the messages that were shown more than once. */
 function audit(fates: readonly Fate[]): { lost: number; duplicated: number } {
   return {
     lost: fates.filter(({ shown, isReportedExpired }) => shown === 0 && !isReportedExpired).length,

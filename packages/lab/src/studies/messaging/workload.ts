@@ -99,8 +99,8 @@ export function attemptsToReach({ kind, radio }: User, at: number, gapMs: number
 
 /**
  * Simulates the research notes' design, without crashes or overload. The sender's server and the recipient's server
- * each try to deliver a message up to five times. If a server fails, its two neighbours also try. Messages have no ids,
- * so the recipient may see duplicates.
+ * each try to deliver a message up to five times. If a server fails to deliver it, that server's two neighbours also
+ * try. Messages have no ids, so the recipient may see duplicates.
  */
 export function runSketch({ messages }: Workload, gapMs: number): Fate[] {
   return messages.map((written) => {

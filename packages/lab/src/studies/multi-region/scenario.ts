@@ -16,8 +16,8 @@ export type Variant = (typeof VARIANTS)[number]
 /** The measurements of one variant. */
 export interface VariantResult {
   /**
-   * How long each write took to reach each other server. `ms` counts from the write's acknowledgement, and is Infinity
-   * if the write never arrived. `responseMs` is the time from the commit to the acknowledgement.
+   * The delay of each write to each server other than the writer. `ms` counts from the write's acknowledgement, and is
+   * Infinity if the write never arrived. `responseMs` is the time from the commit to the acknowledgement.
    */
   readonly arrivals: readonly { readonly ms: number; readonly responseMs: number }[]
   readonly writes: number

@@ -7,8 +7,8 @@ import { type Parameter, runVariant, type Variant, VARIANTS } from './scenario.t
 export const TRACE_LENGTH = 95_607
 
 /**
- * The real trace's histogram of LRU stack distances. `DISTANCES` has the upper end of each bucket, and `REQUESTS` has
- * the number of requests in it.
+ * A histogram of the real trace's LRU stack distances. `DISTANCES` holds each bucket's upper bound, and `REQUESTS`
+ * holds each bucket's request count.
  */
 const DISTANCES = [300, 1200, 3000, 13_756]
 const REQUESTS = [46_860, 17_057, 9208, 8726, 13_756]

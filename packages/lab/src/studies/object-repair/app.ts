@@ -20,11 +20,13 @@ export const PRIVATE_PREFIX = '.hearsay-repair/'
 const CHUNK_BYTES = 4 * 2 ** 20
 const IDS_PER_REQUEST = 500
 const CONCURRENCY = 8
-/** Servers report times in whole seconds, so two writes within this interval can have the same modification time. */
+/**
+ * Two writes this close together can have the same modification time, because servers report times in whole seconds.
+ */
 const SAME_TIME_MS = 2000
 
 /**
- * A region's version history. Save it after each scan, before peers read it. If the saved index is lost, the region
+ * A region's version history. Save it after each scan, before peers read it. If the saved copy is lost, the region
  * starts a new history.
  */
 export type Index = { id: string; readonly entries: Map<string, Entry> }
@@ -52,8 +54,8 @@ export interface ScanOptions {
    */
   readonly isAllowed?: (key: string, object: ObjectInfo | undefined) => boolean
   /**
-   * Returns whether a peer has yet to copy a recorded change. The scan treats such a change as new when it checks
-   * whether the bucket was wiped or replaced.
+   * Returns whether a peer has yet to copy a change from an earlier scan. If so, the change counts again toward the
+   * check for a wiped or replaced bucket.
    */
   readonly isPending?: (version: Version) => boolean
   /** Replaces {@link inspect} for new and changed objects, for example to add a cache. */
@@ -234,8 +236,8 @@ export class Region {
   }
 
   /**
-   * Records deletions. Returns true if the bucket seems to have been wiped, restored from a backup or swapped. The
-   * region then distrusts the changes, and does not let them override its peers' objects.
+   * Records deletions. Returns true if the bucket seems to have been wiped, restored from a backup or swapped. In that
+   * case, the bucket's changes do not override the peers' objects.
    */
   #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): boolean {
     const changed: string[] = []
@@ -291,8 +293,8 @@ export class Region {
   }
 
   /**
-   * Offers a version to peers for reconciliation. A corrupt object is not offered, so it cannot spread and this region
-   * fetches an intact copy.
+   * Offers an object's version to peers, unless the object is corrupt. Corruption therefore cannot spread, and this
+   * region fetches an intact copy instead.
    */
   #offer({ version, isCorrupt }: Entry): void {
     if (isCorrupt || version.rank === 0) return

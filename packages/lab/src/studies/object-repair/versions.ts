@@ -4,7 +4,9 @@ import type { Content, ObjectInfo } from './bucket.ts'
 /** A version of an object, as regions exchange it. A version without `content` is a tombstone. */
 export interface Version {
   readonly key: string
-  /** The version vector: the number of writes to this key that each region has observed in its own bucket. */
+  /**
+   * The version vector. For each region, it counts the writes to this key that the region has found in its own bucket.
+   */
   readonly vector: Readonly<Record<string, number>>
   /** A timestamp that decides which version wins a conflict. It increases with every version of the key. */
   readonly rank: number
@@ -17,13 +19,11 @@ export interface Entry {
   readonly object?: ObjectInfo | undefined
   readonly isCorrupt?: boolean | undefined
   /**
-   * Whether the object changed when the bucket seemed to have been wiped or replaced. Cleared once the object is read.
+   * Whether the object comes from a bucket that seems to have been wiped or replaced. If so, its modification time is
+   * not trusted. Cleared once the object is read.
    */
   readonly isDoubtful?: boolean | undefined
-  /**
-   * A hash of the object's metadata as this bucket reported it. It can differ from the metadata that was written,
-   * because a server may alter it.
-   */
+  /** A hash of the object's metadata as read back from this bucket. A server may alter metadata when it stores it. */
   readonly metadataTag?: string | undefined
   /**
    * When the object was first seen. While this field is set, every scan rechecks the metadata. A second write soon
@@ -37,7 +37,7 @@ export interface Entry {
   readonly intent?: Version | undefined
 }
 
-/** Returns the version of a key without a history. */
+/** Returns the initial version of a key that has never been written. */
 export const emptyVersion = (key: string): Version => ({ key, vector: {}, rank: 0 })
 
 /** The kinds of action, highest priority first. `record` changes only the index. */
@@ -47,8 +47,8 @@ export const PRIORITIES = ['record', 'repair', 'copy', 'conflict', 'replace', 'd
 export type Action = Readonly<{ kind: (typeof PRIORITIES)[number]; local: Entry | undefined; version: Version }>
 
 /**
- * Returns the action that this region must take for a peer's version. If the local version wins, only the peer needs to
- * act.
+ * Compares a peer's version of a key with the local one, and returns what this region must do. Returns `undefined` if
+ * the local version wins.
  */
 export function decide(local: Entry | undefined, theirs: Version): Action | undefined {
   const ours = local?.version ?? emptyVersion(theirs.key)
@@ -72,7 +72,7 @@ export function idOf({ key, vector, rank, content }: Version): string {
   return sha256(JSON.stringify([key, Object.entries(vector).sort(byName), rank, describe(content)]))
 }
 
-/** Returns a short hash of a key and its content, without the history. */
+/** Returns a short hash of a key and its content. Unlike {@link idOf}, it ignores the version vector and the rank. */
 export function tagOf({ key, content }: Pick<Version, 'key' | 'content'>): string {
   return sha256(describe(content) + key).slice(0, 16)
 }

@@ -14,8 +14,8 @@ interface Community extends Site {
 }
 
 /**
- * Places `count` servers. First, each state of India gets one server for its main language, starting with the largest
- * community. The remaining servers go to random communities, weighted by their number of speakers.
+ * Places `count` servers. Each Indian state first gets one server, for its main language. The remaining servers go to
+ * random communities, weighted by their number of speakers.
  */
 export function placeServers(communities: readonly Community[], count: number, random: Random): Site[] {
   const bySize = communities.toSorted((a, b) => b.speakers - a.speakers)
@@ -25,10 +25,7 @@ export function placeServers(communities: readonly Community[], count: number, r
   return Array.from({ length: count }, (_, i) => main[i] ?? (bySize[random.weighted(weights)] as Site))
 }
 
-/**
- * Returns the mother tongues from India's 2011 census. Without real data, generates a table whose largest state and
- * language match the census.
- */
+/** Returns the mother tongues from India's 2011 census. Without the data file, generates a similar table. */
 export function loadCensus(data: DataFolder): Community[] {
   const rows = data.csv(FILE, 3116, (row) => ({
     state: row.text('state'),

@@ -21,10 +21,7 @@ type Context = StudyContext<Parameter>
 
 const LATENCY_MS = 20
 const UNIFORM_SHARES = [0, 0.1, 0.2, 0.4]
-/**
- * The maximum number of extra national items to publish while some Indian state has received none. The retries rule out
- * bad luck.
- */
+/** If an Indian state has received no national item, the study publishes up to this many more, to rule out bad luck. */
 const EXTRA_ITEMS = 50
 
 /** Runs the application on whole nodes. */
@@ -89,8 +86,8 @@ function runLayers(context: Context, sites: readonly Site[], uniformShare: numbe
 
 /**
  * Simulates the research notes' model, in which an item spreads between whole Indian states for ten rounds. The
- * infection probability is 0.8 between states that share a language, and otherwise 0.3. The notes leave three more
- * factors undefined, so each is assumed to be 0.8. The choice of target states is also an assumption.
+ * infection probability is 0.8 between states that share a language, and otherwise 0.3. The notes multiply it by three
+ * undefined factors, each assumed to be 0.8 here. Which states an infected state contacts is also an assumption.
  */
 function runSketch(sites: readonly Site[], workload: readonly Publication[], random: Random): Score {
   const mainLanguages = new Map(sites.toReversed().map(({ state, language }) => [state, language]))

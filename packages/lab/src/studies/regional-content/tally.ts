@@ -90,13 +90,11 @@ export type Score = {
   readonly 'relevant-reach-percent': number
   /** The percentage of all servers that a regional item reached. */
   readonly 'copies-percent': number
-  /**
-   * The percentage of servers whose language matches a regional item. Every strategy must reach at least these servers.
-   */
+  /** The percentage of servers that use a regional item's language. It is the ideal value of `copies-percent`. */
   readonly 'audience-percent': number
   /** The delivery rate of national items in the worst-served Indian state, in percent. */
   readonly 'worst-state-percent': number
   readonly 'starved-states': number
-  /** The time within which 80% of the relevant deliveries happened. */
+  /** The 80th percentile of the time that a regional item took to reach a server of the same language. */
   readonly 'delay-p80-s': number
 }

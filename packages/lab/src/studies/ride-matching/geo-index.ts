@@ -22,8 +22,8 @@ export interface GeoIndexOptions {
   /** The wall clock, and a timer that returns a function to cancel it. */
   readonly clock: { readonly now: number; setInterval(action: () => void, intervalMs: number): () => void }
   /**
-   * The requests per second above which a cell is split. If it is set, busy cells can also move between nodes. If it is
-   * undefined, cells neither split nor move.
+   * A cell is split when it gets more requests per second than this. Setting it also lets busy cells move between
+   * nodes. If it is undefined, cells neither split nor move.
    */
   readonly splitLoad: number | undefined
   /** Called when a split fails. The split is retried a second later. */
@@ -36,8 +36,8 @@ type Cell = { isSplit: boolean; readonly places: Map<string, Place> }
 /** The search radius. Places farther away are never returned. */
 export const RADIUS_KM = 3
 /**
- * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search covers `ROOT_RINGS`
- * rings of the largest cells.
+ * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search reaches `ROOT_RINGS`
+ * large cells out from its starting cell.
  */
 const [ROOT_RESOLUTION, MAX_RESOLUTION, ROOT_RINGS] = [7, 9, 3]
 const MAX_PLACES = 5000
@@ -149,8 +149,8 @@ export class GeoIndex {
 }
 
 /**
- * Returns the cell that stores a point. It always derives the cell from the finest resolution, because H3 cells do not
- * nest exactly.
+ * Returns the cell that stores a point. H3 cells do not nest exactly, so a direct lookup could disagree between
+ * resolutions. This function therefore finds the smallest cell, and returns its ancestor.
  */
 export function cellOf([lat, lng]: Point, resolution: number = ROOT_RESOLUTION): string {
   return h3.cellToParent(h3.latLngToCell(lat, lng, MAX_RESOLUTION), resolution)

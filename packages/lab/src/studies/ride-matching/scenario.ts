@@ -21,7 +21,10 @@ export interface Search {
 /** The observations of one run. Times are in milliseconds. */
 export interface Outcome {
   readonly searches: readonly Search[]
-  /** Each node's requests per second to the driver index. Each row covers a tenth of the time before the partition. */
+  /**
+   * The requests per second that each node's driver index received. The time before the partition is divided into ten
+   * intervals, with one row each.
+   */
   readonly loads: readonly number[][]
   readonly counts: Readonly<Record<'split-cells' | 'moved-cells' | 'keys-handed-over' | 'failed-splits', number>>
   readonly partitionedAt: number
@@ -30,8 +33,8 @@ export interface Outcome {
 }
 
 /**
- * The ground truth for one version of a place. A search may return it during the interval `maybe`, and must return it
- * during `surely`.
+ * The ground truth for one version of a place. `maybe` is the time range in which a search may return the place.
+ * `surely` is the range in which it must.
  */
 type Listing = { place: Place; maybe: [number, number]; surely: [number, number]; isAssigned?: true }
 

@@ -20,7 +20,7 @@ export interface TrialSetup {
   readonly loss: number
   /** The number of hosts that lose power. */
   readonly crashes: number
-  /** One node is paused for each of these durations, as by a garbage collection or a migration. */
+  /** The pause durations. Each one freezes one node, as a garbage collection or a migration would. */
   readonly pausesMs: readonly number[]
   readonly checkpoint: () => Promise<void>
 }
@@ -28,7 +28,8 @@ export interface TrialSetup {
 /** The measurements of one trial. Traffic rates are per node, and are measured before any fault. */
 export interface TrialResult {
   /**
-   * For each crash, the milliseconds that each survivor took to detect it. A missed crash is recorded as the timeout.
+   * For each crash, the milliseconds that each survivor took to detect it. If a survivor missed the crash, its value is
+   * the timeout.
    */
   readonly detectionsMs: readonly (readonly number[])[]
   /** The number of cases in which a survivor did not detect a crash before the timeout. */

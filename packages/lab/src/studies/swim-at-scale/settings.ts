@@ -17,9 +17,9 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the research notes' settings for a cluster size. The notes' YAML sets the suspicion timeout ambiguously (3
- * periods and 60 s), so each `yaml-` entry is one interpretation. `sketch` matches the notes' `ProductionSWIM` class,
- * which has no Lifeguard or push/pull.
+ * Returns the research notes' settings for a cluster size. The notes' YAML gives two suspicion timeouts (3 periods and
+ * 60 s), so each `yaml-` entry is one interpretation. `sketch` matches the notes' `ProductionSWIM` class, which has no
+ * Lifeguard or push/pull.
  */
 export function settingsOfTheNotes(
   nodes: number,

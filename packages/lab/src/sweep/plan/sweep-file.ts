@@ -36,8 +36,8 @@ export function parseSweep(text: string, path: string): SweepPlan {
 }
 
 /**
- * The parts of the error message for a YAML node that is not a map. `label` is the node's key plus a space, and
- * `example` is a valid map.
+ * The parts of the error message for a YAML value that should be a map. `label` is the value's key followed by a space.
+ * `example` shows a valid map.
  */
 interface ErrorContext {
   readonly where: string

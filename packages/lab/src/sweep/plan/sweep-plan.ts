@@ -15,7 +15,7 @@ export interface SweepPlan {
   /** The swept parameters. The last axis varies fastest. */
   readonly axes: readonly Axis[]
   readonly fixed: Parameters
-  /** Every grid point runs once per seed. Seeds vary faster than any axis. */
+  /** Every grid point runs once per seed. All runs of one grid point come before those of the next. */
   readonly seeds: readonly number[]
 }
 

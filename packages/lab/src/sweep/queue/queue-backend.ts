@@ -17,7 +17,7 @@ export interface QueueOptions {
 }
 
 /**
- * The target duration of a batch. At this length, a job's overhead is negligible: about 0.2 ms in Redis and 1.5 ms in
+ * The target duration of a batch. It is long enough to hide a job's overhead: about 0.2 ms in Redis and 1.5 ms in
  * transit.
  */
 const BATCH_MS = 100
@@ -41,8 +41,7 @@ interface PendingJob {
 }
 
 /**
- * Sends batches to the workers of a BullMQ queue. Each batch settles once: duplicate results are ignored, and jobs that
- * Redis has lost are resubmitted.
+ * Sends batches to the workers of a BullMQ queue. Ignores duplicate results, and resubmits jobs that Redis has lost.
  */
 export class QueueBackend implements Backend {
   readonly batchMs: number = BATCH_MS

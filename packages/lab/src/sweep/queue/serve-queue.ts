@@ -31,8 +31,8 @@ export interface WorkerTotals {
 }
 
 /**
- * The duration of a job's lock. It is short, because a killed worker's jobs are reassigned only when their locks
- * expire. Slow points cannot delay lock renewal, because they run on other threads.
+ * The duration of a job's lock. A killed worker's jobs are reassigned only when their locks expire, so it is short.
+ * Measurements run on other threads, so a slow one cannot delay the lock's renewal.
  */
 const LOCK_MS = 3000
 const STALLED_CHECK_MS = 1000

@@ -3,9 +3,7 @@ import type { Backend, BatchResult } from './backend.ts'
 import { BatchSizer } from './batch-sizer.ts'
 import { resultLine } from './result-line.ts'
 
-/**
- * How many points may be dispatched beyond the first unwritten result. This keeps buffered results below about 30 MB.
- */
+/** How far the run may get ahead of the result file, in points. This keeps buffered results below about 30 MB. */
 const MAX_AHEAD = 50_000
 
 /** Options of an {@link OrderedRun}. */

@@ -10,14 +10,17 @@ const MAX_LINE_BYTES = 1 << 20
 const CHUNK_BYTES = 1 << 16
 
 /**
- * The timing of the file lock, in milliseconds. Lock retries must last longer than `stale`, so that a new process can
- * take over a killed process's lock.
+ * The timing of the file lock, in milliseconds. A killed process's lock expires after `stale`, so a new process must
+ * keep retrying for longer than that.
  */
 const LOCK_OPTIONS = { update: 1000, stale: 5000 }
 const LOCK_RETRIES = 26
 const LOCK_RETRY_MS = 250
 
-/** A sweep's append-only result file: one JSON line per point, in plan order. Its length is the sweep's progress. */
+/**
+ * A sweep's append-only result file: one JSON line per point, in plan order. The line count shows how many points are
+ * done.
+ */
 export class ResultFile {
   readonly #fd: number
   readonly #path: string

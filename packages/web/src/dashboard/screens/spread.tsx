@@ -9,7 +9,10 @@ import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
 import { WriteButton } from '../write-button.tsx'
 
-/** The retries of a test message's trace. A trace request can reach a member before the test message does. */
+/**
+ * How many times, and after what delay, to trace a test message again. The first trace request can reach a member
+ * before the message does.
+ */
 const RETRACE = { times: 3, afterMs: 700 }
 
 /** Sends a test message, or traces the message in `#/spread?id=ID`. */

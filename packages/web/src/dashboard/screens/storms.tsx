@@ -10,7 +10,9 @@ import { Loaded } from './loaded.tsx'
 import { Quarantine } from './quarantine.tsx'
 import { useRates } from './use-rates.ts'
 
-/** Storm control, dropped input, quarantine and strict mode's evidence. */
+/**
+ * The screen that shows storm control, dropped input, quarantined members and the evidence collected in strict mode.
+ */
 export function Storms() {
   const poll = usePoll<StatsResponse>(api('stats'), 1000)
   const rates = useRates(

@@ -20,7 +20,10 @@ export function Topics() {
   return name ? <Topic key={name} name={name} /> : <TopicList />
 }
 
-/** Polls the topics and computes their message rates. Two polls yield a rate only if the same members answered both. */
+/**
+ * Polls the topics and computes their message rates from consecutive polls. There is no rate if different members
+ * answered the two polls.
+ */
 function useTopics(name: string | undefined, maxSamples: number) {
   const poll = usePoll<TopicsResponse>(api('topics', { name }), surveyMs())
   const read = ({ topics, answered, silent }: TopicsResponse) => ({

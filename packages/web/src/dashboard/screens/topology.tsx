@@ -14,7 +14,9 @@ import { locationOf, MEMBER_COLUMNS, MemberLink, StatusBadge } from './member-pa
 import { Loaded } from './loaded.tsx'
 
 const POLL_MS = 1000
-/** The delay between a probe and its animation. It leaves time for the report of the probe to reach the page. */
+/**
+ * How long after a probe its animation starts. The delay gives the agent's report of the probe time to reach the page.
+ */
 const DELAY_MS = 2000
 const FLIGHT_MS = 600
 

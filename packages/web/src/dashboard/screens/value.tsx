@@ -32,7 +32,7 @@ export function Value({ label, value }: { readonly label: string; readonly value
   )
 }
 
-/** The actions that change a key, bound to the version that the page shows. */
+/** The actions that change a key. They apply to the version of the key that the page shows. */
 export interface KeyActions {
   /** The warning in the confirmation dialog. It describes the consequences of a write or a deletion. */
   readonly warning: string
@@ -50,10 +50,7 @@ interface EditorProps {
   readonly children: ComponentChildren
 }
 
-/**
- * Edits, creates or deletes a key. An edit is saved against the version that it started from, so concurrent changes are
- * detected.
- */
+/** Edits, creates or deletes a key. Saving checks that the key has not changed since the edit began. */
 export function KeyEditor({ name, value, actions, onChange, children }: EditorProps) {
   const [edit, setEdit] = useState<{ text: string; actions: KeyActions } | undefined>(undefined)
   const [shown, setShown] = useState(actions)

@@ -15,7 +15,7 @@ export interface Stop {
   /** The change that the user tries. Its settings and actions are added to those of `setup`. */
   readonly change: Partial<Pick<Run, 'nodes' | 'settings' | 'actions'>>
   /**
-   * Functions that describe the run's results, given its last frame. They must handle any run, even one that the user
+   * Functions that turn a run's last frame into a description of its results. They must also handle runs that the user
    * has edited.
    */
   readonly observers: readonly ((frame: Frame, run: Run) => string)[]

@@ -4,8 +4,8 @@ import { BoundedMap } from 'hearsay-common'
 export class AnnounceLink {
   readonly #limit: number
   /**
-   * The state of each item id: `KNOWN` (the neighbor has it), `QUEUED` (to be announced), or the number of times it was
-   * sent.
+   * The state of each item id: `KNOWN` (the neighbor has the item), `QUEUED` (to be announced), or a count of how often
+   * the item was sent to the neighbor.
    */
   readonly #states: BoundedMap<number, number>
   #queue: number[] = []
@@ -54,8 +54,8 @@ export class AnnounceLink {
   }
 
   /**
-   * Queues an announcement unless the neighbor has the message. If the queue is full, the periodic catch-up announces
-   * the id later.
+   * Queues an announcement unless the neighbor has the message. A full queue drops the announcement, which is safe
+   * because retained messages are re-announced periodically.
    */
   queue(id: number): void {
     const state = this.#states.get(id)

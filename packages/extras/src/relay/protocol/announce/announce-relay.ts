@@ -45,7 +45,10 @@ export interface AnnounceCounters {
   ignored: number
   /** Requests denied because the message was not announced to the peer, was sent too often, or was evicted. */
   denied: number
-  /** Payloads that were too large, failed `accepts`, or came from a non-neighbor without a request. */
+  /**
+   * The number of rejected payloads. A payload is rejected if it is too large or fails `accepts`. Unrequested payloads
+   * from non-neighbors are also rejected.
+   */
   rejected: number
 }
 
@@ -245,7 +248,10 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     return this.#options.reconcileMs > 0
   }
 
-  /** Announces a message to all neighbors. With set reconciliation, only a few neighbors get an announcement. */
+  /**
+   * Announces a message to the neighbors. If set reconciliation is on, only `floodFanout` neighbors get an
+   * announcement. The rest learn of the message by reconciliation.
+   */
   #relay(id: number, from: PeerId): void {
     const others = [...this.#links.keys()].filter((peer) => peer !== from)
     if (this.#isReconciling) {

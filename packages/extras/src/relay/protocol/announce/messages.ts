@@ -48,7 +48,7 @@ export interface Compare extends Message {
   readonly round: number
   /** The size of the sender's reconciliation set. */
   readonly size: number
-  /** How many items differed in the previous round, as a fraction of the smaller set. */
+  /** The fraction of items that differed in the previous reconciliation round (BIP330's coefficient q). */
   readonly share: number
 }
 
@@ -56,7 +56,7 @@ export interface Compare extends Message {
 export interface Sketch extends Message {
   readonly tag: typeof ANNOUNCE_TAGS.sketch
   readonly round: number
-  /** The content of the PinSketch: its power sums, four bytes each. */
+  /** The serialized sketch: a list of PinSketch power sums, four bytes each. */
   readonly sums: Uint8Array
 }
 

@@ -11,8 +11,8 @@ export interface AnnounceOptions {
    */
   readonly trickleMs: number
   /**
-   * Request timeout, in milliseconds. Default: 2000. Bitcoin uses 60000, but hearsay can wait less because it monitors
-   * its neighbors.
+   * Request timeout, in milliseconds. Default: 2000. Bitcoin's timeout is 60000; hearsay's can be shorter because
+   * hearsay detects failed neighbors itself.
    */
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. Default: 20000. */
@@ -24,8 +24,8 @@ export interface AnnounceOptions {
   /** Maximum queued announcements, and maximum tracked ids, per neighbor. Default: 20000. */
   readonly maxQueued: number
   /**
-   * How often retained messages are re-announced, in milliseconds. Each round goes to one neighbor, in rotation.
-   * Default: 30000.
+   * How often this node re-announces its retained messages, in milliseconds. It announces them to a different neighbor
+   * each time, in rotation. Default: 30000.
    */
   readonly catchUpMs: number
   /**

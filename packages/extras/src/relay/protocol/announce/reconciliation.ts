@@ -32,7 +32,7 @@ interface IncomingRound {
 interface Rounds {
   outgoing?: OutgoingRound | undefined
   incoming?: IncomingRound | undefined
-  /** How many items differed in the previous round, as a fraction of the smaller set. */
+  /** The fraction of items that differed in the previous reconciliation round (BIP330's coefficient q). */
   share: number
 }
 
@@ -135,7 +135,8 @@ export class Reconciliation {
   }
 
   /**
-   * Builds the set of ids for a reconciliation round. If two short ids collide, the item is announced directly instead.
+   * Builds the set of ids for a reconciliation round. An item whose short id is already taken is announced directly
+   * instead.
    */
   #createSet(peer: PeerId, link: AnnounceLink, round: number): ShortSet {
     const set = new ShortSet(round, link.takeToReconcile())
@@ -151,12 +152,16 @@ export class Reconciliation {
 }
 
 /**
- * The maximum capacity of a round's first sketch. For larger differences, announcing the ids is faster than decoding.
+ * The maximum capacity of the first sketch in a reconciliation round. If more ids than this differ, announcing them is
+ * faster than decoding a larger sketch.
  */
 const MAX_SUMS = 64
 /** The fraction of items assumed to differ in the first round. The value is from the example in BIP330. */
 const FIRST_SHARE = 0.1
-/** The number of spare power sums in a sketch: one so that it is never empty (BIP330), and one to verify decoding. */
+/**
+ * Extra capacity added to each sketch. One unit keeps the sketch from being empty (BIP330), and one is used to verify
+ * the decoded result.
+ */
 const SPARE_SUMS = 2
 
 /** Returns the sketch capacity needed for two sets of the given sizes, using BIP330's estimate of their difference. */

@@ -38,7 +38,7 @@ class BatchLink {
 
 /** Maximum batches tracked per neighbor. */
 const MAX_TRACKED = 1024
-/** The maximum number of responses to a neighbor per batch. It allows each of the three request types twice. */
+/** The maximum number of responses to a neighbor per batch: two for each of the three request types. */
 const MAX_SERVED = 6
 
 const TIMER = { missing: 0, catchUp: 1 } as const
@@ -74,8 +74,8 @@ export interface BatchCounters {
   /** Messages that were malformed, too large, unsolicited, not accepted, or from a non-neighbor. */
   rejected: number
   /**
-   * Requests denied because they came from a non-neighbor, or because the batch is not retained or was requested too
-   * often.
+   * The number of denied requests. A request is denied if the sender is not a neighbor, the batch is not retained, or
+   * the sender has asked too often.
    */
   denied: number
 }
@@ -89,9 +89,10 @@ interface RetainedBatch {
 }
 
 /**
- * Relays batches of items that most nodes already have (Corallo, BIP152, "Compact Block Relay", 2016). Items are sent
- * as short ids. The receiver looks them up in its pool of received items, and requests the missing items. The {@link
- * DeliveredEvent}s of a lower layer fill the pool. See the relay README for deviations from BIP152.
+ * Relays batches of items that most nodes already have (Corallo, BIP152, "Compact Block Relay", 2016). Each node keeps
+ * a pool of the items that a lower layer has delivered (see {@link DeliveredEvent}). A batch is sent as a list of short
+ * ids. The receiver looks the ids up in its pool, and requests the missing items. See the relay README for deviations
+ * from BIP152.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
@@ -279,8 +280,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * Returns whether a peer's compact batch may be reconstructed. Attempts are limited, because each scans the whole
-   * pool.
+   * Returns whether to try reconstructing a compact batch from this peer. Attempts are limited, because each attempt
+   * scans the whole item pool.
    */
   #mayReconstruct(from: PeerId, id: number): boolean {
     const isAsked = this.#requests.requestedFrom(id) === from
@@ -327,7 +328,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     this.#deliver(from, id, batch, this.#notPooled(batch.items))
   }
 
-  /** Rejects a peer's message about a batch. A pending request for that batch moves on to another peer. */
+  /** Counts a peer's message as rejected. If the batch was requested from that peer, requests it from another peer. */
   #reject(from: PeerId, id: number): void {
     this.#counters.rejected++
     this.#requests.fail(from, id)
@@ -353,7 +354,7 @@ export class BatchRelay implements Layer<BatchMessage> {
   /**
    * Asks `peer` to push future batches without waiting for a request (high-bandwidth mode).
    *
-   * @param wasAsked - Whether this node had to request the last batch. If so, the peer is asked to push again.
+   * @param wasAsked - Whether the last batch had to be requested. If so, even an already promoted peer is asked.
    */
   #promote(peer: PeerId, wasAsked: boolean): void {
     if (this.#setup.push === 'root' || this.#options.maxHighBandwidthPeers === 0 || !this.#links.has(peer)) return

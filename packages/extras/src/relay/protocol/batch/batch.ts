@@ -1,6 +1,6 @@
 import { contentId, HASH_BYTES, type Hash } from '../content-id.ts'
 
-/** An ordered list of items, with a header that contains their hash. */
+/** An ordered list of items, plus a header that contains a hash of the items. */
 export interface Batch {
   /** The root hash of the items, followed by the application's header. */
   readonly header: Uint8Array

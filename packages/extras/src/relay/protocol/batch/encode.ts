@@ -13,7 +13,8 @@ export interface CompactRules {
 /**
  * Encodes a batch with short ids, trying a few nonces to avoid collisions.
  *
- * @param unpooled - Indexes of items that receivers probably lack. They are prefilled up to `maxPrefilledBytes`.
+ * @param unpooled - Indexes of items that receivers probably lack. These items are included in full, up to
+ *   `maxPrefilledBytes`.
  */
 export function compactForm(batch: Batch, unpooled: readonly number[], rules: CompactRules): CompactForm {
   const prefilled = prefill(batch, unpooled, rules.maxPrefilledBytes)
@@ -41,7 +42,7 @@ function prefill({ items }: Batch, unpooled: readonly number[], maxBytes: number
 }
 
 /**
- * How many nonces are tried to avoid short id collisions. With 6-byte ids and 10^4 items, one batch in five million
- * needs a retry.
+ * The maximum number of nonces to try when short ids collide. With 6-byte ids and 10^4 items, one batch in five million
+ * needs a second nonce.
  */
 const MAX_TRIES = 8

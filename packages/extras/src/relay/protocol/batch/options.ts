@@ -17,8 +17,8 @@ export interface BatchOptions {
   /** Maximum outstanding requests per neighbor. Default: 16 (Bitcoin Core). */
   readonly maxInFlight: number
   /**
-   * How often retained batches are re-announced, in milliseconds. Each round goes to one neighbor, in rotation.
-   * Default: 30000.
+   * How often this node re-announces its retained batches, in milliseconds. It announces them to a different neighbor
+   * each time, in rotation. Default: 30000.
    */
   readonly catchUpMs: number
   /**

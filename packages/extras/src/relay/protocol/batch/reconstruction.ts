@@ -10,7 +10,7 @@ export class Reconstruction {
   readonly missing: readonly number[]
   /** The indexes of the items that were not in the local pool, in ascending order. */
   readonly unpooled: readonly number[]
-  /** The number of ambiguous short ids, whose items have to be requested. */
+  /** The number of short ids that match more than one item. The items for these ids must be requested. */
   readonly collisions: number
   readonly #items: (Uint8Array | undefined)[]
 
@@ -45,7 +45,7 @@ export class Reconstruction {
   }
 }
 
-/** Maps short ids to their slots in the batch. */
+/** Maps each short id to the index of its item in the batch. */
 class SlotIndex {
   collisions = 0
   readonly #items: (Uint8Array | undefined)[]

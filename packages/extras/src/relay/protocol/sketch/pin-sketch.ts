@@ -16,7 +16,7 @@ export class PinSketch {
     this.#sums = new Int32Array(capacity)
   }
 
-  /** Decodes the output of {@link bytes}. Trailing bytes that do not form a whole sum are ignored. */
+  /** Decodes a sketch that was encoded with {@link bytes}. Ignores an incomplete power sum at the end. */
   static from(bytes: Uint8Array): PinSketch {
     const sketch = new PinSketch(0)
     sketch.append(bytes)
@@ -60,7 +60,7 @@ export class PinSketch {
   }
 
   /**
-   * Decodes the set's elements, or returns `undefined` if there are `capacity` or more. The result is wrong with
+   * Returns the set's elements, or `undefined` if the set has `capacity` elements or more. The result is wrong with
    * probability 2^-32.
    */
   elements(): number[] | undefined {

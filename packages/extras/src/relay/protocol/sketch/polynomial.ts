@@ -4,15 +4,15 @@ import { inverse, multiply } from './field.ts'
 export type Polynomial = readonly number[]
 
 const X: Polynomial = [0, 1]
-/** Squaring any field element this many times gives the element itself. */
+/** The size of a field element, in bits. */
 const BITS = 32
 
 /**
  * Returns the roots of a monic polynomial, or `undefined` if it is not a product of distinct factors x + r.
  *
- * Uses the trace algorithm (Berlekamp, "Factoring Polynomials Over Large Finite Fields", 1970). The trace of b·r is 0
- * for half of all r, so the GCD with the trace polynomial splits the input into two factors. For any two roots, some
- * basis element b puts them in different factors.
+ * Uses the trace algorithm (Berlekamp, "Factoring Polynomials Over Large Finite Fields", 1970). It splits the input
+ * into two factors, and then recurses. One factor gets the roots r for which the trace of b·r is 0, where b is a basis
+ * element of the field. Any two roots are separated by at least one b.
  */
 export function findRoots(polynomial: Polynomial): number[] | undefined {
   if (polynomial.length <= 2) return polynomial.slice(0, -1)
@@ -41,7 +41,7 @@ function split(polynomial: Polynomial, conjugates: readonly Polynomial[], from: 
   return []
 }
 
-/** Returns the trace of `factor` times x: the sum of its conjugates. */
+/** Returns the trace polynomial of `factor`·x, which is the sum of the conjugates of `factor`·x. */
 function trace(factor: number, conjugates: readonly Polynomial[]): Polynomial {
   let power = factor
   let total: Polynomial = []

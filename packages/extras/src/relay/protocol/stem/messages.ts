@@ -6,8 +6,7 @@ export const STEM_TAGS = {
 } as const
 
 /**
- * A message that is being forwarded along a single random path (the stem). It reveals neither its origin nor its hop
- * count.
+ * A message that is being forwarded along a single random path (the stem). The message carries no origin or hop count.
  */
 export interface Stem extends Message {
   readonly tag: typeof STEM_TAGS.stem

@@ -5,8 +5,8 @@ import { COUNT, DELAY, DURATION, integers, numbers, resolveOptions } from 'hears
  */
 export interface StemOptions {
   /**
-   * How often a node picks new stem peers and decides whether to forward or broadcast, in milliseconds. This period is
-   * called an epoch. Default: 600000, as in the Dandelion++ paper.
+   * The length of an epoch, in milliseconds. In each epoch, a node picks new stem peers. It also decides anew whether
+   * to forward or broadcast stem messages. Default: 600000, as in the Dandelion++ paper.
    */
   readonly epochMs: number
   /**
@@ -20,8 +20,8 @@ export interface StemOptions {
    */
   readonly stemPeers: number
   /**
-   * The minimum embargo, in milliseconds. After forwarding a stem message, a node waits this long for another node to
-   * broadcast it. If no broadcast arrives, the node broadcasts the message itself. Default: 10000.
+   * The minimum time that a node waits for a broadcast after forwarding a stem message, in milliseconds. If no other
+   * node broadcasts the message during this wait (the embargo), the node broadcasts it. Default: 10000.
    */
   readonly embargoMinMs: number
   /**

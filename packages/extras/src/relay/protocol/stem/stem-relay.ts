@@ -18,7 +18,7 @@ import type { Stem } from './messages.ts'
 import { type StemOptions, stemOptions } from './options.ts'
 import { StemRoutes } from './stem-routes.ts'
 
-/** The stem relay's timer kinds. They must not collide with those of the wrapped layer, which start at 0. */
+/** The stem relay's timer kinds. They are high so that they do not collide with the wrapped layer's timer kinds. */
 const TIMER = { embargo: 254, epoch: 255 } as const
 /** The maximum total size of the forwarded stem messages that have not been broadcast yet. */
 const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
@@ -36,7 +36,7 @@ export interface StemCounters {
   forwarded: number
   /** Messages that this node broadcast (fluffed), for any reason. */
   fluffed: number
-  /** Stem messages that this node broadcast itself, after waiting in vain for another node's broadcast. */
+  /** The number of stem messages that this node broadcast because no other node did so in time. */
   embargoes: number
   /** Messages that this node broadcast because their stem path looped. */
   loops: number
@@ -68,10 +68,10 @@ export class StemRelay implements Layer, Dissemination {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @param createInner - Creates the broadcast layer. It may use timer kinds below 254, and its message tags must be
-   *   routed to this layer.
-   * @param accepts - Validates a payload that arrives on a stem. The inner layer validates the payloads that it
-   *   receives itself.
+   * @param createInner - Creates the inner broadcast layer, which may use timer kinds below 254. Route the inner
+   *   layer's messages to the `StemRelay`.
+   * @param accepts - Validates a payload that arrives on a stem. It is not called for broadcast payloads, which the
+   *   inner layer validates.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(

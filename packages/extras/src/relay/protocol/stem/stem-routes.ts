@@ -2,9 +2,9 @@ import { BoundedMap, randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId, PeerSampler } from 'hearsay/core'
 
 /**
- * A node's stem routes for one epoch. All messages from one neighbor take the same route, so more messages reveal
- * nothing more to an observer. Source: Fanti et al., "Dandelion++: Lightweight Cryptocurrency Networking with Formal
- * Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1.
+ * Chooses the next hop for stem messages. During an epoch, all messages from one neighbor take the same route. An
+ * observer therefore learns nothing new from further messages. Source: Fanti et al., "Dandelion++: Lightweight
+ * Cryptocurrency Networking with Formal Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1.
  */
 export class StemRoutes {
   readonly #sampler: PeerSampler
@@ -40,8 +40,8 @@ export class StemRoutes {
   }
 
   /**
-   * Returns the next hop for stem messages from `from`, or `undefined` if there is none. For this node's own messages,
-   * pass its own peer id.
+   * Returns the next hop for stem messages received from `from`, or `undefined` if there is none. If this node created
+   * the message, pass this node's id as `from`.
    */
   next(from: PeerId): PeerId | undefined {
     const known = this.#routes.get(from)
@@ -53,7 +53,7 @@ export class StemRoutes {
     return chosen
   }
 
-  /** Removes a departed neighbor and replaces it if it was a stem peer. */
+  /** Removes a neighbor that has left. If stem messages were forwarded to that neighbor, picks a replacement. */
   forget(peer: PeerId): void {
     this.#routes.delete(peer)
     for (const [from, to] of [...this.#routes.entries()]) if (to === peer) this.#routes.delete(from)

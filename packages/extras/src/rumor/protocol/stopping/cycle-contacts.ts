@@ -7,7 +7,10 @@ export class CycleContacts {
     else if (this.#seen === 'none') this.#seen = 'redundant'
   }
 
-  /** Returns the result of the cycle and resets it. The result is `'needed'` if any contacted peer needed the rumor. */
+  /**
+   * Returns what was recorded in this cycle, and clears the record. The result is `'needed'` if any contacted peer
+   * needed the rumor.
+   */
   take(): 'none' | 'redundant' | 'needed' {
     const seen = this.#seen
     this.#seen = 'none'

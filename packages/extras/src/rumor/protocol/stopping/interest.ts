@@ -23,9 +23,9 @@ export abstract class Interest {
 
 /** Decides when a node stops spreading a rumor. */
 export interface StoppingRule {
-  /** Whether receivers must report if a rumor was new to them. */
+  /** Whether a receiver must tell the sender which rumors were new. */
   readonly needsFeedback: boolean
-  /** Whether peers must exchange their per-rumor counters even if they have no new rumors for each other. */
+  /** Whether peers must exchange rumor counters even for rumors that both already know. */
   readonly needsStates: boolean
   begin(): Interest
 }

@@ -22,7 +22,10 @@ class MedianInterest extends Interest {
   #state = 1
   #sawStateB = false
   #heardC = false
-  /** The number of this cycle's peers that have reached this node's state, minus the number that have not. */
+  /**
+   * Sums up the peers contacted in this cycle. A peer adds 1 if its counter is at least `#state`, and subtracts 1
+   * otherwise.
+   */
   #ahead = 0
   #hasBegun = false
 

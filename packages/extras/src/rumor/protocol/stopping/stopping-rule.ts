@@ -42,8 +42,8 @@ export function stoppingRule(kind: StopKind, k: number, random: () => number): S
 
 /**
  * The counter rule: a node stops spreading a rumor after k cycles. Unless `isBlind` is set, the count restarts whenever
- * the rumor is new to a recipient. Source: Demers et al., "Epidemic algorithms for replicated database maintenance",
- * PODC 1987, section 1.4. The paper's tables cannot be reproduced without the restart.
+ * the rumor is new to a recipient. This restart is needed to reproduce the published results. Source: Demers et al.,
+ * "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4.
  */
 export function counterRule(k: number, isBlind: boolean): StoppingRule {
   return { needsFeedback: !isBlind, needsStates: false, begin: () => new CounterInterest(k, isBlind) }
@@ -74,9 +74,9 @@ class CounterInterest extends Interest {
 }
 
 /**
- * The coin rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4).
- * After each cycle, a node stops spreading a rumor with probability 1/k. Unless `isBlind` is set, this applies only to
- * cycles in which every recipient already knew the rumor.
+ * The coin rule: after each cycle, a node stops spreading a rumor with probability 1/k. Unless `isBlind` is set, the
+ * coin is flipped only if every recipient in that cycle already knew the rumor. Source: Demers et al., "Epidemic
+ * algorithms for replicated database maintenance", PODC 1987, section 1.4.
  *
  * @param random - Returns a random uint32.
  */

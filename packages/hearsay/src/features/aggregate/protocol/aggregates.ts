@@ -7,14 +7,14 @@ import type { Bucket } from './messages.ts'
 export interface Estimate {
   readonly value: number
   /**
-   * The uncertainty of `value`, measured as its distance from the peers' estimates at the end of the aggregation round.
-   * It does not account for data lost in a node crash.
+   * The uncertainty of `value`: how far it differed from the peers' estimates at the end of the aggregation round. The
+   * uncertainty does not include data lost in a node crash.
    */
   readonly error: number
 }
 
 /**
- * Cluster-wide statistics of one gauge over one epoch.
+ * Cluster-wide statistics of one gauge, from one aggregation round.
  *
  * @example
  * for await (const { mean, nodes } of node.aggregate('load')) console.log(mean.value, nodes.value)

@@ -19,20 +19,23 @@ import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 const TIMER = { cycle: 0, retry: 1 } as const
 /** How many times per period an unanswered push is retransmitted. */
 const RETRIES_PER_PERIOD = 4
-/** How many times a push is sent before the sender may presume the peer dead. Not from the paper. */
+/**
+ * How many times a push is sent before the sender may give up on the peer. The number is not from the published
+ * algorithm.
+ */
 const MAX_ATTEMPTS = 8
-/** The number of peers to which a leaving node tries to hand over its mass. */
+/** How many peers a leaving node may ask to take over its partial sums and weights. */
 const HANDOVER_PEERS = 3
 /** The maximum number of responses that are cached per epoch to answer retransmitted pushes. */
 const MAX_CACHED_RESPONSES = 1024
 
 /**
- * This node's value for a quantity, or a function that returns the value once per epoch. A result of undefined or a
- * non-finite number contributes nothing, but the node still receives the aggregate.
+ * This node's value for a quantity, or a function that is called once per epoch to get the value. If the function
+ * returns undefined or a non-finite number, the node contributes no value but still receives the aggregate.
  */
 export type QuantitySource = number | (() => number | undefined)
 
-/** A share that was sent to a peer and has not been acknowledged. */
+/** A push that the peer has not yet acknowledged. */
 interface PendingPush {
   readonly to: PeerId
   readonly share: Share
@@ -72,7 +75,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   #latest: Aggregates | undefined
   #isIdle = false
   #rejected = 0
-  /** While this node is leaving: the peers that it can still ask to take over its mass. */
+  /** The peers that this node can still ask to take over its {@link Mass}. Undefined unless the node is leaving. */
   #successors: PeerId[] | undefined
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
@@ -96,21 +99,25 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Whether this node is waiting for a peer's response. After {@link leave}, `false` means that the handover is over.
+   * Whether this node is waiting for a peer's response. After {@link leave}, it turns `false` once the node has
+   * finished handing its {@link Mass} to a peer.
    */
   get isExchanging(): boolean {
     return this.#pendingPushes.size > 0
   }
 
-  /** Stops aggregating, and hands this node's mass to a peer, so that the result of the current epoch stays exact. */
+  /**
+   * Stops aggregating. Hands this node's partial sums and weights to a peer, so that the current epoch's result stays
+   * exact.
+   */
   leave(): void {
     this.#successors ??= this.#isIdle ? [] : [...this.#sampler.sample(HANDOVER_PEERS)]
     this.#handOver()
   }
 
   /**
-   * Sets this node's value for a quantity. An update takes effect in the next epoch. A new quantity joins the current
-   * epoch if less than a third of the epoch has passed.
+   * Sets this node's value for a quantity. A changed value takes effect in the next epoch. A quantity's first value
+   * takes effect at once if it is set in the first third of an epoch.
    * @throws {RangeError} If the value is not finite, the name exceeds 128 bytes, or `maxQuantities` is reached.
    */
   set(name: string, source: QuantitySource): void {
@@ -162,7 +169,7 @@ export class Aggregation implements Layer<AggregationMessage> {
     return this.#env.now() - this.#startedAt
   }
 
-  /** Whether enough of the epoch remains for a new contribution to spread evenly. */
+  /** Whether a value added now still has time to spread to all nodes before the epoch ends. */
   get #canContribute(): boolean {
     return this.#successors === undefined && this.#ageMs < this.#epochMs / 3
   }
@@ -174,8 +181,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Starts gossiping about an epoch that a peer began. The first exchange is immediate, so that the other nodes learn
-   * of the epoch in time to contribute.
+   * Joins an epoch that a peer began. Gossips at once, so that other nodes hear of the epoch in time to add their
+   * values.
    */
   #follow(): void {
     this.#run()
@@ -187,7 +194,7 @@ export class Aggregation implements Layer<AggregationMessage> {
     this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, TIMER.cycle, 0)
   }
 
-  /** Goes idle because no quantity was seen during the epoch. */
+  /** Stops gossiping. Called when an epoch ends and no node has contributed a value. */
   #goIdle(): void {
     this.#finishEpoch()
     this.#isIdle = true
@@ -241,8 +248,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Sends all of this leaving node's mass to a peer. Pending exchanges must finish first, because their responses add
-   * mass.
+   * Sends this node's whole {@link Mass} to a peer when leaving. It waits for pending exchanges first, because their
+   * responses would add to the mass.
    */
   #handOver(): void {
     const to = this.isExchanging || this.#mass.weight === 0 ? undefined : this.#successors?.pop()
@@ -269,8 +276,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Retransmits an unanswered push, or gives up and takes the pushed share back. Retries to a live peer continue unless
-   * this node is leaving. That peer may have merged the share, so taking it back could count it twice.
+   * Retransmits an unanswered push, or gives up and takes the pushed share back. It never gives up on a live peer,
+   * unless this node is leaving. A live peer may already have merged the share, which would then be counted twice.
    */
   #retryPush(id: number): void {
     const pending = this.#pendingPushes.get(id)

@@ -21,7 +21,7 @@ export function bucketIndex(value: number): number {
   return Math.sign(value) * Math.min(MAX_INDEX, Math.max(0, index))
 }
 
-/** Returns a bucket's midpoint: the value whose relative distance from both bounds is equal. */
+/** Returns the value that represents a bucket. Its relative error is the same at both of the bucket's bounds. */
 export function bucketMidpoint(index: number): number {
   if (index === 0) return 0
   const upper = exp(LN_MIN + (Math.abs(index) / PER_OCTAVE) * LN2)

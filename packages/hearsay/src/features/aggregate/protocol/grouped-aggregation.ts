@@ -26,7 +26,8 @@ interface Grouping {
   readonly sources: Map<string, QuantitySource>
   current: Group | undefined
   /**
-   * The group that this node left most recently. It is kept to finish the handover and to answer retransmitted pushes.
+   * The group that this node left most recently. The node may still need to hand over that group's partial sums, or
+   * answer retransmitted pushes.
    */
   previous: Group | undefined
 }
@@ -85,7 +86,7 @@ export class GroupedAggregation implements Layer<AggregationMessage> {
       this.#groupings.delete(by)
   }
 
-  /** Moves this node to the groups that `groupOf` returns now. */
+  /** Re-reads this node's groups from `groupOf`, and switches groups where they have changed. */
   regroup(): void {
     for (const [by, grouping] of this.#groupings) {
       const { sources, current } = grouping

@@ -3,8 +3,8 @@ import type { QuantityShare, Share, Token } from './messages.ts'
 import { Quantity } from './quantity.ts'
 
 /**
- * The number of tokens. Each token gives one estimate of the cluster size, and the result is their median. Must be odd.
- * Not from the paper.
+ * How many independent estimates of the cluster size are made, one per {@link Token}. Their median is used, so the
+ * number must be odd. This is an addition to the published algorithm.
  */
 export const TOKENS = 9
 /**
@@ -13,8 +13,8 @@ export const TOKENS = 9
 const NO_RANK = 0x100000000
 
 /**
- * This node's part of the sums and weights that are being aggregated in an epoch. Nodes exchange mass, but the
- * cluster's total stays constant.
+ * This node's part of the sums and weights that are being aggregated in an epoch. Nodes pass parts to each other, but
+ * the total across the cluster stays constant.
  */
 export class Mass {
   #weight = 0
@@ -26,7 +26,7 @@ export class Mass {
     this.#maxQuantities = maxQuantities
   }
 
-  /** This node's part of the total weight. Each contributing node adds 1. */
+  /** This node's part of the cluster's total weight. The total equals the number of contributing nodes. */
   get weight(): number {
     return this.#weight
   }
@@ -67,7 +67,7 @@ export class Mass {
     for (const share of quantities) this.#quantity(share.name)?.merge(share)
   }
 
-  /** Returns the cluster-wide estimates implied by the local mass. */
+  /** Estimates the cluster-wide aggregates from this node's sums and weights. */
   result(epoch: number): Aggregates {
     const nodes = this.#count(this.#weight)
     const quantities = new Map<string, Aggregate>()
@@ -78,7 +78,7 @@ export class Mass {
     return { epoch, nodes, quantities }
   }
 
-  /** Converts a weight to a node count, using the median of the tokens' estimates. */
+  /** Converts a weight to a node count. Each token gives one estimate, and the median is returned. */
   #count(weight: number): Estimate {
     const counts = this.#tokens.map((token) => weight / token.weight).sort((a, b) => a - b)
     const [lower, middle, upper] = [1, 2, 3].map((quarter) => counts[(quarter * (TOKENS - 1)) / 4] as number)
@@ -86,8 +86,8 @@ export class Mass {
   }
 
   /**
-   * Returns the named quantity, creating it if necessary. Above `maxQuantities`, the name that sorts last is dropped,
-   * so that all nodes keep the same names.
+   * Returns the named quantity, creating it if necessary. If that exceeds `maxQuantities`, the quantity whose name
+   * sorts last is dropped. All nodes therefore keep the same quantities.
    */
   #quantity(name: string): Quantity | undefined {
     if (!this.#quantities.has(name)) this.#quantities.set(name, new Quantity(name))

@@ -8,8 +8,8 @@ export const AGGREGATION_TAGS = {
 } as const
 
 /**
- * A token for counting nodes. Gossip spreads the token's weight of 1 evenly, so each of n nodes ends up with 1/n. When
- * two tokens meet, only the token with the lower rank survives.
+ * A token for counting nodes. It starts with weight 1, which gossip spreads evenly, so each of n nodes ends up with
+ * 1/n. Every node creates tokens, but a merge keeps only the token with the lower rank.
  */
 export interface Token {
   /** A random uint32 chosen by the node that created the token. */
@@ -24,7 +24,7 @@ export interface Bucket {
   readonly weight: number
 }
 
-/** A part of the total mass of one quantity. */
+/** A part of one quantity's sum and histogram, as sent between nodes. */
 export interface QuantityShare {
   readonly name: string
   readonly sum: number
@@ -34,9 +34,11 @@ export interface QuantityShare {
   readonly buckets: readonly Bucket[]
 }
 
-/** The part of a node's mass that a message transfers to a peer. */
+/** The partial sums and weights that a message transfers to a peer. */
 export interface Share {
-  /** The weight that this share carries. Each contributing node adds 1 to the cluster's total weight. */
+  /**
+   * The part of the cluster's total weight that this share carries. The total equals the number of contributing nodes.
+   */
   readonly weight: number
   readonly tokens: readonly Token[]
   readonly quantities: readonly QuantityShare[]
@@ -66,20 +68,26 @@ interface Transfer extends Message {
 export interface Push extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.push
   readonly share: Share
-  /** Whether the receiver must return half of its own mass. The sender retransmits until it gets that response. */
+  /**
+   * Whether the receiver must respond with half of its own sums and weights. The sender retransmits until it gets that
+   * response.
+   */
   readonly wantsResponse: boolean
 }
 
 /**
- * The response to a push. It has no share if the responder refuses the push. The responder refuses pushes from earlier
- * epochs, and all pushes while it is leaving.
+ * The response to a push. `share` is undefined if the push was refused. A node refuses a push if the node is leaving,
+ * or if the push is from an earlier epoch.
  */
 export interface PushResponse extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.response
   readonly share: Share | undefined
 }
 
-/** A message that transfers all of a leaving node's mass. The receiver acknowledges the message with an empty share. */
+/**
+ * A message that transfers all of a leaving node's sums and weights. The receiver acknowledges it by responding with an
+ * empty share.
+ */
 export interface MassHandover extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.handover
   readonly share: Share

@@ -5,16 +5,19 @@ export interface AggregationOptions {
   /** The interval between the exchanges that a node starts, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * Exchanges per epoch. Each one at least halves the error. Default: 30, as in the experiments of Jelasity, Montresor
-   * and Babaoglu.
+   * The number of exchanges that a node starts per epoch. Each exchange at least halves the error of the results.
+   * Default: 30, as in the experiments of Jelasity, Montresor and Babaoglu.
    */
   readonly cycles: number
-  /** Maximum number of quantities in an epoch, which bounds memory use. The names that sort first are kept. Default: 64. */
+  /**
+   * The maximum number of quantities in an epoch, which bounds memory use. If there are more, those whose names sort
+   * last are dropped. Default: 64.
+   */
   readonly maxQuantities: number
   /**
-   * How nodes exchange mass. With `push-pull` (the default), two nodes swap half of their mass, and lost messages are
-   * retransmitted. With `push-sum`, a node sends half of its mass and gets no acknowledgment. `push-sum` needs half the
-   * messages but nearly twice the cycles, and the mass in a lost message is lost.
+   * How nodes exchange their partial sums. With `push-pull` (the default), two nodes swap half of their sums, and lost
+   * messages are retransmitted. With `push-sum`, a node sends half of its sums and gets no acknowledgment, so a lost
+   * message loses that half. `push-sum` needs half the messages but nearly twice the cycles.
    */
   readonly method: 'push-pull' | 'push-sum'
 }

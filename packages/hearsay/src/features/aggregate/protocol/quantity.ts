@@ -27,7 +27,7 @@ export class Quantity {
     })
   }
 
-  /** Removes and returns half of the mass. The extremes are copied rather than split. */
+  /** Removes and returns half of the sum and weights. `min` and `max` are copied unchanged. */
   split(): QuantityShare {
     this.#weight /= 2
     this.#sum /= 2

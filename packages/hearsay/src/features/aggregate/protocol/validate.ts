@@ -3,7 +3,7 @@ import { MAX_INDEX } from './buckets.ts'
 import { TOKENS } from './mass.ts'
 import type { AggregationMessage, Bucket, QuantityShare, Share } from './messages.ts'
 
-/** Epoch numbers from here up are rejected, so that the next epoch number is always a safe integer. */
+/** The exclusive upper limit for received epoch numbers. It ensures that `epoch + 1` is always a safe integer. */
 const MAX_EPOCH = 0x10000000000000
 /** The largest weight that a message may carry. A real weight never exceeds the cluster size. */
 const MAX_WEIGHT = 0x100000000

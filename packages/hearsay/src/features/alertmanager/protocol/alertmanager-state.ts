@@ -18,8 +18,8 @@ const MAX_GOSSIPED_BYTES = 700
  */
 const MAX_BYTES = 15 * 1024 * 1024
 /**
- * How far an update's timestamp may be ahead of this node's wall clock. The latest timestamp wins, so an update from
- * the far future could never be replaced.
+ * How far an update's timestamp may be ahead of this node's wall clock. Without this limit, an update dated far in the
+ * future would override all later updates.
  */
 const MAX_AHEAD_MS = 3_600_000
 /** How often expired entries are removed, in milliseconds. This is Alertmanager's maintenance interval. */
@@ -94,8 +94,8 @@ export class AlertmanagerState implements Layer {
   }
 
   /**
-   * Merges a received part, and gossips the changes if they are small enough. Larger changes need no forwarding,
-   * because their author sends them to every member.
+   * Merges state received from a peer, and gossips the resulting changes if they are small. Large changes are not
+   * forwarded, because their author sends them to every member.
    */
   #onPart(from: PeerId, part: StatePart): void {
     const update = this.#merge(part, from)

@@ -1,6 +1,9 @@
 import { isAfter, type StateEntry, toMs } from './state-entry.ts'
 
-/** The entries of one state key, merged as in Alertmanager: the last writer wins and expired entries are ignored. */
+/**
+ * Holds either the silences or the notification log entries. As in Alertmanager, the last writer wins and expired
+ * entries are ignored.
+ */
 export class EntryTable {
   readonly #entries = new Map<string, StateEntry>()
   /** The encoded size of all entries. */

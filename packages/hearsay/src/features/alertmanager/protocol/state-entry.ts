@@ -7,7 +7,10 @@ export interface Timestamp {
 
 /** A silence or a notification log entry. */
 export interface StateEntry {
-  /** Identifies the entry within its state key. If two entries have the same id, the latest wins. */
+  /**
+   * The entry's id, unique among the silences or among the notifications. A newer entry replaces an older one with the
+   * same id.
+   */
   readonly id: string
   readonly updatedAt: Timestamp
   /** When the entry may be discarded. */
@@ -16,7 +19,10 @@ export interface StateEntry {
   readonly wire: Uint8Array
 }
 
-/** The state under one key: parsed entries, or raw bytes if the key is unknown. */
+/**
+ * One section of Alertmanager's state, such as the silences. It holds parsed entries, or raw bytes if its key is
+ * unknown.
+ */
 export type StatePart =
   | { readonly key: string; readonly entries: readonly StateEntry[] }
   | { readonly key: string; readonly data: Uint8Array }

@@ -31,8 +31,8 @@ const PROBE_INTERVAL_MS = 2000
 /** An upper bound on the time that a node takes to leave after its final batch. */
 const MAX_LEAVE_MS = 30_000
 /**
- * How long a new node waits for a member that has disappeared, in milliseconds. After `gap`, the node assumes that it
- * has missed invalidations. After `max`, the node stops waiting.
+ * Two time limits for a new node that waits for a lost member, in milliseconds. After `gap` ms, the node assumes that
+ * it has missed invalidations. After `max` ms, it stops waiting.
  */
 const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
@@ -40,8 +40,8 @@ const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 interface FailedMember extends ViewMember {
   readonly since: number
   /**
-   * The deadline for a probe to show that the member crashed. If the member stops later, this node keeps waiting. The
-   * member may have run behind a partition meanwhile, and admitted nodes that this node does not know.
+   * If a probe shows before this time that the member has stopped, this node stops waiting for the member. A later
+   * probe is not enough: by then, the member may have admitted unknown nodes behind a partition.
    */
   readonly silentAt: number
   probedAt: number
@@ -101,7 +101,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return this.#pendingSince() !== undefined
   }
 
-  /** The caches with invalidations that a member has not acknowledged. */
+  /** The names of the caches that have queued or unacknowledged invalidations. */
   get unconfirmed(): Set<string> {
     const batches = [...this.multicast.pending].map(({ batch }) => batch)
     return new Set([...batches, this.#queue].flatMap((batch) => batch?.items.map(({ cache }) => cache) ?? []))
@@ -273,8 +273,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops waiting for the failed members that `matches` selects. Invalidations to or from those members may have been
-   * lost, so this method also declares a gap.
+   * Stops waiting for the failed members that `matches` selects. If there are any, makes all members clear their
+   * caches, because invalidations may have been lost.
    */
   #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
@@ -282,7 +282,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     if (this.#failed.size < before) this.watermark.declareGap()
   }
 
-  /** Puts members back in the view if they announced a leave but are still in the cluster after `MAX_LEAVE_MS`. */
+  /** Treats a leaving member as a normal member again if it is still in the cluster after `MAX_LEAVE_MS`. */
   #checkLeaving(): void {
     for (const [member, since] of this.#leaving) {
       if (this.#env.now() - since < MAX_LEAVE_MS) return
@@ -295,8 +295,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Declares a gap if this new node has waited too long for a member that disappeared. Members that this node discovers
-   * later will then clear their caches.
+   * Starts a new epoch if this new node has waited too long for a lost member. The new epoch makes members clear their
+   * caches, even if this node only discovers them later.
    */
   #checkLost(): void {
     const { watermark } = this

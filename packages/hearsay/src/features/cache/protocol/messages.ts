@@ -26,12 +26,12 @@ export interface Batch {
   readonly publisher: number
   readonly sequence: number
   readonly items: readonly Invalidation[]
-  /**
-   * The epoch of a leaving publisher. Set only in its final batch, which it sends once all its invalidations are
-   * acknowledged.
-   */
+  /** The publisher's epoch. Set only in the final batch that the publisher sends before it leaves. */
   readonly finalEpoch?: number | undefined
-  /** In a final batch, the digest of the publisher's member list. Omitted if that list may lack a running member. */
+  /**
+   * The digest of the publisher's member list. Set only in a final batch, and only if the publisher is sure that the
+   * list is complete.
+   */
   readonly finalView?: number | undefined
   /** The instance id of a member that is known to have stopped, because its address refused a connection. */
   readonly stopped?: number | undefined
@@ -67,7 +67,8 @@ export interface Ack {
 /** Describes whether a node can be sure that it knows all running members. */
 export interface Knowledge {
   /**
-   * Whether all members have known the node at some time. From that time on, the node learns of every member failure.
+   * Whether every member has learned of this node. Once true, it stays true, and the node hears of every member
+   * failure.
    */
   readonly isEstablished: boolean
   /** Whether the node may be unaware of some members, because a member disappeared while the node was new. */
@@ -80,9 +81,8 @@ export interface Report {
   readonly id: number
   readonly epoch: number
   /**
-   * States that all members known to the sender have applied the sender's invalidations up to the time `at`. `at` uses
-   * the coordinator's clock. `coordinator` is the coordinator's instance id, and `view` is the digest of the sender's
-   * member list.
+   * The sender's progress: every member that it knows has applied its invalidations up to the time `at`. That time is
+   * on the coordinator's clock. `coordinator` is an instance id, and `view` is the digest of the sender's member list.
    */
   readonly settled?:
     | ({ readonly coordinator: number; readonly view: number; readonly at: number } & Knowledge)
@@ -110,7 +110,7 @@ export type InvalidationMessage = Push | Ack | Report | Reply
 /** The events of the invalidation layer. */
 export type InvalidationEvent =
   | { readonly type: 'invalidated'; readonly items: readonly Invalidation[] }
-  /** This node may have missed invalidations. `isFirst` means that the only reason is that the node has just joined. */
+  /** This node may have missed invalidations. `isFirst` is true if the only cause is that the node has just joined. */
   | { readonly type: 'gap'; readonly isFirst: boolean }
   /** This node has stopped waiting for a failed member. */
   | { readonly type: 'expired'; readonly name: string }

@@ -4,8 +4,8 @@ import { type Ack, type Batch, INVALIDATION_TAGS, type Push } from './messages.t
 
 const FANOUT = 24
 /**
- * The components of the ack timeout, in milliseconds. `level` is added per level of the relay tree. `remote` is added
- * for another region, and `connection` for a batch too large for a datagram. `max` caps the total.
+ * The parts of the ack timeout, in milliseconds. Each level of the relay tree adds `level`. A destination in another
+ * region adds `remote`. A batch too large for a datagram adds `connection`. `max` caps the total.
  */
 const WAIT_MS = { level: 100, remote: 500, connection: 1000, max: 2000 }
 /** The number of delivery attempts that a relay makes. The publisher itself retries without a limit. */
@@ -22,7 +22,10 @@ interface Delivery {
   readonly isRemote: boolean
   /** For a batch that this node published: the time of its first invalidation. */
   readonly since: number
-  /** For a relayed batch: the member to acknowledge, its delivery id, and the members reached so far. */
+  /**
+   * Set if this node relays the batch. `peer` sent the batch and expects an ack for `id`. `reached` lists the members
+   * that have received the batch so far.
+   */
   readonly parent?: { readonly peer: PeerId; readonly id: number; reached: PeerId[] }
   attempts: number
   timer: TimerId

@@ -8,9 +8,10 @@ import type { View, ViewMember } from './view.ts'
 const DETOUR_AFTER_MS = 400
 
 /**
- * Computes the watermark: the time up to which this node has received every invalidation. Each member reports up to
- * what time its own invalidations have been delivered. The coordinator (the member with the lowest instance id) replies
- * with the earliest reported time. See the README for why that is safe.
+ * Computes the watermark: the time up to which this node has received every invalidation. Each member sends the
+ * coordinator a time up to which that member's invalidations have been delivered. The coordinator replies with the
+ * earliest of these times. The member with the lowest instance id is the coordinator. See the README for why this is
+ * safe.
  */
 export class Watermark {
   readonly #env: InvalidationEnv
@@ -32,7 +33,7 @@ export class Watermark {
   time: number = Number.NEGATIVE_INFINITY
   /** A random number that changes whenever invalidations may have been missed. It starts at 0. */
   epoch = 0
-  /** Whether all members have known this node at some time. */
+  /** Whether every member has learned of this node. Once true, it stays true. */
   isEstablished = false
   /**
    * The members that disappeared while this node was new, by instance id. They may have known members that this node
@@ -152,8 +153,8 @@ export class Watermark {
   }
 
   /**
-   * Returns the watermark for a member that was added in view revision `revision`. Returns undefined if any member's
-   * latest report is missing or predates that revision.
+   * Computes a member's watermark from the latest reports of all members. `revision` is the view revision that added
+   * the member. Returns undefined if a report is missing or older than that revision.
    */
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()

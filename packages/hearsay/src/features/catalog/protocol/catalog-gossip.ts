@@ -27,12 +27,13 @@ const ANTI_ENTROPY_MS = 1000
 /** How long to wait for a pull response before requesting the same owner's state again. */
 const PULL_TIMEOUT_MS = 250
 /**
- * How long a new node tries to get every member's state. After that, a copy of one ready member's catalog is enough.
+ * How long a new node tries to get every member's state. After this time, it settles for a copy of the catalog from any
+ * member that has finished its own first sync.
  */
 const FULL_SYNC_MS = 2000
 /**
- * The size limit of a replica, in bytes. It must be well above `MAX_STATE_BYTES`, because a replica holds both old and
- * new entries during a transfer. An owner may also exceed `MAX_STATE_BYTES` by 50%.
+ * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` for two reasons. A replica holds both old
+ * and new entries during a transfer, and an owner may exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
 /** An upper bound for the size of an entry without its value, in bytes. */
@@ -56,7 +57,7 @@ interface Replica {
   member: { readonly name: string; readonly peer: PeerId } | undefined
   readonly createdAt: number
   pulledAt: number
-  /** Marks the changes to forward once the replica is complete: all changes after this version. */
+  /** Once the replica is complete, the changes after this version are forwarded to other members. */
   pushFrom: number | undefined
   /** In strict mode, the most recently applied signed deltas. Only signed deltas can be forwarded to other members. */
   retained?: readonly Delta[]
@@ -78,9 +79,12 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   readonly #byName = new Map<string, Replica>()
   /** The replicas of live members that are waiting for a transfer to start or finish. */
   readonly #incomplete = new Set<Replica>()
-  /** The states with changes to push. Each value is the last version before those changes. */
+  /** Maps each state that has unpushed changes to its version before those changes. */
   readonly #unpushed = new Map<OwnerState, number>()
-  /** Rejects large version jumps. Otherwise a forged version could be too high for the owner to refute. */
+  /**
+   * Rejects large version jumps. This node overrides a forged version with a higher one, so a forgery must not reach
+   * the maximum version.
+   */
   readonly #versions = new StepLimit()
   /** The signature verification results that {@link prepare} has computed, by delta. */
   #prepared: WeakMap<Delta, Verification> | undefined
@@ -99,8 +103,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Whether the first sync is complete. This node then has every live member's state, or a copy of one ready member's
-   * catalog.
+   * Whether the first sync is complete. It is complete once this node has every live member's state, or has copied the
+   * catalog of a synced member.
    */
   get isReady(): boolean {
     return this.#isReady
@@ -217,8 +221,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Returns the deltas that a replica at `cursor` lacks. In strict mode, if this node has no signed copy of those
-   * deltas, it returns only a version announcement.
+   * Returns the deltas that a replica at `cursor` lacks. Strict mode can forward only signed deltas. If this node lacks
+   * them, the result only announces the latest version.
    */
   #deltasFor(state: OwnerState, cursor: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): readonly Delta[] {
     const signatures = this.#signatures
@@ -230,7 +234,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return deltas[0] !== undefined && deltas[0].since <= cursor.version ? deltas : [announcement(state)]
   }
 
-  /** Pushes changes to peers. A change that does not fit in a datagram is only announced. */
+  /** Pushes changes to peers. If a change does not fit in a datagram, only its version is sent. */
   #push(): void {
     this.#pushedAt = this.#env.now()
     const budget = this.#env.packetBudget - MESSAGE_OVERHEAD_BYTES
@@ -279,8 +283,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Raises this node's version if a peer reports a higher, false one. Otherwise that peer would ignore this node's
-   * changes.
+   * If a peer holds a forged, higher version of this node's state, raises this node's version above it. Otherwise the
+   * peer would ignore this node's changes.
    */
   #refute({ owner, latest }: Cursor): void {
     if (this.#signatures !== undefined) return // no replica has accepted it
@@ -381,7 +385,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     this.#catchUp(attempt)
   }
 
-  /** Requests the incomplete states, either from one of their owners or from a random member. */
+  /** Requests all incomplete states from one member: either the owner of one of the states, or a random member. */
   #catchUp(attempt: number): void {
     const replicas = this.#notBeingPulled([...this.#incomplete])
     if (replicas.length === 0) return
@@ -400,8 +404,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Requests updates for `replicas` from the member `from`. In strict mode, only a request to the owner sets
-   * `pulledAt`, so that other requests cannot delay it.
+   * Requests updates for `replicas` from the member `from`. Setting `pulledAt` briefly blocks further requests. Strict
+   * mode sets it only when asking the owner, so that asking other members never blocks a request to the owner.
    */
   #pull(from: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     for (const replica of replicas)

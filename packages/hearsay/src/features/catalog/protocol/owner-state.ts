@@ -40,7 +40,7 @@ export class OwnerState implements Cursor {
     this.#discardTombstones()
   }
 
-  /** Raises this state's version above a forged `version`. Every replica then replaces its copy of the entries. */
+  /** Raises this state's version above a forged `version`, and forces all replicas to fetch the entries again. */
   refute(version: number): void {
     this.version = this.latest = this.floor = version + 1
   }

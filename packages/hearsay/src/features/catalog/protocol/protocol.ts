@@ -25,7 +25,7 @@ export interface Cursor {
   /** The instance id of the member that writes the state. */
   readonly owner: number
   readonly version: number
-  /** The node has applied all deletions up to this version, and may have discarded their tombstones. */
+  /** The version up to which all deletions have been applied. Their tombstones may have been discarded. */
   readonly floor: number
   /** The version at which a multi-chunk transfer ends. For a single chunk, it equals `version`. */
   readonly latest: number
@@ -49,8 +49,8 @@ export type CatalogMessage =
   | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
   | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
   /**
-   * A request for updates. `isFirstSync` means that the sender's first sync is overdue. `cursors` then lists every
-   * state that the sender lacks.
+   * A request for updates. `isFirstSync` is true if the sender's first sync has taken too long. In that case, `cursors`
+   * lists every state that the sender lacks.
    */
   | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
   | {
@@ -58,7 +58,7 @@ export type CatalogMessage =
       readonly deltas: readonly Delta[]
       /** The owners whose entries did not fit in this response. */
       readonly remaining: readonly number[]
-      /** Whether a ready member is answering a pull that had `isFirstSync` set. */
+      /** True if the request had `isFirstSync` set and the responder has finished its own first sync. */
       readonly isFirstSync: boolean
     }
 

@@ -4,9 +4,9 @@ import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * Brings a replica up to date by fetching the state of one synced peer. If no peer is synced, the replica fetches from
- * all peers instead. It never uses this fallback after seeing a synced peer: if that peer crashed, the value would
- * wrongly look empty.
+ * Brings a replica up to date by fetching the state of one synced peer. If it has never seen a synced peer, it fetches
+ * from all peers instead. If it has seen one, it waits for a synced peer: unsynced peers could make the value wrongly
+ * look empty.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -41,9 +41,9 @@ export class CatchUp {
   }
 
   /**
-   * Sends the next requests, and returns whether the replica has caught up. This includes fetching the peers' drafts
-   * (updates that wait for a writer id). Publishing the local draft must not wait for that, or two replicas could wait
-   * for each other.
+   * Sends the next requests, and returns whether the replica has caught up. Catching up includes fetching the peers'
+   * drafts (updates that have no writer id yet). A replica must therefore be able to publish its own draft before it
+   * has caught up. Otherwise two replicas could wait for each other's drafts.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean): boolean {

@@ -15,7 +15,10 @@ export const MAX_CHANGE_BYTES = 49_152
 /** The first byte of a delta broadcast, which identifies its format. */
 const BROADCAST_TYPE = 2
 
-/** Packs deltas into broadcasts in order. A delta too large for one broadcast is skipped and left to anti-entropy. */
+/**
+ * Packs deltas into broadcasts, keeping their order. Skips any delta that is too large for one broadcast; anti-entropy
+ * delivers it later.
+ */
 export function encodeChanges(changes: readonly Change[]): Uint8Array[] {
   const batches: Change[][] = []
   let remaining = 0

@@ -25,9 +25,9 @@ type StackEvent =
   | UndeliverableEvent
 
 /**
- * The protocol layer that replicates named CRDTs. Deltas are broadcast, and missed ones are repaired by anti-entropy:
- * peers compare hashes and, if those differ, exchange summaries and deltas in both directions. The interval backs off
- * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
+ * The protocol layer that replicates named CRDTs. It broadcasts deltas, and repairs missed deltas by anti-entropy: two
+ * peers compare hashes, and exchange summaries and deltas if the hashes differ. Comparisons become less frequent while
+ * a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   readonly eventTypes: readonly string[] = [

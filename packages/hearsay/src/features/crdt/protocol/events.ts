@@ -11,7 +11,7 @@ export interface ValueProblem {
 /** The reason that a handover ended without a confirmation. */
 export interface HandoverFailure {
   readonly reason: 'no-peer' | 'timeout'
-  /** The result of the type's `unconfirmed` hook, if any. */
+  /** What has not been handed over, as described by the CRDT type's `unconfirmed` hook. */
   readonly detail: string | undefined
   /** True if the closing replica is stored on disk, but has handed its state only to in-memory peers. */
   readonly isInMemoryOnly?: boolean

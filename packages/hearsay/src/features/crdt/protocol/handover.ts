@@ -25,8 +25,9 @@ type State =
   | 'releasing'
 
 /**
- * Hands the state of a closing replica to a peer that is not closing. Only confirmations requested after the closing
- * began count, so two closing replicas cannot rely on each other. A durable replica prefers a durable peer.
+ * Hands the state of a closing replica to a peer that is not closing. The peer must confirm the state after the closing
+ * has begun. With older confirmations, two replicas could close together, each relying on the other. A durable replica
+ * prefers a durable peer.
  */
 export class Handover {
   readonly #value: ValueSync
@@ -48,7 +49,8 @@ export class Handover {
   }
 
   /**
-   * The failure to report if the handover ends now. Undefined if the handover is waiting only to transfer writer ids.
+   * The failure to report if the handover ends now. Undefined if the state is safe, even if the writer ids have not
+   * been transferred yet.
    */
   get failure(): HandoverFailure | undefined {
     const detail = this.#unconfirmed()
@@ -100,7 +102,9 @@ export class Handover {
     }
   }
 
-  /** Why this replica's contents can still change, as a handover state. Undefined once the contents are final. */
+  /**
+   * Returns `'settling'` or `'publishing'` while this replica's contents can still change, and undefined afterwards.
+   */
   get #localState(): State | undefined {
     if (this.#unconfirmed() !== undefined) return 'settling'
     return this.#value.replica.writerIds.hasDraft ? 'publishing' : undefined

@@ -36,7 +36,7 @@ export interface ValueDigest extends Message, ValueHeader {
   readonly hash: number
   /** A sequence number to echo in a {@link ValueStatus}, or 0 if the sender needs none. */
   readonly request: number
-  /** If true, a receiver whose state differs only reports the difference, and does not start a sync. */
+  /** If true, the receiver only reports whether the states differ, and does not start a sync. */
   readonly isQuery: boolean
   /** Whether this digest answers a message from the receiver. A reply does not trigger another round of syncing. */
   readonly isReply: boolean
@@ -47,11 +47,11 @@ export interface ValueStatus extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /**
-   * Whether the sender has merged the receiver's whole state, as of `request`. A durable sender must also have saved
-   * the result to disk.
+   * Whether the responder has merged all the state that the requester had when it sent `request`. A durable responder
+   * must also have saved the result to disk.
    */
   readonly hasMerged: boolean
-  /** Whether the sender's state contained nothing that the receiver lacked. */
+  /** Whether the requester already had all of the responder's state. */
   readonly isEqual: boolean
 }
 

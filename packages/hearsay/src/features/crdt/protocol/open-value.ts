@@ -23,8 +23,8 @@ import { WriterIdSearch } from './writer-id-search.ts'
 const MAX_ROUND_TRIPS = 4
 
 /**
- * A replica that is still closing although this node has reopened the value. It hands its state directly to the new
- * replica, without messages.
+ * An old replica that is still closing after this node has reopened its value. The old replica hands its state directly
+ * to the new one, without messages.
  */
 class Predecessor {
   readonly replica: UntypedReplica
@@ -59,11 +59,14 @@ export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 
 /** How often an unfinished catch-up, handover or verification checks for overdue responses. */
 const STEP_INTERVAL_MS = 250
-/** The number of members that partition healing asks about a value, besides the members known to have it open. */
+/**
+ * How many additional members are asked about a value after a partition. The members known to have the value open are
+ * asked anyway.
+ */
 const VERIFICATION_SAMPLE = 32
 /**
- * How long a closing escrow counter waits to learn of new members that could take over its state: ten gossip rounds. It
- * also applies to other types with their own handover protocol.
+ * How long a closing replica waits for a new member that could take over its state (ten gossip rounds). Applies only to
+ * types with their own handover protocol, such as escrow counters.
  */
 const NEW_MEMBER_TIMEOUT_MS = 2000
 
@@ -107,7 +110,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   /** The search for a writer id. Defined while the replica has updates that wait for one. */
   #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
-  /** Whether the result of syncing with peers still has to be reported. */
+  /** Whether this replica has yet to emit the outcome of its sync: `value-ready` or `value-unavailable`. */
   #isAwaited = false
   #handover: Handover | undefined
   #waitsForSuccessor = false

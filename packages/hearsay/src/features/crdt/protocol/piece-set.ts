@@ -4,8 +4,8 @@ import { MAX_STATE_BYTES, tooLarge } from './types/size-limits.ts'
 import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type UnsignedPiece } from './pieces.ts'
 
 /**
- * How often a piece may fail the `#includes` check before the check skips that piece. This limits the decoding work
- * that a forged piece can cause.
+ * After a piece has failed the `#includes` check this many times, it is no longer checked. This limits the decoding
+ * work that a forged piece can cause.
  */
 const MAX_MISMATCHES = 8
 /**
@@ -22,10 +22,7 @@ export class PieceSet<S extends CrdtState<S>> {
   readonly scope: PieceScope
   readonly #type: Crdt<S, unknown>
   readonly #byAuthor = new Map<string, readonly Piece[]>()
-  /**
-   * The highest update number that each id's owner has signed, by replica id or writer id. See {@link
-   * CrdtState.positions}.
-   */
+  /** Maps each replica id or writer id to the highest update number that its owner has signed. */
   readonly #positions = new Map<string, number>()
   readonly #mismatches = new WeakMap<Piece, number>()
   #bytes = 0
@@ -115,8 +112,8 @@ export class PieceSet<S extends CrdtState<S>> {
   }
 
   /**
-   * Returns whether `outer` can replace `inner`. Besides the content, `outer` must cover the update numbers of `inner`,
-   * because other pieces may refer to them.
+   * Returns whether `outer` can replace `inner`. `outer` must contain the content of `inner`. It must also contain the
+   * update numbers of `inner`, because other pieces may refer to those numbers.
    */
   #includes(outer: Piece, inner: Piece, decoded: Map<Piece, S>): boolean {
     if (outer.first > inner.first || outer.last < inner.last) return false
@@ -133,8 +130,8 @@ export class PieceSet<S extends CrdtState<S>> {
 }
 
 /**
- * Returns how many bytes `pieces` count toward a value's size limit. Small pieces are rounded up, to limit their
- * number.
+ * Returns the size of `pieces` for the purpose of a value's size limit. Each piece counts as at least a minimum size,
+ * so the limit also caps the number of pieces.
  */
 export function sizeOf(pieces: readonly Piece[]): number {
   const minBytes = MAX_STATE_BYTES / MAX_PIECES

@@ -8,11 +8,11 @@ export const MAX_PIECES = 32_768
 /** A signed delta from one member, or a signed merge of several of that member's deltas. */
 export interface Piece {
   /**
-   * The name of the member that made the updates. Empty for state written before strict mode was enabled, which any
-   * member may sign.
+   * The name of the member that made the updates. Empty for state written before strict mode was enabled. Any member
+   * may sign that state.
    */
   readonly author: string
-  /** The start of the range `first` to `last`. This piece claims to replace its author's other pieces in that range. */
+  /** An author numbers its pieces. This piece claims to replace the author's pieces from number `first` to `last`. */
   readonly first: number
   readonly last: number
   readonly delta: Uint8Array

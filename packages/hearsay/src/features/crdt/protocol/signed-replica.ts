@@ -113,8 +113,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Merges this node's signed deltas (pieces) into fewer pieces. Merging pieces of similar size keeps the cost of
-   * re-signing logarithmic.
+   * Merges this node's signed deltas (pieces) into fewer pieces. It merges pieces of similar size, so each update is
+   * signed again only a logarithmic number of times.
    */
   #compact(): void {
     const { node: author, pieces } = this.#signing

@@ -7,8 +7,8 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 /** The number of peers that are remembered for an idle value. */
 const MAX_PEERS = 32
 /**
- * The maximum number of peers between calls to `trim`. It is high, because a search that evicts its own results would
- * never finish.
+ * The maximum number of peers tracked between calls to `trim`. If it were low, a search for replicas could evict the
+ * peers that it had found, and never finish.
  */
 const MAX_ACTIVE_PEERS = 1024
 
@@ -24,19 +24,17 @@ export class ValuePeer {
   canTakeOver = false
   isDurable = false
   hasDraft = false
-  /** Whether the peer was holding back updates when this replica last fetched its state. */
+  /** Whether the peer had unpublished updates when this replica last fetched the peer's state. */
   isDraftMissing = false
-  /** Whether this replica was holding back updates when the peer last fetched its state. */
+  /** Whether this replica had unpublished updates when the peer last fetched this replica's state. */
   awaitsDraft = false
   /** The sequence number of the latest request that the peer has responded to. */
   responded = 0
-  /** The local sequence number of the last complete sync from this peer. */
+  /** The sequence number of the last request that brought this replica fully up to date with the peer. */
   pulled = 0
-  /** The sequence number of the latest summary that the peer has responded to. */
+  /** The sequence number of the latest state summary that the peer has answered with a delta. */
   fetched = 0
-  /**
-   * The latest local sequence number that the peer has confirmed. The peer has this replica's state up to that point.
-   */
+  /** The peer has confirmed that it has this replica's state as of this local sequence number. */
   confirmed = 0
   /** The number of exchanges started with the peer since the last successful exchange. */
   tries = 0
@@ -44,7 +42,7 @@ export class ValuePeer {
   retryAt = 0
   /** The deadline for a delta that was requested from the peer. Until then, the delta is not requested again. */
   expectsDeltaUntil = 0
-  /** A digest from the peer that this replica will answer after the peer's delta has arrived. */
+  /** A digest from the peer. This replica postpones its answer until a pending delta from the peer arrives. */
   deferredDigest: ValueDigest | undefined
   problem: ValueProblem | undefined
 

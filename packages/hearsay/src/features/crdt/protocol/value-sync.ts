@@ -61,17 +61,21 @@ export class ValueSync {
   isClosing = false
   /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
   needsConfirmations = false
-  /** The highest sequence number confirmed by a peer that can take over this replica's state. */
+  /**
+   * The highest sequence number that a possible successor has confirmed. A successor is a peer that can take over this
+   * replica's state.
+   */
   handedOver = 0
   /** Like `handedOver`, but counts only durable peers. */
   handedOverToDisk = 0
-  /** The local sequence number of the last complete sync from a peer that was itself synced. */
+  /** The sequence number of the last request that fetched the full state of a synced peer. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
   summaryBytes = 0
   readonly #setup: ValueSyncSetup
   /**
-   * The first sequence number. It is random, so that a late response to an earlier replica matches no current request.
+   * The first sequence number. It is random, so that a late response to this node's previous replica cannot match a new
+   * request.
    */
   readonly #firstSequence: number
   #sequence: number
@@ -142,8 +146,8 @@ export class ValueSync {
   }
 
   /**
-   * Notifies the peers that synced while this replica was holding back updates. Call it once those updates are
-   * published.
+   * Tells peers to sync again if their last sync missed this replica's unpublished updates. Call it after publishing
+   * the updates.
    */
   announceDraft(): void {
     for (const peer of this.peers.live) {
@@ -253,8 +257,8 @@ export class ValueSync {
   }
 
   /**
-   * Whether the replica is waiting for a peer to send the initial state. If so, it must not ask a second peer, or the
-   * whole state would be sent twice.
+   * Whether a peer is already sending this replica its initial state. Asking a second peer now would transfer the whole
+   * state twice.
    */
   get #isReceivingFirstState(): boolean {
     return !this.isSynced && this.peers.live.some((peer) => this.#expectsDelta(peer))

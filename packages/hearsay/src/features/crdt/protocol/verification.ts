@@ -6,9 +6,9 @@ import type { ValueSync } from './value-sync.ts'
  * merged state. Afterward, every replica has all updates from before the repair.
  */
 export class Verification {
-  /** The number of peers whose states remain to be fetched. It is one higher while the search for peers is running. */
+  /** The number of peers whose states remain to be fetched. An unfinished search for peers counts as one extra peer. */
   unrepaired = 1
-  /** The number of peers that have yet to confirm. */
+  /** The number of peers that have not yet confirmed the merged state. */
   unverified = 1
   readonly #value: ValueSync
   readonly #search: ReplicaSurvey

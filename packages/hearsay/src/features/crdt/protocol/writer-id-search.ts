@@ -10,8 +10,8 @@ const DRAFT_TIMEOUT_MS = 3000
 /** How long to wait for a peer, which may have crashed. */
 const PEER_TIMEOUT_MS = 1000
 /**
- * The maximum number of times that one peer is asked for a writer id. The peer may not have received its spare id yet
- * at the first request.
+ * How many times one peer may be asked for a writer id. Retries help because the peer may itself be about to receive a
+ * spare id.
  */
 const MAX_REQUESTS = 4
 
@@ -29,7 +29,7 @@ export class WriterIdSearch {
   #startedAt: number | undefined
   #hasTimedOut = false
 
-  /** @param previous - The search of a replica whose draft this replica has inherited. Its deadline still applies. */
+  /** @param previous - The search that this replica's predecessor had started. The new search keeps its deadline. */
   constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => ReplicaSurvey, previous?: WriterIdSearch) {
     this.#value = value
     this.#ports = ports

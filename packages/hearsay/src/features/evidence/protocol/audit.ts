@@ -6,7 +6,7 @@ import { LazyPush } from './lazy-push.ts'
 import { contradict, decodeStatements, describeSigner, encodeStatements, idOf, isWellFormed } from './proof.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/** The auditors of a stream, as offsets from the stream's position on the hash ring. */
+/** Selects the members that audit a stream. Each number is an offset from the stream's position on the hash ring. */
 const AUDITORS = [0, 1, 2, 3, 4]
 /**
  * How long statements are batched before they are reported to auditors. A batch of `REPORT_COUNT` statements is
@@ -43,7 +43,10 @@ export class Audit extends LazyPush {
   readonly #byId = new Map<string, Entry>()
   #size = 0
   #unreported: Entry[] = []
-  /** A randomly chosen member that receives all of this node's reports. An attacker cannot predict this auditor. */
+  /**
+   * An extra auditor that receives all of this node's reports. It is chosen at random, so that an attacker cannot
+   * predict it.
+   */
   #ownAuditor: PeerId | undefined
   #isSecondHand = false
 

@@ -48,7 +48,10 @@ export class EvidenceGossip extends LazyPush {
     this.#pushSoon()
   }
 
-  /** Offers item ids to peers. A new member gets the offer twice, in case it did not know this node the first time. */
+  /**
+   * Offers item ids to peers. A new member gets a second offer, because it may not have known this node when the first
+   * arrived.
+   */
   onTimer(kind: number): void {
     const [all, fresh] = [[...this.#items.held.keys()], this.#fresh.splice(0)]
     const fingers = this.successors(FINGERS)

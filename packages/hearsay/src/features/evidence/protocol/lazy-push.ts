@@ -6,8 +6,9 @@ import type { Peers } from '../../../core/ports.ts'
 import { LAZY_PUSH_TAGS, type LazyPushEvent, type LazyPushMessage, MAX_IDS, MAX_ITEMS } from './protocol.ts'
 
 /**
- * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. A node asks every peer
- * that offers an item until a valid copy arrives. One malicious peer therefore cannot withhold the item.
+ * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. Until a valid copy
+ * arrives, a node repeats the request to every peer that offers the item. One malicious peer therefore cannot withhold
+ * it.
  */
 export abstract class LazyPush implements Layer<LazyPushMessage> {
   protected readonly env: Env<LazyPushMessage, LazyPushEvent>

@@ -50,7 +50,10 @@ export function decodeStatements(bytes: Uint8Array, count: number): SignedStatem
   }
 }
 
-/** Decodes and verifies a proof. Both statements must be signed with the same key, member name and instance id. */
+/**
+ * Decodes and verifies a proof. Its two statements must have the same signer: key, member name and instance id must all
+ * match.
+ */
 export function checkProof(
   bytes: Uint8Array,
   verify: (statement: SignedStatement) => Verification,

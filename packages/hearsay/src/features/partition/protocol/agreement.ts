@@ -9,16 +9,16 @@ export interface InstanceDirectory {
   hasLeft(instanceId: InstanceId): boolean
 }
 
-/** The maximum number of open proposals. Several are open at once only if nodes propose concurrently. */
+/** The maximum number of configuration proposals that can await votes at once. */
 export const MAX_PROPOSED = 8
 
 /**
  * Agrees on the cluster's configuration by dynamic voting (Yeger Lotem, Keidar and Dolev, "Dynamic Voting for
  * Consistent Primary Components", PODC 1997).
  *
- * A configuration is the list of voting members. All members of a new configuration must vote for it. They must include
- * a majority of the previous configuration, and of every proposal that may have been adopted elsewhere. As a result,
- * two sides of a partition never both have a majority.
+ * A configuration is the list of voting members. A new configuration needs the votes of all its members. It must also
+ * contain a majority of the previous configuration, and a majority of each proposal that other nodes may have adopted.
+ * As a result, two sides of a partition never both have a majority.
  */
 export class ConfigurationAgreement {
   /** Whether this node may form a new cluster. False while it might be cut off from an existing cluster. */
@@ -69,8 +69,8 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Like {@link isMajority}, but crashed members always count toward the total, because their lease grants may still be
-   * valid.
+   * Like {@link isMajority}, but always requires more than half of the members, counting crashed ones. A crashed member
+   * may have granted a lease that is still valid.
    */
   isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
@@ -79,7 +79,10 @@ export class ConfigurationAgreement {
     })
   }
 
-  /** Merges configurations received from a peer. Returns false if `MAX_PROPOSED` caused a proposal to be dropped. */
+  /**
+   * Merges configurations received from a peer. Returns false if a proposal was dropped because `MAX_PROPOSED` was
+   * reached.
+   */
   learn(agreed: Configuration, proposed: readonly Configuration[]): boolean {
     if (agreed.number > this.#agreed.number) this.#agree(agreed)
     return proposed.filter((proposal) => !this.#addProposal(proposal)).length === 0
@@ -116,7 +119,7 @@ export class ConfigurationAgreement {
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
   }
 
-  /** Stores a proposal, unless it is outdated or has failed. Returns false only if `MAX_PROPOSED` is reached. */
+  /** Stores a proposal, unless it is outdated or has failed. Returns false only if there is no room for it. */
   #addProposal(proposal: Configuration): boolean {
     if (proposal.number <= this.#agreed.number || this.#hasFailed(proposal)) return true
     if (this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
@@ -154,7 +157,10 @@ export class ConfigurationAgreement {
     return this.#instances.record(instanceId)?.votes.includes(id) === true
   }
 
-  /** Returns whether a proposal can no longer be adopted, because one of its members skipped it to vote for another. */
+  /**
+   * Returns whether a proposal has failed. A proposal needs the vote of every member, so it fails if one member skips
+   * it and votes for a different proposal.
+   */
   #hasFailed({ id, number, members }: Configuration): boolean {
     return members.some((instanceId) => {
       const { highest, votes, agreed } =
@@ -164,9 +170,9 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether `present` holds a majority of a configuration's members, or all of the running ones. The total
-   * excludes members that left gracefully. It includes restarted members, because they may have adopted a newer
-   * configuration.
+   * Returns whether `present` contains a majority of a configuration's members, or every member that is still running.
+   * Members that left gracefully do not count toward the total. Members that restarted do count, because they may have
+   * adopted a newer configuration before the restart.
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))

@@ -11,8 +11,8 @@ const RESPONSE_PERIODS = 2
 const HANDOVER_PERIODS = 5
 
 /**
- * Runs a voter's graceful leave. The voter first proposes a configuration of the running nodes, so that they keep a
- * majority. It then announces its departure until a peer confirms.
+ * Runs a voter's graceful leave. First, the voter proposes a new configuration with only the running nodes, so that
+ * those nodes keep a majority after it leaves. Then it announces its departure until a peer confirms.
  */
 export class Departure {
   readonly #self: InstanceId

@@ -13,7 +13,7 @@ export type QuorumStatus = 'forming' | 'majority' | 'minority'
  */
 export interface PartitionView<P = PeerId> {
   readonly quorumStatus: QuorumStatus
-  /** The number of members in the last agreed configuration that have not left. */
+  /** The number of voting members: the size of the last agreed configuration, minus the members that have left. */
   readonly members: number
   /** The unreachable members. A crash cannot be distinguished from a partition. */
   readonly missing: readonly P[]
@@ -70,7 +70,7 @@ export interface HealingReport<P = PeerId> {
   readonly returned: readonly P[]
   /** The longest time that a returned member was unreachable, in milliseconds. */
   readonly missingMs: number
-  /** The progress and duration, in milliseconds, of each phase that ran. */
+  /** For each healing phase that ran: its progress, and its duration in milliseconds. */
   readonly phases: readonly (PhaseProgress & { readonly ms: number })[]
   /** `false` if healing timed out before all phases completed. */
   readonly isComplete: boolean
@@ -93,7 +93,7 @@ export interface DepartedEvent extends LayerEvent {
   readonly type: 'departed'
 }
 
-/** Emitted when this node's lease begins or ends. Also emitted once this node knows all other lease holders. */
+/** Emitted when this node's lease begins or ends, and when this node has learned which other nodes hold a lease. */
 export interface LeaseEvent extends LayerEvent {
   readonly type: 'lease'
 }

@@ -79,8 +79,8 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node is done once it is in `members` and has caught up with `round`.
- * A record from an earlier round could omit a newly opened store.
+ * Returns the progress of the membership phase. A node is done once it is in `members` and its record has reached
+ * repair round `round`. An older record does not count, because it may omit a store that the node has opened since.
  */
 function membership(
   present: readonly InstanceRecord[],

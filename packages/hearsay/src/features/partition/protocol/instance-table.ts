@@ -12,7 +12,7 @@ interface InstanceTableLimits {
 
 interface Entry {
   record: InstanceRecord
-  /** When the record was written. The time is estimated from the record's age on arrival. */
+  /** When the instance wrote the record, estimated as the arrival time minus the record's age. */
   writtenAt: number
   /** When the last direct message from the instance arrived. */
   lastDirectAt: number
@@ -27,8 +27,8 @@ export interface ReturnedMember {
 }
 
 /**
- * Stores the latest record of every known instance. The table pins each record's peer id to prevent its reuse. If this
- * node were assigned that id, it would wrongly report the instance as ended.
+ * Stores the latest record of every known instance. The table pins each record's peer id, so that the id is not
+ * reassigned. If a record had this node's id, this node would conclude that it had replaced that instance.
  */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
@@ -48,8 +48,8 @@ export class InstanceTable {
   }
 
   /**
-   * Stores a record if it is newer than the stored one. A full table evicts a missing instance to admit a reachable
-   * one.
+   * Stores a record if it is newer than the stored one. If the table is full, a missing instance is evicted to make
+   * room for a reachable one.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
@@ -183,8 +183,8 @@ export class InstanceTable {
   }
 
   /**
-   * Estimates since when a partition has hidden a newly discovered instance. Returns undefined if the instance or this
-   * node is new to the cluster.
+   * Estimates when a newly discovered instance was cut off from this node. Returns undefined if the two had not met
+   * simply because one of them is new to the cluster.
    */
   #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)

@@ -36,8 +36,9 @@ interface Round {
 }
 
 /**
- * Tracks the leases of all nodes (Gray and Cheriton, "Leases", SOSP 1989). Many members can hold a lease at once. A
- * majority grants each lease, so a new holder can learn of all earlier holders from its voters. See README.md.
+ * Tracks the leases of all nodes (Gray and Cheriton, "Leases", SOSP 1989). Many members can hold a lease at once. Each
+ * lease is granted by a majority of the voters. Any two majorities overlap, so the voters that grant a new lease can
+ * name all earlier holders. See README.md.
  */
 export class Leases implements QuorumLease {
   readonly #holder: LeaseHolder
@@ -49,7 +50,10 @@ export class Leases implements QuorumLease {
   #granted: Round | undefined
   #round = 0
   #term = 0
-  /** This node must rediscover all lease holders, starting with this request number. Undefined if it knows them all. */
+  /**
+   * Set while this node needs a census: a lease request that also asks the voters for all lease holders. Only a request
+   * with this number or higher counts.
+   */
   #censusFrom: number | undefined = 0
 
   constructor(holder: LeaseHolder, options: PartitionOptions) {
@@ -94,7 +98,7 @@ export class Leases implements QuorumLease {
     return this.#announce(0)
   }
 
-  /** Makes this node rediscover all lease holders, because a member that is gone may still hold a lease. */
+  /** Makes this node ask the voters again for all lease holders. The member that is gone may still hold a lease. */
   onMemberGone(): void {
     this.#censusFrom = this.#round + 1
   }
@@ -118,8 +122,8 @@ export class Leases implements QuorumLease {
   }
 
   /**
-   * Merges received lease records. Returns false if a limit caused a lease to be dropped or shortened. In strict mode,
-   * only a lease's holder can shorten it.
+   * Merges received lease records. In strict mode, only the holder of a lease can shorten it. Returns false if a record
+   * was dropped for lack of room, or its duration was capped.
    */
   merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
     const { maxMembers, missingAfterMs } = this.#options
@@ -144,7 +148,10 @@ export class Leases implements QuorumLease {
     return Array.from(this.#known, ([instance, { round, endsAt }]) => ({ instance, round, remainingMs: endsAt - now }))
   }
 
-  /** Returns the lease holders that missed their second renewal in a row within the last `sinceMs` milliseconds. */
+  /**
+   * Returns the lease holders that became overdue in the last `sinceMs` milliseconds. A holder is overdue once it has
+   * missed two renewals in a row.
+   */
   overdue(sinceMs: number): number[] {
     const at = this.#holder.elapsed() + (LEASE_END_PERIODS - 2.5 * RENEW_PERIODS) * this.#options.periodMs
     return [...this.#known].flatMap(([instance, { endsAt }]) => (endsAt <= at && endsAt > at - sinceMs ? instance : []))

@@ -6,8 +6,8 @@ import type { InstanceTable } from './instance-table.ts'
 /** The maximum number of links that one node tracks. */
 export const MAX_LINKS = 8
 /**
- * The number of consecutive unanswered requests that makes a link suspect. A lower number would cause false alarms on a
- * lossy network.
+ * A link is suspect after this many unanswered requests in a row. A lower number would cause false alarms on a lossy
+ * network.
  */
 const SUSPECT_AFTER = 5
 
@@ -41,7 +41,7 @@ export class LinkMonitor {
     this.#unanswered.delete(instanceId)
   }
 
-  /** Returns the next peer to retry, rotating through the peers with unanswered requests or suspect links. */
+  /** Returns the next peer to retry. Peers take turns if they have unanswered requests or a suspect link. */
   next(ends: readonly LinkEnd[]): PeerId | undefined {
     const instances = [...new Set([...this.#unanswered.keys(), ...ends.map(({ instanceId }) => instanceId)])]
     const instanceId = instances[this.#turn++ % Math.max(1, instances.length)]

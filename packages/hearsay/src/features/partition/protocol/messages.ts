@@ -34,7 +34,7 @@ export interface LinkEnd {
 export interface RepairProgress {
   /** The number of data sets that the node replicates. */
   readonly replicas: number
-  /** The number of peer replicas from which the node has not yet fetched missing data. */
+  /** The number of peer replicas from which the node still has to fetch missing data. */
   readonly unrepaired: number
   /** The number of peer replicas that may still lack data written before the repair began. */
   readonly unverified: number
@@ -44,7 +44,7 @@ export interface RepairProgress {
 export interface DataState extends RepairProgress {
   /** The number of the repair round. A new round starts whenever a missing member returns. */
   readonly round: number
-  /** Whether the node's membership layer lists all reachable instances as members again. */
+  /** Whether every instance that the node can reach is back in its member list. */
   readonly isConnected: boolean
 }
 
@@ -62,7 +62,7 @@ export interface InstanceRecord {
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
-  /** Whether this instance has no majority, and every missing voter refuses its connections. */
+  /** Whether this instance has lost its majority, and its connections to all missing voters are refused. */
   readonly isRefused: boolean
 }
 
@@ -78,7 +78,7 @@ export interface LeaseRecord {
   readonly instance: number
   /** Increases with each request. The record with the higher value wins. */
   readonly round: number
-  /** The milliseconds for which others must still respect the lease. Negative once it has ended. */
+  /** How much longer other nodes must respect the lease, in milliseconds. Negative once the lease has ended. */
   readonly remainingMs: number
 }
 
@@ -92,7 +92,10 @@ export interface Renewal extends Message {
   readonly isCensus: boolean
 }
 
-/** A voter's grant of a lease. A voter sends {@link Configurations} instead if the requester needs more information. */
+/**
+ * A voter's grant of a lease. The voter sends {@link Configurations} instead if the requester asked for all leases, or
+ * may have an outdated configuration.
+ */
 export interface Grant extends Message {
   readonly tag: typeof PARTITION_TAGS.grant
   readonly from: InstanceId
@@ -105,8 +108,8 @@ export interface Sightings extends Message {
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
   /**
-   * The leases that the sender knows. They accompany every vote, because a new configuration must respect existing
-   * leases.
+   * The leases that the sender knows. They are sent with every vote, so that the voters of a new configuration know
+   * which leases to respect.
    */
   readonly leases?: readonly LeaseRecord[] | undefined
 }
@@ -116,13 +119,13 @@ export interface EndedInstance {
   readonly instanceId: InstanceId
   /** Whether the instance announced its own departure. False if a new instance replaced it at the same address. */
   readonly hasLeft: boolean
-  /** The time since any node last had a record of the instance, in whole milliseconds. */
+  /** How long ago the instance was last known to be running, in whole milliseconds. */
   readonly ageMs: number
 }
 
 /**
- * A message with the adopted configuration, the open proposals and the ended instances. They travel together, so that a
- * node never learns of a voter's departure without learning what that voter agreed to.
+ * A message with the adopted configuration, the open proposals and the ended instances. They must share one message.
+ * Otherwise a node could learn that a voter has left, but not which configurations that voter agreed to.
  */
 export interface Configurations extends Message {
   readonly tag: typeof PARTITION_TAGS.configurations | typeof PARTITION_TAGS.poll

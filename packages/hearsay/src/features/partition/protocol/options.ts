@@ -27,9 +27,9 @@ export interface PartitionOptions<P = PeerId> {
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * How long a member may stay silent before it counts as missing, in milliseconds. Heartbeats relayed by other members
-   * count as well as direct ones. Default: 12000 (twelve periods), which is enough for an update to reach a thousand
-   * nodes.
+   * How long a member may stay silent before it counts as missing, in milliseconds. A member is not silent while its
+   * heartbeats arrive, directly or through other members. Default: 12000 (twelve periods), which is enough for an
+   * update to reach a thousand nodes.
    */
   readonly missingAfterMs: number
   /**

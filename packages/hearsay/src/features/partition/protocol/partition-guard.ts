@@ -28,7 +28,10 @@ import { type PartitionOptions, partitionOptions, type PartitionSetup } from './
 import { RepairRound } from './repair-round.ts'
 import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
 
-/** A working link carries at least one message in this many periods, even with heavy packet loss. */
+/**
+ * A link counts as broken after this many periods without a message. Heavy packet loss alone does not cause such a long
+ * silence.
+ */
 const LINK_SILENCE_PERIODS = 10
 /** How many times per period a leaving node polls its peers. A lease request is retried at the same rate. */
 const POLLS_PER_PERIOD = 4
@@ -59,8 +62,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #leases: Leases
   readonly #holder: LeaseHolder
   /**
-   * In strict mode, a quorum must exceed half of this number. It starts at `expected`, and `removeMissing` can lower
-   * it.
+   * In strict mode, a quorum must have more than `#minSize / 2` members. The value starts at `expected`, and
+   * `removeMissing` can lower it.
    */
   #minSize: number
   /** The timer for renewing the lease or noticing its expiry. Set only while this node wants a lease. */
@@ -82,8 +85,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #counters = new StepLimit()
 
   /**
-   * @param data - Returns the progress of the work that `repair` events ask for. Without it, healing has only the
-   *   membership phase.
+   * @param data - Returns the progress of this node's data repair. Without it, healing has only the membership phase.
    * @param pins - Required if peer ids can be reassigned, as they are in a real node.
    * @param holder - Needed for {@link setLeaseWanted}.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
@@ -154,8 +156,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Starts a graceful leave, and emits `departed` when it is complete. Unlike {@link leave}, it first proposes a
-   * configuration of the running nodes.
+   * Starts a graceful leave, and emits `departed` when it is complete. Unlike {@link leave}, it first proposes that
+   * only the running nodes remain voters.
    */
   handOver(): void {
     this.#startDeparture()
@@ -188,8 +190,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Allows or prevents forming the first configuration. A node that has not found its cluster must not start a second
-   * cluster.
+   * Sets whether this node may form a new cluster. Pass false while the node is still looking for an existing cluster.
    */
   setMayBootstrap(mayBootstrap: boolean): void {
     this.#agreement.mayBootstrap = mayBootstrap
@@ -269,8 +270,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Ages all records after this process was paused. During the pause, the other nodes may have agreed on a
-   * configuration without this node.
+   * Adds the length of a process pause to the age of every record. This node must not trust its old view, because the
+   * other nodes may have removed it as a voter during the pause.
    */
   #onLag(ms: number): void {
     this.#table.age(ms)
@@ -321,8 +322,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether `instances` has more than `#minSize / 2` live members. Always true outside strict mode. It uses the
-   * member list because relayed messages could be forged.
+   * Returns whether more than `#minSize / 2` of `instances` are live members. Always true outside strict mode. Liveness
+   * is read from the member list, because relayed heartbeats could be forged.
    */
   #hasMinSize(instances: ReadonlySet<InstanceId>): boolean {
     return !this.#holder.isStrict || 2 * this.#countLive(instances) > this.#minSize
@@ -361,7 +362,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#depart(false)
   }
 
-  /** Merges an instance's record. Marks the instance as ended if this node now has its address. */
+  /**
+   * Merges an instance's record. If the record has this node's address, this node has replaced that instance, so the
+   * instance is marked as ended.
+   */
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
     if (instanceId !== this.#instanceId) {
@@ -434,8 +438,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Restores a lost majority by removing crashed voters without a vote. Every present node must see the voters refuse
-   * connections, because a firewall can fool a single node. The cluster must also be back at its full size.
+   * Restores a lost majority by removing crashed voters without a vote. This requires that new nodes have brought the
+   * cluster back to its full size. The missing voters must also refuse connections from every reachable node. One
+   * node's report is not enough, because the refusals could come from a firewall.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -504,8 +509,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether this node has never had a majority, and knows every configuration that its peers know. Such a node
-   * skips the `settleMs` delay.
+   * Returns whether this node may skip the `settleMs` delay. It may if it has never had a majority, and it knows every
+   * configuration that its peers know.
    */
   #isNewAndInformed(): boolean {
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false
@@ -552,7 +557,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#emit({ type: 'healed', report: healing.report() })
   }
 
-  /** Sends requests to a random peer, to a peer that has not responded, and occasionally to a missing member. */
+  /**
+   * Sends heartbeat requests to one random peer and to one unresponsive peer. Occasionally also sends a request to a
+   * missing member.
+   */
   #sendRequests(): void {
     const missing = this.#table.missing(this.#env.now())
     const sampled = missing[randomInt(this.#random, missing.length + this.#present.length)]

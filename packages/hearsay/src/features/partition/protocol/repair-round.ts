@@ -11,7 +11,7 @@ const DISCOVERY_PERIODS = 2
 
 /**
  * Tracks this node's data repair after a partition. Repair starts only when all nodes see each other as members again.
- * Any earlier, a node would compare data only with its own side of the partition.
+ * If it started earlier, a node would compare data only with its own side of the partition.
  */
 export class RepairRound {
   readonly #self: PeerId

@@ -5,7 +5,7 @@ import { type AgedRecord, type InstanceRecord, PARTITION_TAGS, type PartitionMes
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16
 
-/** Larger numbers are rejected, so that counters always have room to grow. */
+/** The limit on the counters in a received message. It leaves room to increment them safely. */
 export const MAX_COUNTER = 0x10000000000000
 
 /** Returns whether a message is within the protocol's bounds. */

@@ -1,6 +1,6 @@
 import { chunkCount, HASH_BYTES, type Manifest, PAGE_CHUNKS, pageCount, partSize, type Sha256 } from './manifest.ts'
 
-/** The hashes that verify a payload's chunks. They are downloaded in groups called pages. */
+/** The hashes that verify a payload's chunks. The hashes are downloaded in groups called pages. */
 export class ChunkHashes {
   /** The concatenated chunk hashes. A hash is valid only after its page has been received. */
   readonly all: Uint8Array

@@ -33,7 +33,9 @@ export interface PartsBitfield extends PayloadMessage {
   /** The part number of the first bit, a multiple of 8. */
   readonly first: number
   readonly bits: Uint8Array
-  /** Asks the receiver to reply with its own bitfield. The receiver first forgets which parts the sender had. */
+  /**
+   * Starts a new exchange: the receiver discards its record of the sender's parts, and replies with its own bitfield.
+   */
   readonly wantsReply: boolean
 }
 

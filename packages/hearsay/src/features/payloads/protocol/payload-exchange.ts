@@ -186,7 +186,10 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     this.#emit({ type: 'payload-found', key, manifest })
   }
 
-  /** Returns the transfer state of the peer `from`. Adds the peer if `message` opens an exchange and there is room. */
+  /**
+   * Returns what a transfer knows about the peer `from`. Adds the peer if `message` starts an exchange and the peer
+   * limit allows it.
+   */
   #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
     if (message.tag !== PAYLOADS_TAGS.have || !message.wantsReply) return remote

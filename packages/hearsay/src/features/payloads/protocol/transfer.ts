@@ -119,7 +119,7 @@ export class Transfer {
 
   /**
    * Selects up to `limit` parts to request from a peer: first the pages of hashes, then chunks. Each node starts at a
-   * random chunk, so that nodes download different chunks and can then exchange them.
+   * random chunk, so that nodes have different chunks to exchange.
    */
   choose(remote: TransferPeer, limit: number, now: number, random: () => number): number[] {
     const chosen: number[] = []

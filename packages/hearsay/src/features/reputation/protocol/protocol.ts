@@ -1,7 +1,7 @@
 import { FLAG, record } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 
-/** Tells a member whether the sender has quarantined it. A quarantined member stops waiting for the sender. */
+/** Tells a member whether the sender has quarantined it. If so, that member stops using the sender as a peer. */
 export interface QuarantineNotice {
   readonly tag: 0
   readonly isQuarantined: boolean

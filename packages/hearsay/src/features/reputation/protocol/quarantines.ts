@@ -34,7 +34,7 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#options = options
   }
 
-  /** The maximum number of members that may be quarantined for their scores. */
+  /** The maximum number of members that may be in quarantine because of their scores. */
   get limit(): number {
     const { liveCount } = this.#peers
     const { maxShare } = this.#options
@@ -112,8 +112,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. Skipped for proven misbehavior, because every node would send
-   * a notice.
+   * Tells a member whether this node has quarantined it. Sends nothing if the cause is a proof: every node quarantines
+   * that member, so it would get a notice from each of them.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

@@ -14,13 +14,13 @@ type Tally = { -readonly [K in keyof Score]: Score[K] } & { at: number }
 const MAX_MEMBERS = 1024
 const MAX_SCOPES = 32
 /**
- * The scope that sums all other scopes, so that a member cannot hide by spreading invalid messages over many scopes.
+ * The scope that totals all of a member's scopes. It catches a member that spreads invalid messages over many scopes.
  */
 const ALL_SCOPES = '*'
 const FORGERY_SCOPE = 'signatures'
 /**
- * How invalid signatures are scored. Each adds `share` times the quarantine threshold. At most one counts per
- * `intervalMs`, because one flipped bit can invalidate many signatures.
+ * How invalid signatures are scored. Each raises the score by `share` × the quarantine threshold. Only one signature
+ * counts per `intervalMs`, because a single flipped bit can invalidate many signatures.
  */
 const FORGERY = { share: 0.22, intervalMs: 1000 }
 const LN_2 = ln(2)

@@ -16,8 +16,8 @@ import {
 const MIN_POLL_MS = 100
 const MAX_POLL_MS = 1000
 /**
- * How long after a peer's version change this node ignores statuses with a lower version. The limit lets the node
- * recover if it has recorded a wrong version.
+ * After a peer's version changes, this node ignores the peer's lower-versioned statuses for this long. It then accepts
+ * them again, in case the recorded version was wrong.
  */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
@@ -61,7 +61,7 @@ class Peer {
   version = 0
   versionAt = 0
   seen = 0
-  /** The members for which the peer knows a newer version than this node does. */
+  /** The member versions that the peer has reported and that this node has not seen yet. */
   missing: readonly MemberVersion[] = []
   /** The shards that the peer has yet to hand over. */
   held: ReadonlySet<number> = new Set()
@@ -72,13 +72,15 @@ class Peer {
   pollAt = 0
   pollMs = MIN_POLL_MS
   isReplyDue = false
-  /** The length of `held` in the last status sent to the peer. */
+  /** The number of shards in the `held` list of the last status sent to the peer. */
   sentHeld = 0
   /** The digest in the peer's last status. */
   digest = 0
-  /** Whether this node is delaying its confirmation to the peer until their member digests match. */
+  /**
+   * Whether this node is waiting to confirm the peer's status until both nodes have the same digest of the member list.
+   */
   isWithheld = false
-  /** When the first and the last status of the latest exchange were sent. */
+  /** When this node began its latest status exchange with the peer. */
   firstSentAt = 0
   lastSentAt = Number.NEGATIVE_INFINITY
 
@@ -89,16 +91,16 @@ class Peer {
 }
 
 /**
- * The changes to the ring since all peers last confirmed this node's status. While new confirmations are pending, the
- * node serves only the shards that it has owned throughout these changes.
+ * The changes to the ring since all peers last confirmed this node's status. Until they confirm it again, the node
+ * serves only the shards that it has owned throughout these changes.
  */
 interface History {
-  /** Each state (weight and claims) that this node has had. `rivals` holds the same for the peers. */
+  /** Every version of this node's weight and claims in this history. `rivals` lists the peers' versions. */
   readonly own: Candidate[]
   readonly rivals: Candidate[]
   /**
-   * The shards that peers still held when this history began. This node must not serve them yet: a peer may hand them
-   * to a member unknown to this node.
+   * The shards that peers had yet to hand over when this history began. This node must not serve them yet, because a
+   * peer may hand them to a member that this node does not know.
    */
   readonly held: readonly ReadonlySet<number>[]
 }
@@ -115,19 +117,16 @@ export class Ownership {
   readonly #lease: QuorumLease | undefined
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
-  /**
-   * Maps each departed peer to the members that may have received its keys. Lists only the members that this node is
-   * still waiting to hear from.
-   */
+  /** For each departed peer, the members that may have received its keys and that this node has yet to hear from. */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
   /**
-   * This node's version at the last reset. A peer's "ring is closed" reply counts only if it confirms at least this
-   * version. An older reply may be stale: the peer may have opened the ring since.
+   * This node's version at the last reset. A peer's "ring is closed" reply is ignored if it answers a lower version,
+   * because the peer may have opened the ring since then.
    */
   #firstVersion: number
-  /** The lease term in which the peers confirmed this node's status. */
+  /** The node's quorum lease term, as last recorded. Confirmations from peers are valid only within one term. */
   #term = 0
   #placement: Placement | undefined
   #isOpen = true
@@ -238,8 +237,8 @@ export class Ownership {
   }
 
   /**
-   * Records that the node has joined its cluster. Before that, it does not know all members, so it confirms no peer's
-   * status.
+   * Records that the node has joined its cluster. Until then, the node confirms no peer's status, because it may not
+   * know all members.
    */
   onJoined(): void {
     this.#hasJoined = true

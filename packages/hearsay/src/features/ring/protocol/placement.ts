@@ -6,15 +6,15 @@ export const SHARD_COUNT: number = 1 << SHARD_BITS
 /** The lookup table takes 256 KiB, so it is allocated only after this many lookups. */
 const LOOKUPS_WITHOUT_TABLE = 256
 
-/** A member that competes for shards. Its rank on a shard depends on nothing but these fields. */
+/** A member that competes for shards. Only these fields determine its rank for a shard. */
 export interface Candidate {
   readonly name: string
   readonly zone: string
   /** A candidate with weight 0 owns no shards. */
   readonly weight: number
   /**
-   * The shards that were moved to this candidate, each with a generation of at least 1. If several candidates claim a
-   * shard, the highest generation wins.
+   * The shards that were moved to this candidate, each with a generation number (1 or higher). If several candidates
+   * claim a shard, the highest generation wins.
    */
   readonly claims: ReadonlyMap<number, number>
   /** A 64-bit hash of the name. */

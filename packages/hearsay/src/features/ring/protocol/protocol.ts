@@ -23,9 +23,11 @@ export interface MemberVersion {
 /**
  * One member's complete status in a ring. It replaces the previous status.
  *
- * If the receiver, at version `seen`, outranks the sender for a shard, the status guarantees two things. First, the
- * sender does not serve the shard. Second, the sender has nothing left to hand over for it, unless the shard is listed
- * in `held`.
+ * The status makes two guarantees for each shard on which the receiver outranks the sender:
+ * - The sender does not serve the shard.
+ * - The sender has nothing left to hand over for the shard, unless `held` lists it.
+ *
+ * The ranking uses the weight and claims that the receiver had at version `seen`.
  */
 export interface RingStatus {
   readonly tag: typeof RING_TAGS.status
@@ -35,7 +37,7 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** The version of the receiver's status that the sender confirms. 0 if the sender confirms none. */
+  /** Acknowledges the receiver's status: the `version` that the sender has received, or 0 for no acknowledgment. */
   readonly seen: number
   readonly held: readonly number[]
   /**
@@ -44,8 +46,8 @@ export interface RingStatus {
    */
   readonly members: readonly MemberVersion[]
   /**
-   * A digest of `members`. If both nodes have the same digest, the sender omits `members`. It may also omit `members`
-   * when `seen` is 0.
+   * A digest of `members`. The sender omits `members` if both nodes have the same digest. The sender may also omit
+   * `members` when `seen` is 0.
    */
   readonly digest: number
   /**
@@ -71,11 +73,11 @@ export type RingEvent = { readonly ring: string } /** The set of shards that thi
   | { readonly type: 'progress' }
   /** The ring has messages to send: call its `flush`. */
   | { readonly type: 'flush-due' }
-  /** A live peer has made no progress for the timeout. This node keeps waiting for it. */
+  /** A live peer has made no progress within the ring's timeout. This node keeps waiting for the peer. */
   | { readonly type: 'overdue' }
   /**
-   * This node has stopped waiting for a member that never answered. Only `peer`, which has left the ring, had reported
-   * that member.
+   * `peer` left the ring and may have handed keys to a member that never answered this node. This node has now stopped
+   * waiting for that member.
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }

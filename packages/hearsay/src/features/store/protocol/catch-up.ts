@@ -8,7 +8,7 @@ export interface SyncHost {
   readonly replica: StoreReplica
   readonly peers: StorePeers
   readonly isCatchingUp: boolean
-  /** The unreachable members that the first sync waits for. */
+  /** The members that are unreachable. The replica's first sync waits for them to return. */
   readonly missing: readonly string[]
   /**
    * Advances the search for peers that have the store open. Returns the search once it has finished, or else undefined.

@@ -8,14 +8,14 @@ const TICKS_PER_PEER = 4
 const MAX_ASKED = 3
 
 /**
- * The result of a handover. `'in-memory'` means that this replica is on disk, but only an in-memory peer has confirmed
- * a copy.
+ * The result of a handover. `'in-memory'`: this replica is stored on disk, but the only confirmed copy is in a peer's
+ * memory.
  */
 export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
 
 /**
- * `'copying'`: no peer has confirmed yet. `'seeking-disk'`: an in-memory peer has confirmed, and the handover is still
- * looking for a durable peer.
+ * The phase of a handover. In `'copying'`, no peer has confirmed a copy yet. In `'seeking-disk'`, a peer has a copy in
+ * memory, but no peer has one on disk.
  */
 type State = 'copying' | 'seeking-disk' | 'done'
 

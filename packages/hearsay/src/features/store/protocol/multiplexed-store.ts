@@ -44,7 +44,7 @@ const TICK_MS = 250
 const HELLO_RETRY_MS = 3000
 /** The maximum number of hellos that may be unanswered at once during a search for peers. */
 const MAX_HELLOS = 32
-/** While its storage is failing, a replica keeps the writes from its peers in memory, up to about this many bytes. */
+/** How many bytes of received writes a replica keeps in memory while its storage is failing. */
 const MAX_UNSAVED_BYTES = 33_554_432
 const MESSAGE_BYTES = 1024
 /** A setting that is longer than this is replaced by its hash. */
@@ -61,7 +61,7 @@ export class MultiplexedStore {
   readonly replica: StoreReplica
   readonly peers: StorePeers
   recordsReceived = 0
-  /** The part of `recordsReceived` that came from other regions. */
+  /** How many of the received records came from other regions. */
   crossRegionRecords = 0
   readonly #env: StoreEnv
   readonly #ports: StoreMultiplexerPorts
@@ -274,8 +274,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Sends a hello to a random member of `#unsearchable`, unless one of them is already a peer. The reply lists further
-   * replicas.
+   * Sends a hello to one random member that the peer search cannot find. Its reply lists more replicas. Does nothing if
+   * a member of `#unsearchable` is already a peer.
    */
   #bridgeVersions(): void {
     const { members, rendezvous } = this.#ports

@@ -4,16 +4,13 @@ import type { Message } from '../../../core/message.ts'
 import { WrappedEnv } from '../../../core/wrapped-env.ts'
 import type { StoreHeader } from './messages.ts'
 
-/** The exclusive upper bound of a store's own timer keys. The higher bits of a key identify the store. */
+/** Each store's timer keys must be below this value. The bits above hold the store's id. */
 export const TIMER_KEYS = 0x100000000
 
 /** Identifies one of a node's stores. */
 interface StoreAddress {
   readonly name: string
-  /**
-   * An id that distinguishes this store's timers from those of other stores, including an earlier store with the same
-   * name.
-   */
+  /** Identifies this store in timer keys. A store that is closed and reopened gets a new id. */
   readonly id: number
   /** Returns the current message header. */
   header(): StoreHeader
@@ -25,7 +22,8 @@ export class StoreEnv extends WrappedEnv {
   recordsSent = 0
   readonly #address: StoreAddress
   /**
-   * Caches the last message and its copy with the store's header. A message to many peers is then encoded only once.
+   * The last message sent, and a copy with the store's header added. Reusing the copy lets a message to many peers be
+   * encoded only once.
    */
   #last: readonly [message: Message, addressed: Message] | undefined
 

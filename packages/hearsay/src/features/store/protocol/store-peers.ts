@@ -21,7 +21,7 @@ export interface StorePeer {
   location: MemberLocation
   /** The `REPLICA_STATUS` bits of the peer's last message. Undefined until the peer has responded. */
   status: number | undefined
-  /** When this node last sent the peer a hello that is still unanswered. */
+  /** When this node last sent the peer a hello. The hello is repeated if the peer does not answer. */
   greetedAt: number
   /** Describes how the peer's store settings differ from this node's, if they do. */
   mismatch: string | undefined
@@ -31,7 +31,7 @@ export interface StorePeer {
 const MAX_LOCAL_PEERS = 64
 const MAX_REMOTE_PEERS = 16
 const MAX_PEERS = 512
-/** One in this many comparisons picks its peer from this node's own zone. */
+/** A comparison is restricted to peers in this node's zone with a probability of 1 in this number. */
 const SAME_ZONE_ODDS = 2
 
 /** The live peers, grouped as the replica needs them. */
@@ -51,7 +51,7 @@ export interface LocalReplica {
   readonly isCatchingUp: () => boolean
 }
 
-/** The peers that have a store open. Its `PeerSampler` methods return only the peers in this node's region. */
+/** Tracks the peers that have a store open. Sampling returns only peers in this node's region. */
 export class StorePeers implements PeerSampler, RemoteRegions {
   readonly #members: StoreMembers
   readonly #local: LocalReplica
@@ -75,8 +75,8 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * The peers in this region that receive pushes. Peers in other zones come first, because the first recipients are
-   * asked to acknowledge writes.
+   * The peers in this region to which writes are pushed. The first peers in the list are asked to acknowledge a write,
+   * so peers in other zones come first.
    */
   get neighbors(): readonly PeerId[] {
     return this.#current.neighbors
@@ -94,13 +94,13 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     return this.#current.isCoordinator && !this.#local.isCatchingUp()
   }
 
-  /** Returns whether this node ranks before all `peers` in its region. Every node computes the same ranking. */
+  /** Returns whether this node ranks first among the `peers` that share its region. All nodes agree on the ranking. */
   isFirstInRegion(peers: readonly StorePeer[]): boolean {
     return peers.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
   }
 
   /**
-   * Picks peers to compare with. They are in this node's region and have caught up; peers in the same zone are favored.
+   * Picks random peers for anti-entropy among the caught-up peers in this region. Prefers peers in this node's zone.
    */
   sample(count: number): PeerId[] {
     const { random, location, isCatchingUp } = this.#local

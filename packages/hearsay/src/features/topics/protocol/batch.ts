@@ -4,8 +4,8 @@ import type { StreamInfo } from './events.ts'
 import type { Batch } from './messages.ts'
 
 /**
- * The flow control window, as measured by {@link costOf}. A publisher waits while a subscriber's unacknowledged batches
- * exceed it.
+ * The flow control window in bytes. A publisher waits while the total {@link costOf} of a subscriber's unacknowledged
+ * batches exceeds this limit.
  */
 export const WINDOW: number = 1024 * 1024
 /**

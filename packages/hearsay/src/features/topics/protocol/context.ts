@@ -55,7 +55,7 @@ export interface TopicContext extends TopicNode {
   wake(delayMs?: number): void
 }
 
-/** Returns whether a retry is due after `ticks` ticks without a response. Retries are due at 1, 2, 4, 8, 16, 24, 32… */
+/** Returns whether to retry after `ticks` ticks without a response. True at 1, 2, 4 and 8 ticks, then every 8 ticks. */
 export function isRetryDue(ticks: number): boolean {
   return ticks > 0 && (ticks % 8 === 0 || (ticks & (ticks - 1)) === 0)
 }

@@ -17,8 +17,8 @@ export interface StreamInfo {
 }
 
 /**
- * A batch is ready for the application. An out-of-order batch is emitted twice: on arrival with `isNew`, and later with
- * `isInOrder`.
+ * Emitted when a batch is ready for the application. A batch that arrives out of order is emitted twice: at once with
+ * `isNew` set, and after its predecessors with `isInOrder` set.
  */
 export interface BatchEvent {
   readonly type: 'batch'
@@ -26,10 +26,10 @@ export interface BatchEvent {
   readonly batch: Batch
   /** The number of network hops: 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /** An upper bound on the batch's publication time, on `TopicNode.clock`. Undefined means now. */
+  /** The latest time at which the batch can have been published, measured by `TopicNode.clock`. Undefined means now. */
   readonly at: number | undefined
   readonly isNew: boolean
-  /** Whether every message that must precede the batch has been emitted or reported as a gap. */
+  /** Whether all of the batch's predecessors have been emitted or reported as lost. */
   readonly isInOrder: boolean
 }
 

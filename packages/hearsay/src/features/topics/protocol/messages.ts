@@ -20,15 +20,15 @@ export const MAX_TOPIC_BYTES = 128
 /** The maximum number of topics that one node can subscribe to. */
 export const MAX_SUBSCRIPTIONS = 100_000
 /**
- * The highest sequence number that a subscriber accepts. It leaves room below the codec's limit for encoding the next
- * number.
+ * The highest sequence number that a subscriber accepts. It is below the codec's limit, so that `sequence + 1` can
+ * still be encoded.
  */
 export const MAX_SEQUENCE = 0x10_0000_0000_0000
 /** The maximum number of causal dependencies of one batch. */
 export const MAX_DEPENDENCIES = 512
 /** The maximum number of messages that a publisher puts in one batch. */
 export const BATCH_MESSAGES = 256
-/** The maximum number of subscribers that one batch can name for forwarding. */
+/** The maximum length of a batch's `forward` list of subscribers. */
 export const MAX_FORWARD = 4096
 /** The maximum number of streams in one acknowledgment. */
 export const MAX_ACKS = 1024
@@ -44,7 +44,10 @@ export type TopicFilter = readonly number[] | undefined
 export interface Dependency {
   readonly publisher: number
   readonly sequence: number
-  /** When the batch's publisher received this dependency, on its own clock. Set only in strict mode. */
+  /**
+   * When the batch's publisher received the message that the batch depends on, by that publisher's clock. Set only in
+   * strict mode.
+   */
   readonly receivedAt?: number | undefined
 }
 
@@ -55,13 +58,13 @@ export interface Hello {
   /** Increases whenever `topics` or `idleMs` changes. It is 0 if the sender is not a publisher. */
   readonly version: number
   readonly topics?: TopicFilter
-  /** The version of the receiver's subscriptions that the sender knows, or 0 for none. */
+  /** The latest version of the receiver's subscription list that the sender has, or 0 for none. */
   readonly known: number
   /** Whether this acknowledges a {@link Subscriptions} message, and so needs no response. */
   readonly isResponse: boolean
   /**
-   * The time since the sender's last message. Set only if the sender is leaving and the receiver has acknowledged
-   * everything.
+   * The time since the sender last published. Set only when the sender is leaving and the receiver has acknowledged all
+   * of its messages.
    */
   readonly idleMs?: number | undefined
   /** The sender's current clock time. The receiver needs it to interpret {@link Batch.sentAt}. */
@@ -96,8 +99,8 @@ export interface Batch {
   /** In strict mode, the publisher's signature. */
   readonly signature?: Uint8Array | undefined
   /**
-   * The trace contexts of the batch's messages. They are not signed, because members on protocol version 1 receive the
-   * batch without them.
+   * The trace contexts of the batch's messages. The signature does not cover them, because they are stripped from
+   * batches sent to members on protocol version 1.
    */
   readonly traces?: readonly MessageTrace[] | undefined
 }
@@ -147,11 +150,11 @@ export interface Status {
   /** Whether this ends the response to a request for messages. */
   readonly isResponse: boolean
   /**
-   * The last message published before the request's `since` time. Set only in a response, and only if the sender knows
-   * it.
+   * The sequence number of the last message published before {@link Request.since}. Set only in a response, and only if
+   * the sender knows the number.
    */
   readonly start?: number | undefined
-  /** Whether the sender has dropped the messages that it would need to determine `start`. */
+  /** True if the sender cannot compute `start`, because it has already discarded the relevant messages. */
   readonly isStartLost: boolean
   /**
    * True if the sender subscribed too late to receive the messages before `first`. Other nodes may still retain those
@@ -159,8 +162,8 @@ export interface Status {
    */
   readonly isPartial: boolean
   /**
-   * Set by the publisher if the receiver acknowledged or requested a message that was never published. Holds that
-   * sequence number.
+   * A sequence number that the receiver acknowledged or requested, although it was never published. Only the publisher
+   * sets this field.
    */
   readonly rejected?: number | undefined
 }
@@ -173,8 +176,8 @@ export interface Request {
   readonly tag: typeof TOPIC_TAGS.request
   readonly publisher: number
   /**
-   * The topic. If it is omitted, the publisher responds with a hello. A subscriber responds instead with the status of
-   * each stream that it retains from the publisher.
+   * The topic. Without it, the response depends on the receiver. The publisher sends a hello. A subscriber sends the
+   * status of each stream that it retains from that publisher.
    */
   readonly topic?: string | undefined
   readonly range?: { readonly first: number; readonly last: number } | undefined
@@ -235,7 +238,9 @@ export function directOf(message: DirectMessage | TracedData): DirectMessage {
 /** A message that travels through a third member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
-  /** On the first hop, the message's destination. On the second hop, its original sender. */
+  /**
+   * The final destination while the message travels to the relay, and the original sender once the relay forwards it.
+   */
   readonly peer: PeerId
   readonly isSecondHop: boolean
   /** How long the destination should keep sending its responses through the relaying member, in milliseconds. */

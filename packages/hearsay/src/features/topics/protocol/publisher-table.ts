@@ -16,8 +16,8 @@ import { hashTopic } from './protocol.ts'
 const MAX_DEPARTED = 256
 const MAX_PUBLISHERS = 20_000
 /**
- * A reported departure time replaces the known time only if it is this much later. Smaller differences may be just
- * network delay.
+ * A reported departure time replaces the stored time only if the report is later by more than this margin. The margin
+ * allows for network delay.
  */
 const TOLERANCE_MS = 1000
 /** The number of observation ids that are remembered per departed publisher, to recognize repeated reports. */
@@ -26,7 +26,7 @@ const MAX_OBSERVATIONS = 32
  * How a new departure is gossiped: it is sent to `fanout` random members, and repeated with backoff for `ticks` ticks.
  */
 const RUMOR = { fanout: 2, ticks: 8 }
-/** The maximum `idleMs` that a departure report carries (thousands of years). It caps forged values. */
+/** The cap on `idleMs` in a departure report (thousands of years). Only forged values reach it. */
 const MAX_IDLE_MS = 1e14
 /** The maximum number of members that are asked for departures at one time. */
 const MAX_PULLS = 3
@@ -45,15 +45,15 @@ export interface RemotePublisher {
    */
   clockOffset?: number
   /**
-   * An upper bound on the time of the publisher's last message. For a live publisher, this field is valid only if
+   * An upper bound on when the publisher sent its last message. While the publisher is live, ignore this field unless
    * `isExact` is set.
    */
   endedAt: number
-  /** The id of the observation that `endedAt` is based on. */
+  /** The random id of the departure report that set `endedAt`. */
   observation: number
   /**
-   * The ids of the departure reports seen so far. Repeats must be ignored, because network delay would keep moving
-   * `endedAt` later.
+   * The ids of the departure reports seen so far, used to ignore repeats. Network delay makes a repeated report look
+   * more recent, so each repeat would increase `endedAt`.
    */
   readonly observations: number[]
   isExact: boolean
@@ -61,8 +61,8 @@ export interface RemotePublisher {
   /** In strict mode: whether another member has reported that this publisher will not return. */
   isRumoredFinal?: boolean
   /**
-   * Whether another instance held this publisher's name when this node first heard of the publisher. If so, a member
-   * that joins under that name does not prove that the publisher restarted.
+   * Whether a different instance was using the publisher's name when this node first heard of the publisher. While this
+   * is set, a member that joins under the name does not count as a restart of the publisher.
    */
   wasReplaced?: boolean
 }
@@ -73,7 +73,9 @@ export interface PublisherListener {
   onDeparted(publisher: RemotePublisher): void
   onReturned(publisher: RemotePublisher): void
   onEvicted(publisher: RemotePublisher): void
-  /** Called when publishers may have joined and left unnoticed, earlier than the time `before`. */
+  /**
+   * Called when this node may have missed some publishers entirely. Those publishers departed earlier than `before`.
+   */
   onUnknownDepartures(before: number): void
 }
 
@@ -126,7 +128,9 @@ export class PublisherTable {
     return publisher
   }
 
-  /** Records that a publisher has published on a topic, in case its hello was lost. */
+  /**
+   * Adds a topic to a publisher's topics. The publisher's hello also lists the topic, but the hello may have been lost.
+   */
   addTopic(publisher: RemotePublisher, topic: string): void {
     if (matches(publisher.topics, topic)) return
     publisher.topics = union(publisher.topics, [hashTopic(topic)])
@@ -306,8 +310,8 @@ export class PublisherTable {
   }
 
   /**
-   * Removes as many publishers from the front of `publishers` as fit in one datagram, but at least one. Returns a
-   * `Departures` message for them.
+   * Builds a `Departures` message from the first publishers that fit in one datagram (at least one). Removes those
+   * publishers from the array.
    */
   #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
     const { env, clock } = this.#context

@@ -47,8 +47,8 @@ const DISCOVERY_TICKS = 4
  */
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /**
- * A batch counts as late if a subscriber still has to request it after `lateMs`. The publisher then avoids that batch's
- * forwarders for `forMs`.
+ * If a subscriber requests a batch that is more than `lateMs` old, the publisher suspects the batch's forwarders. It
+ * bypasses them for `forMs`.
  */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
 /**
@@ -90,13 +90,13 @@ interface Cursor {
   acked: number
   /** The last message that has reached the subscriber's node, though not necessarily its application. */
   received: number
-  /** The head of the stream when the subscription arrived. */
+  /** The stream's last sequence number at the time when the subscription arrived. */
   readonly begin: number
   /** The number of ticks for which the subscriber has been behind without acknowledging anything. */
   ticks: number
 }
 
-/** The messages that this node has received as a subscriber. */
+/** What the publisher needs from this node's subscribing half. */
 interface Received {
   dependenciesOf(topic: string): readonly Dependency[]
   activePublishers(topic: string, withinMs: number): number
@@ -114,7 +114,7 @@ interface Targets {
   readonly direct: readonly PeerId[]
   /** When the first bypass ends. */
   readonly until: number
-  /** Whether this node would come first if it were sorted into `active`. */
+  /** Whether this node sorts before every subscriber in `active`. */
   readonly isFirst: boolean
 }
 
@@ -137,8 +137,8 @@ class Stream {
   reliable: Outbox | undefined
   bestEffort: Outbox | undefined
   /**
-   * The total message cost at which the flow control window ends. The window is recomputed when the stream passes this
-   * value.
+   * Where the flow control window ends, as a cumulative message cost. The window is recomputed once the stream's total
+   * cost exceeds this value.
    */
   windowEnd = 0
   /** The cached recipients. The cache is cleared when a subscriber is added, is removed, stalls or resumes. */
@@ -153,8 +153,8 @@ class Stream {
   stalls: StallBudget | undefined
   published = 0
   /**
-   * When the stream last sent a batch. A subscriber's failure sets this to a future time, so that the stream is not
-   * evicted before the subscriber returns.
+   * When the stream last sent a batch. If a subscriber fails, this time is moved into the future. That delays eviction,
+   * in case the subscriber returns.
    */
   usedAt: number
 
@@ -197,8 +197,8 @@ export class Publisher {
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
   #evictAt = MAX_STREAMS
   /**
-   * The highest best-effort sequence number among the evicted streams. New streams start above it. A reused number
-   * would make peers accuse this node of signing conflicting messages.
+   * The highest best-effort sequence number of any evicted stream. New streams start above this number. Otherwise,
+   * peers could see two signed messages with one number and accuse this node of cheating.
    */
   #evictedSequence = 0
   #ticks = 0
@@ -486,8 +486,8 @@ export class Publisher {
   }
 
   /**
-   * Creates a topic's stream. If an earlier stream of the topic may have been evicted, the new stream continues above
-   * its sequence numbers.
+   * Creates a topic's stream. If the topic may have had a stream before, numbering continues after the evicted stream's
+   * last sequence number.
    */
   #fromSummary(topic: string): Stream {
     return new Stream(this.#context, topic, this.#subscribers.has(topic) ? undefined : this.#summaryOf(topic))
@@ -604,8 +604,8 @@ export class Publisher {
   }
 
   /**
-   * Temporarily stops forwarding through the members that should have passed a batch to `subscriber`. They are not
-   * penalized, because the subscriber may be lying or the network may be at fault.
+   * Temporarily bypasses the members that should have forwarded a batch to `subscriber`. Their reputation is
+   * unaffected, because the subscriber may be lying or the network may be at fault.
    */
   #bypassForwarders(stream: Stream, subscriber: PeerId, sequence: number): void {
     const [batch, now] = [stream.log.find(sequence), this.#context.clock()]
@@ -649,8 +649,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the topics on which a member may lack messages. If its subscriptions are unknown, all topics are
-   * considered.
+   * Returns the topics on which a member may lack messages. A member with unknown subscriptions is assumed to subscribe
+   * to every topic.
    */
   #topicsBehind({ known, cursors }: Member): string[] {
     const isBehind = (topic: string): boolean =>
@@ -675,7 +675,7 @@ export class Publisher {
       this.#probe(stream, member.peer)
   }
 
-  /** Returns whether a forwarded batch is overdue at a subscriber. */
+  /** Returns whether a subscriber is still missing a batch that another subscriber should have forwarded by now. */
   #isTrailing({ log }: Stream, { received, begin }: Cursor): boolean {
     const next = this.#ticks % PROBE_TICKS === 0 ? log.find(Math.max(received, begin) + 1) : undefined
     return next?.tree !== undefined && this.#context.clock() - next.at > PROBE_TICKS * TICK_MS

@@ -14,8 +14,8 @@ const DEPENDENCY_BYTES = 48
 const EVICTION_TARGET = 15 / 16
 
 /**
- * The maximum size of a buffer that small batches share. It is `bytes` or the fraction `share` of the log's size,
- * whichever is less.
+ * Limits the size of the buffer in which a log packs small batches. The limit is the smaller of `bytes` and `share`
+ * times the log's size.
  */
 const SHARED = { bytes: 65_536, share: 1 / 8 }
 const NO_BYTES = new Uint8Array(0)
@@ -66,10 +66,7 @@ export class BatchLog {
   /** The time of the stream's first message, if the log has seen it. */
   #startedAt = Number.NEGATIVE_INFINITY
 
-  /**
-   * @param before - Summarizes the messages that were published before the log starts.
-   * @param before - The part of the stream that precedes the log.
-   */
+  /** @param before - Summarizes the messages that were published before the log starts. */
   constructor(topic: string, before: StreamSummary = { head: 0, at: Number.NEGATIVE_INFINITY }) {
     this.topic = topic
     this.#dropped = before

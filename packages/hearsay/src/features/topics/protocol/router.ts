@@ -27,12 +27,15 @@ const MAX_HOPS = 16
  * relay is used for `repeated` milliseconds.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/** A node replies through a peer's relay only if the peer will use that relay for at least this much longer. */
+/**
+ * When a message arrives through a relay, replies use that relay too. They do so only if the sender will keep using the
+ * relay for at least this long.
+ */
 const MIN_ROUTE_MS = 1000
 
 /**
- * The subscribers that forward a batch to each other. If `hasHub` is set, the publisher sends only to the first of
- * them.
+ * The subscribers in a batch's forwarding tree. If `hasHub` is set, the publisher sends the batch only to the first
+ * subscriber.
  */
 export interface Tree {
   readonly subscribers: readonly PeerId[]
@@ -104,7 +107,10 @@ export class Router {
       this.send(peer as PeerId, forward.length > 0 ? { ...data, forward } : data, 'connection')
   }
 
-  /** Forwards a relayed message. If this node is the destination, returns the original sender instead. */
+  /**
+   * Passes a relayed message on to its destination. If this node is the destination, returns the message's original
+   * sender.
+   */
   onRelay(from: PeerId, relay: Relay): PeerId | undefined {
     const [{ peer }, message] = [relay, directOf(relay.message)]
     if (!this.#hasDetours || !this.#peers.includes(peer)) return undefined

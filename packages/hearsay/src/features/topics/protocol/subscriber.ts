@@ -26,7 +26,10 @@ import { SubscriptionAnnouncer } from './subscriptions.ts'
 const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
 /** A batch is discarded if its sequence number is more than this far ahead of the stream's last known message. */
 const MAX_STEP = 0x100_0000
-/** How many milliseconds before the subscription a stream may start. This margin allows for network delay. */
+/**
+ * A subscriber may receive messages that were published up to this many milliseconds before it subscribed. The margin
+ * allows for network delay.
+ */
 const MAX_EARLY_MS = 500
 /**
  * Without signatures, a batch's publication time may be at most this far ahead of the publisher's estimated clock.
@@ -45,8 +48,8 @@ const SEARCH = { ticks: 6, members: 12 }
 /** A causal dependency can name an unknown publisher. This is how many ticks to wait for that publisher to join. */
 const UNKNOWN_PUBLISHER_TICKS = 40
 /**
- * For this long after startup, a departed publisher with this node's name is assumed to be this node before its
- * restart.
+ * A publisher with this node's name may be this node's previous process. This node assumes so if the publisher departs
+ * within this many milliseconds of startup.
  */
 const PREDECESSOR_MS = 15_000
 
@@ -80,14 +83,11 @@ class Stream implements StreamInfo {
   readonly id: number
   readonly idPrefix: string
   /**
-   * The messages released to the application. `log.head` also advances past lost messages. Undefined until this node
-   * knows where the stream starts.
+   * The log of messages that were released to the application. `log.head` also advances past lost messages. Undefined
+   * until this node knows where the stream starts.
    */
   log: BatchLog | undefined
-  /**
-   * The messages up to this sequence number are not waited for. Used only until this node knows where the stream
-   * starts.
-   */
+  /** While the start of the stream is unknown, this node does not wait for messages up to this sequence number. */
   floor: number | undefined
   /**
    * The last request that asked a peer where the stream starts. `since` is the subscription time on that peer's clock.
@@ -103,8 +103,8 @@ class Stream implements StreamInfo {
   readonly pending = new Map<number, PendingBatch>()
   pendingCost = 0
   /**
-   * The cost of the batches that wait for the application to read them. `unackedCost` covers the batches that are read
-   * but not yet acknowledged.
+   * The total cost of the batches that the application has not read yet. `unackedCost` is the cost of those that it has
+   * read, but this node has not acknowledged.
    */
   unconsumedCost = 0
   unackedCost = 0
@@ -121,8 +121,8 @@ class Stream implements StreamInfo {
   /** When the last message was released. */
   releasedAt = Number.NEGATIVE_INFINITY
   /**
-   * The tick at which the next message started waiting for a dependency. Ticks do not advance while this node is
-   * paused.
+   * The tick at which the next message started waiting for a dependency. It is a tick rather than a time, so that
+   * process pauses do not count as waiting.
    */
   blockedAtTick = 0
 
@@ -181,8 +181,8 @@ class Stream implements StreamInfo {
 interface Source {
   readonly streams: Set<Stream>
   /**
-   * The version of this node's subscriptions that the publisher confirmed when it left. Subscriptions up to this
-   * version have all of its messages.
+   * The subscription version that the publisher confirmed when it left. A subscription with this version or an older
+   * one has received all of the publisher's messages.
    */
   confirmedVersion: number
   /** When this node last reported gaps for the publisher's departure, and for which topics. */
@@ -402,8 +402,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Called just before a batch goes to `recipients`. Sends nearly due acknowledgments now, so that they can share a
-   * socket write with the batch.
+   * Called just before this node sends a batch to `recipients`. If acknowledgments are due soon, sends them now, so
+   * that they share a socket write with the batch.
    */
   onSending(recipients: readonly PeerId[]): void {
     const { env } = this.#context
@@ -624,8 +624,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Handles a publisher's report that it never sent the message `rejected`, and discards the forged messages. Only this
-   * report proves a forgery: an ordinary status may just be older than a real batch.
+   * Discards forged messages, after the publisher has reported that it never sent the message `rejected`. Do not call
+   * it for an ordinary status. That status may omit a real batch that was published later.
    */
   #onRejected(stream: Stream, rejected: number, head: number): void {
     for (const first of stream.pending.keys()) {
@@ -811,7 +811,7 @@ export class Subscriber implements PublisherListener {
 
   /**
    * Asks other members for a departed publisher's last messages, and then reports a possible gap. If the publisher may
-   * still return, the report waits until its messages have expired.
+   * still return, the gap is reported only after the retention period.
    */
   #followDeparture(publisher: RemotePublisher, ticks: number): void {
     const { router, peers, clock, options } = this.#context

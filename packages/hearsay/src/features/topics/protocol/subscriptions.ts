@@ -22,7 +22,10 @@ export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
-  /** The members that have yet to answer whether they publish. Each maps to the number of ticks since it was asked. */
+  /**
+   * The members that were asked whether they publish and have not answered. Each maps to the number of ticks since it
+   * was asked.
+   */
   readonly #asked = new Map<PeerId, number>()
   readonly #answered = new Set<PeerId>()
   /** The topics of the most recent subscription changes, oldest first. The last change produced the current version. */
@@ -37,8 +40,8 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Asks members whether they publish, unless they have already answered. Returns a function that lists the members
-   * that have not answered or lack this node's current subscriptions.
+   * Asks each member whether it publishes, skipping members that have already answered. The returned function lists the
+   * members to wait for: those that have not answered, and publishers that lack this node's current subscriptions.
    */
   survey(): () => PeerId[] {
     const version = this.#version

@@ -2,7 +2,10 @@ import { invalidOption, numbers, type OptionTable, resolveOptions } from 'hearsa
 
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
-  /** The target for the mean time between false alarms, in milliseconds of observation. Default: one hour. */
+  /**
+   * The desired mean time between false alarms, in milliseconds of monitoring as reported to `observe()`. Default: one
+   * hour.
+   */
   readonly targetIntervalMs: number
   /** The initial threshold. Default: 8, as in Akka and Cassandra. */
   readonly start: number

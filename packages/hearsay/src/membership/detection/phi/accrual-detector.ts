@@ -2,8 +2,8 @@
  * A φ accrual failure detector for one stream of heartbeats (Hayashibara, Défago, Yared and Katayama, "The φ accrual
  * failure detector", SRDS 2004).
  *
- * φ is the level of suspicion. By the detector's model, a live peer stays silent this long with probability 10^-φ. The
- * application decides which φ to act on. Times are in milliseconds, from any monotonic clock.
+ * φ is the level of suspicion. 10^-φ is the estimated probability that a live peer would stay silent for as long as
+ * this peer has. The application decides which φ to act on. Times are in milliseconds, from any monotonic clock.
  */
 export interface AccrualDetector {
   /** Whether a heartbeat has arrived. Until then, φ is 0. */
@@ -20,8 +20,8 @@ export interface AccrualDetector {
   /** Returns whether the peer counts as alive at this detector's threshold. */
   isAvailable(now: number): boolean
   /**
-   * Reports that the local process was paused until `now`. The peer's silence up to `now` does not raise φ, and is not
-   * sampled as an interval.
+   * Reports that the local process was paused until `now`. The peer's silence before `now` neither raises φ nor counts
+   * as a heartbeat interval.
    * @throws {RangeError} If `now` is not finite.
    */
   resume(now: number): void

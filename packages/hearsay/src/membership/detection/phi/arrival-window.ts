@@ -1,6 +1,9 @@
 import { Column } from 'hearsay-common'
 
-/** When the sum of squares falls below this fraction of its peak, it is mostly rounding error and is recomputed. */
+/**
+ * The running sum of squares is recomputed when it falls below this fraction of its peak. A sum that small is mostly
+ * rounding error.
+ */
 const RECOMPUTE_RATIO = 1e-6
 
 /**

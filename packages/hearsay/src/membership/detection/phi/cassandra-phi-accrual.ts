@@ -43,8 +43,8 @@ const MIN_MEAN_MS = 1e-3
 
 /**
  * Cassandra's φ accrual detector. It models intervals as exponentially distributed, so φ is proportional to the silence
- * divided by the mean interval. It is far more tolerant than a normal model: the default threshold allows 18.4 mean
- * intervals.
+ * divided by the mean interval. It tolerates far longer silences than a detector that assumes a normal distribution.
+ * The default threshold allows a silence of 18.4 mean intervals.
  *
  * @example
  * const detector = new CassandraPhiAccrual()

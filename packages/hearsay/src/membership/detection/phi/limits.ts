@@ -2,7 +2,7 @@ import { type Constraint, integers, MAX_DELAY_MS, numbers } from 'hearsay-common
 
 /** The lowest φ threshold. */
 export const MIN_THRESHOLD = 1e-3
-/** The highest φ threshold. Above it, no failure would ever be detected. */
+/** The highest allowed φ threshold. A higher threshold would never detect a failure. */
 export const MAX_THRESHOLD = 1000
 /** The range of a φ threshold. */
 export const THRESHOLD: Constraint = numbers(MIN_THRESHOLD, MAX_THRESHOLD)

@@ -33,7 +33,10 @@ export interface RendezvousQuery extends Message {
   readonly interest: Uint8Array
   readonly search: number
   readonly round: number
-  /** Whether the query was sent as a datagram. If so, an answer with empty `names` is also sent as a datagram. */
+  /**
+   * Whether the query was sent as a datagram. If so, the receiver answers by datagram too, unless its answer contains
+   * member names.
+   */
   readonly isDatagram: boolean
 }
 

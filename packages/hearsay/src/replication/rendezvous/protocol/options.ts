@@ -3,12 +3,12 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 /** Options for the rendezvous layer. The defaults are not from a paper. */
 export interface RendezvousOptions {
   /**
-   * How many members (trackers) store the peer list of each interest. The list is lost only if they all fail at once.
-   * Default 3.
+   * The number of trackers per interest. A tracker is a member that stores the list of interested peers. The list is
+   * lost only if all its trackers fail at once. Default 3.
    */
   readonly trackers: number
   /**
-   * How often a node renews its registrations, in milliseconds. A renewal can take up to twice this long. Default
+   * How often a node renews its registrations, in milliseconds. The actual interval can be up to twice as long. Default
    * 30000.
    */
   readonly renewMs: number

@@ -23,7 +23,7 @@ export interface SearchHost {
   readonly name: string
   readonly members: Peers
   now(): number
-  /** Returns a number that changes whenever a member joins or is gone. */
+  /** Returns a number that changes whenever a member is added or removed. */
   revision(): number
   /** Sends a query to a member. The answer must be passed to {@link MemberSweep.onAnswer} with the same `round`. */
   ask(member: PeerId, round: number, channel: Channel): void
@@ -36,11 +36,11 @@ export interface SearchHost {
 export class MemberSweep implements PeerSearch {
   readonly #host: SearchHost
   readonly #maxAsked: number
-  /** The members that are still to be asked, and when. */
+  /** The members that this search still has to ask, each with the time of its next query. */
   readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
   readonly #answered = new Set<PeerId>()
   readonly #holders = new Set<PeerId>()
-  /** The unreachable members that each answer named, keyed by the member that answered. */
+  /** For each member that has answered: the names in its answer that this node cannot reach. */
   readonly #witnesses = new Map<PeerId, readonly string[]>()
   readonly #batch = new Set<PeerId>()
   #batchSize = FIRST_BATCH
@@ -98,8 +98,8 @@ export class MemberSweep implements PeerSearch {
   }
 
   /**
-   * Updates the search after a membership change. Restarts the search if a member that may have held state is gone,
-   * because the state may have moved.
+   * Updates the search after a membership change. The search restarts if it has lost a member that had state or was
+   * still pending. That member may have moved its state to a member that has already answered.
    */
   #refresh(): void {
     const { self, members } = this.#host

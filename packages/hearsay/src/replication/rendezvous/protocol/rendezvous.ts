@@ -61,7 +61,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
 
   /**
    * @param name - This node's member name.
-   * @param missing - Tracks the missing members. By default, a failed member counts as gone.
+   * @param missing - Tracks the missing members. Without it, a failed member counts as gone.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -234,8 +234,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Builds the answer to a query. The answer also names suspected and failed members, even if their registrations
-   * expired after they went missing.
+   * Builds the answer to a query. The answer includes suspected and failed members that were registered when they went
+   * missing.
    */
   #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
     const registration = this.#registrations.get(toHex(interest))

@@ -14,8 +14,8 @@ export interface MissingMembers {
   /** Returns the missing members, in the order in which they went missing. */
   list(): readonly MissingMember[]
   /**
-   * Returns the missing members that were alive when this node joined, but have never answered it. Returns an empty
-   * list while any member from the time of the join is still alive.
+   * Returns the missing members that never answered this node after it joined their cluster. The list is empty while
+   * any member that this node found on joining is still alive.
    */
   unheard(): readonly MissingMember[]
   /**
@@ -27,11 +27,12 @@ export interface MissingMembers {
 
 /** Members that go missing within this time of each other are assumed to be cut off by the same partition. */
 const PARTITION_WINDOW_MS = 60_000
-/** A member may have been unreachable for this long before it is suspected. */
+/** The assumed maximum delay between a member becoming unreachable and being suspected. */
 const DETECTION_MS = 10_000
 
 /**
- * Returns the trackers of an interest if one partition may have cut off all of them. Otherwise returns an empty list.
+ * Returns an interest's trackers if all of them went missing at about the same time, as in a partition. Otherwise
+ * returns an empty list.
  *
  * @param liveBefore - Returns the live members that joined before the given time. Members that joined later may have
  *   received no registrations.

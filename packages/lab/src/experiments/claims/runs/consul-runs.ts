@@ -2,7 +2,10 @@ import { PROFILES } from 'hearsay'
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 
-/** Computes how many messages gossip saves over a full mesh, and the cluster size needed for the claimed saving. */
+/**
+ * Computes how many fewer messages gossip sends than a full mesh. Also computes the cluster size at which the claimed
+ * saving would be true.
+ */
 export const meshSavingsRun: LedgerCheck = {
   description: 'gossip to 4 of n − 1 peers versus sending to all: the share saved with 50 data centers of 5 servers',
   run: () => {

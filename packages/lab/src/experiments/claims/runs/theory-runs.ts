@@ -136,9 +136,7 @@ export const pullIsSlowRun: LedgerCheck = {
   },
 }
 
-/**
- * Measures how fast gossip grows from 10 informed nodes out of 1000. Starting from a single node would be too noisy.
- */
+/** Measures how fast a rumor spreads when 10 of 1000 nodes know it. Starting from a single node would be too noisy. */
 function earlyGrowth(calls: 'push' | 'pull', seed: number): Measurement {
   const informed = 10
   const growths = Array.from({ length: 200 }, (_, run) => {

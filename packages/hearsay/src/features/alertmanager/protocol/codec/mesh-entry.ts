@@ -4,7 +4,7 @@ import type { Timestamp } from '../state-entry.ts'
 import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 
 /**
- * Reads the envelope of a silence or notification, which holds the entry and its expiry time. Skips unknown fields.
+ * Reads a `MeshSilence` or `MeshEntry`: a wrapper around one entry and its expiry time. Skips unknown fields.
  * @param items - The maximum number of nested messages.
  * @returns The expiry time.
  * @throws WireError

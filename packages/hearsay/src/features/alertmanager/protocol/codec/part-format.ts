@@ -10,13 +10,13 @@ export const PART_KEYS = { notifications: 'nfl', silences: 'sil' } as const
 
 const PART = { key: 1, data: 2 } as const
 const STATE = { parts: 1 } as const
-/** Limits on the number of parts in a state, and of entries in a part. Alertmanager itself has no such limits. */
+/** Limits on decoded input: the parts per state and the entries per part. Alertmanager itself has no such limits. */
 const MAX_PARTS = 1024
 const MAX_ENTRIES = 262_144
 
 type EntryReader = (wire: Uint8Array) => StateEntry
 
-/** For each state key, the function that extracts an entry's id and timestamps. */
+/** The functions that extract an entry's id and timestamps, for silences (`sil`) and notifications (`nfl`). */
 const ENTRY_READERS: ReadonlyMap<string, EntryReader> = new Map<string, EntryReader>([
   [
     PART_KEYS.notifications,

@@ -11,8 +11,8 @@ export function validateAmount(owner: string, amount: number): number {
 }
 
 /**
- * Runs `update`, which adds `amount`, after checking that this replica's additions stay within 2^53 - 1. Other
- * replicas' additions do not count, so a faulty member cannot use up the limit.
+ * Runs `update`, which must add `amount`. First checks that the total added by this replica stays within 2^53 - 1. Each
+ * replica has its own limit, so a faulty member cannot block the others.
  * @param held - The amount that the replica still holds. Units that it has given away do not count toward the limit.
  * @throws {HearsayError} `ERR_TOO_LARGE` if this replica's additions would exceed 2^53 - 1.
  */

@@ -41,13 +41,13 @@ export interface CrdtState<Self> {
    */
   writtenIds?(): Iterable<string>
   /**
-   * Returns the highest update number that this delta contains or refers to, for each id. In strict mode, a peer's
-   * delta is accepted only after each id's owner has signed its updates up to that number.
+   * Returns, for each replica id or writer id, the highest update number that this delta contains or refers to. Strict
+   * mode accepts a peer's delta only after the owner of each id has signed all updates up to that number.
    */
   positions?(): Iterable<readonly [id: string, position: number]>
   /**
-   * Compacts this node's updates in strict mode. `own` holds all of this node's deltas, merged. The result must include
-   * `own`, but leaves out content that was removed later. May modify `own`.
+   * Compacts this node's updates in strict mode. `own` is the merge of all of this node's deltas. The result must cover
+   * every update in `own`, but omits the content that later updates have removed. May modify `own`.
    */
   compact?(own: Self): Self
   /**
@@ -67,8 +67,8 @@ export interface CrdtStateClass<S> {
 /** The interface through which a CRDT object reads and updates its replica's state. */
 export interface ReplicaContext<S> {
   /**
-   * The id of this replica. It must never be reused, even by a node that has lost its state. Two writers with one id
-   * would give different updates the same number, and one update would be lost.
+   * The id of this replica. It must never be reused, even by a node that has lost its state. Two replicas with the same
+   * id would give different updates the same number, so one update would be lost.
    */
   readonly replica: string
   /**
@@ -81,8 +81,8 @@ export interface ReplicaContext<S> {
   /** False until the first sync has finished. Until then, the state may lack most of the value. */
   readonly isSynced: boolean
   /**
-   * Throws if the replica cannot be updated, as `apply` does. Call it in update methods that sometimes skip `apply`, so
-   * that they throw in either case.
+   * Throws the same error as `apply` if the replica cannot be updated. Call it in an update method that sometimes skips
+   * `apply`, so that the method always throws on an unwritable replica.
    * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
    */
   assertWritable(): void
@@ -91,7 +91,10 @@ export interface ReplicaContext<S> {
    * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
    */
   apply(delta: S): void
-  /** Sends the updates that are waiting for a reusable writer id. Their `writer` id becomes final. */
+  /**
+   * Stops waiting for a reusable writer id, and sends the updates that were held back for it. Their `writer` id becomes
+   * final.
+   */
   publish(): void
 }
 
@@ -137,7 +140,10 @@ export interface Crdt<S extends CrdtState<S>, Api> {
    * updates is rejected.
    */
   readonly removesOnlyOwn?: boolean
-  /** Whether the state grows only with the number of writers. If so, the content size limit never rejects an update. */
+  /**
+   * Whether the state's size depends only on the number of writers. If so, updates are exempt from the content size
+   * limit.
+   */
   readonly isCounter?: boolean
   new (context: ReplicaContext<S>): Api
 }
@@ -158,7 +164,7 @@ export function encodeSummary<S extends CrdtState<S>>(state: S): Uint8Array {
 
 /**
  * Decodes a state. Memory use is proportional to the input size, whatever lengths the input claims.
- * @param maxTimestampMs - The latest timestamp that is accepted, so that no write is too far ahead to overwrite.
+ * @param maxTimestampMs - Later timestamps are rejected, because a write in the far future could never be overwritten.
  * @throws {DecodeError}
  */
 export function decodeState<S extends CrdtState<S>>(

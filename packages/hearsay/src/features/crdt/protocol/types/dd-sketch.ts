@@ -74,7 +74,7 @@ function bucketOf(value: number): string {
   return `${value < 0 ? '-' : '+'}${Math.ceil(ln(size) / LN_GAMMA)}`
 }
 
-/** Returns the value that represents a bucket: 2γ^i / (γ + 1). Its relative distance to both bucket bounds is equal. */
+/** Returns the value that represents a bucket: 2γ^i / (γ + 1). This choice minimizes the largest relative error. */
 function bucketValue(bucket: string): number {
   if (bucket === '') return 0
   const size = exp(Number(bucket.slice(1)) * LN_GAMMA) * (1 - RELATIVE_ERROR)

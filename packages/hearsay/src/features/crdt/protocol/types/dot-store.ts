@@ -110,7 +110,7 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Drops the entries of `own` that this store has since removed, and returns `own`. Also fills the gaps in the causal
+   * Returns `own`, after deleting from it every entry that this store has removed. Also fills any gaps in the causal
    * context of `own`.
    */
   compact(own: DotStore): DotStore {
@@ -134,7 +134,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Writes the observed dots and the live dots. A run of consecutive dots takes a few bytes, regardless of its length.
+   * Encodes the ids of all updates seen so far, and the ids of the current entries. Consecutive ids are stored as
+   * ranges.
    */
   writeSummary(into: ByteWriter): void {
     const live = dotsOfEntries(this.entries())
@@ -187,7 +188,7 @@ export class DotStore implements WriterState<DotStore> {
     return sizeOfEntries(entries)
   }
 
-  /** Returns `writer`, or a fallback id if a faulty peer has used up the writer's update numbers. */
+  /** Returns the id to write under. This is `writer`, unless a faulty peer has exhausted that id's update numbers. */
   #usableId(writer: string): string {
     let id = writer
     while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
@@ -280,8 +281,8 @@ function amountOf(entry: Entry | undefined): number {
 }
 
 /**
- * Returns the size of entries. Numbers count at their maximum size, so that a counter at the size limit can still be
- * updated.
+ * Returns the size of entries in bytes. Every number counts as its maximum size, so incrementing a counter never
+ * exceeds the size limit.
  */
 function sizeOfEntries(entries: Iterable<Entry>): number {
   let bytes = 0

@@ -6,11 +6,11 @@ import type { ByteReader, ByteWriter } from 'hearsay-common'
  */
 export interface Account {
   /**
-   * The account's version, which increases with every write. The id of a transfer, request or reserve is the version at
-   * which it was created.
+   * The account's version, which increases with every write. A new transfer, request or reserve uses this number as its
+   * id.
    */
   readonly version: number
-  /** A counter that the replica increases to refute a report that it has stopped. */
+  /** The replica increments this counter to prove that it is still running, after a peer has reported it as stopped. */
   readonly incarnation: number
   /**
    * Whether the replica is leaving. The flag is never reset. A leaving replica accepts no transfers and casts no new
@@ -19,30 +19,32 @@ export interface Account {
   readonly isLeaving: boolean
   /** The units that the replica may spend now. */
   readonly balance: number
-  /** The largest amount that the replica has failed to spend. Later spending reduces it. */
+  /**
+   * The replica's unmet need, in units. A rejected `take` raises it to the requested amount, and spending lowers it.
+   */
   readonly demand: number
   /** Transfers that are not known to be complete, by recipient. */
   readonly sent: ReadonlyMap<string, Transfer>
   /** Receipts for incoming transfers, by sender. A receipt is kept while the sender still lists the transfer. */
   readonly received: ReadonlyMap<string, Transfer>
-  /** The units that the replica has requested, keyed by the replica that it asked. */
+  /** This replica's requests for units, keyed by the id of the replica that was asked. */
   readonly requests: ReadonlyMap<string, Transfer>
-  /** The leaving replicas whose units this replica offers to take. */
+  /** The ids of leaving replicas. This replica offers to take over their units. */
   readonly volunteersFor: readonly string[]
   readonly reserve: Reserve | undefined
-  /** This replica's votes on the reserves for which it is a witness, keyed by the reserve's owner. */
+  /** This replica's votes on other replicas' reserves, keyed by the id of the reserve's owner. */
   readonly votes: ReadonlyMap<string, Vote>
 }
 
-/** A transfer of units between two replicas. The amount may grow under the same id, but never shrinks. */
+/** A transfer of units between two replicas. The sender may later increase the amount, but never reduces it. */
 export interface Transfer {
   readonly id: number
   readonly amount: number
 }
 
 /**
- * The units that a `Stock` replica may spend only if other replicas (its witnesses) consent. The totals in a reserve
- * never decrease.
+ * The part of a `Stock` replica's units that it may spend only with the approval of other replicas, called witnesses.
+ * The counts in a reserve are cumulative and never decrease.
  */
 export interface Reserve {
   readonly id: number
@@ -58,7 +60,7 @@ export interface Vote {
   readonly reserve: number
   /** The total that the reserve's owner may withdraw. It cannot change while `successor` is set. */
   readonly granted: number
-  /** The witness that should inherit the reserve. A witness that names itself is a candidate. */
+  /** The witness that this vote chooses to inherit the reserve. A witness becomes a candidate by voting for itself. */
   readonly successor: string | undefined
   /** The units that this witness has inherited. */
   readonly inherited: number | undefined
@@ -88,7 +90,10 @@ export const NEW_ACCOUNT: Account = {
   votes: new Map(),
 }
 
-/** Adds counts, saturating at the largest safe integer, so that a forged count cannot make other replicas throw. */
+/**
+ * Adds two counts, and caps the sum at the largest safe integer. Without the cap, a forged count could cause an
+ * exception.
+ */
 export function plus(a: number, b: number): number {
   return Math.min(a + b, Number.MAX_SAFE_INTEGER)
 }
@@ -130,8 +135,8 @@ export function writeAccount(into: ByteWriter, account: Account): void {
 }
 
 /**
- * Reads a version or an incarnation. The upper limit rises with the clock, so a replica can always write a higher
- * number than a forged one (see docs/decisions/0015).
+ * Reads a version or an incarnation, and rejects an implausibly high number. The limit rises over time, so a replica
+ * can always exceed a forged number later (see docs/decisions/0015).
  */
 export function readCounter(from: ByteReader, label: string, min = 0): number {
   return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))

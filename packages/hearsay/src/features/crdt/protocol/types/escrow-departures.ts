@@ -7,14 +7,14 @@ import { withdraw } from './stock-reserve.ts'
 import { castVotes, isVoteNeeded } from './stock-votes.ts'
 
 /**
- * The amount added to an account's version when the account is reclaimed. It is large, so that the result beats any
- * unseen version from the stopped replica.
+ * How much `reclaim()` raises the version of a stopped replica's account. The step is large, so that delayed writes
+ * from the stopped replica cannot win.
  */
 const RECLAIM_VERSION_STEP = 0x1_0000_0000
 
 /**
- * Records in `account` an offer to take the units of each leaving replica. The offer shows the leaving replica that the
- * recipient has not crashed.
+ * Adds to `account` an offer to take over the units of each leaving replica. A leaving replica waits for an offer, so
+ * that it does not send its units to a crashed replica.
  */
 export function volunteer(ledger: EscrowLedger, account: Account): Account {
   const volunteersFor: string[] = []
@@ -27,7 +27,7 @@ export function volunteer(ledger: EscrowLedger, account: Account): Account {
   return isSame ? account : { ...account, volunteersFor }
 }
 
-/** Sends the balance of a leaving replica to a volunteer. */
+/** If this replica is leaving, sends its balance to a replica that has offered to take it. */
 export function handOver(ledger: EscrowLedger, self: string, account: Account): Account {
   if (!account.isLeaving || account.balance === 0) return account
   for (const [replica, { volunteersFor }] of ledger.accounts)

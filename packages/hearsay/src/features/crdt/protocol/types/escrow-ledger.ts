@@ -23,7 +23,7 @@ const REMOVED_ACCOUNT: Account = { ...NEW_ACCOUNT, version: Number.MAX_SAFE_INTE
  */
 export class EscrowLedger implements CrdtState<EscrowLedger> {
   readonly #accounts = new Map<string, Account>()
-  /** The latest incarnation at which each replica was reported to have stopped, by replica id. */
+  /** Maps each replica id to the highest incarnation that was reported as stopped. */
   readonly #suspicions = new Map<string, number>()
   readonly #tombstones = new Set<number>()
   #encodedTombstones: Uint8Array | undefined
@@ -52,7 +52,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return this.#suspicions.has(replica) && this.suspectedIncarnation(replica) >= this.get(replica).incarnation
   }
 
-  /** Returns the latest incarnation at which the replica was reported to have stopped, or -1 if there is no report. */
+  /** Returns the replica's highest incarnation that was reported as stopped, or -1 if there is no report. */
   suspectedIncarnation(replica: string): number {
     return this.#suspicions.get(replica) ?? -1
   }
@@ -88,8 +88,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns the highest known incarnation of each replica, plus one. Strict mode uses it to reject a forged suspicion
-   * with an incarnation too high to refute.
+   * Returns the highest known incarnation of each replica, plus one. Strict mode checks suspicions against these
+   * numbers, because a replica could not refute a forged, very high incarnation.
    */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()

@@ -13,7 +13,7 @@ export function stoppedReplicas(ledger: EscrowLedger, self: string): string[] {
   )
 }
 
-/** Returns how many units each stopped replica blocks from being sold. See `Escrow.stranded` for what counts. */
+/** Returns the number of unsellable units, by the stopped replica that blocks them. See `Escrow.stranded`. */
 export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, number> {
   const stopped = new Set(stoppedReplicas(ledger, self))
   const units = new Map<string, number>()

@@ -8,7 +8,7 @@ export function send(account: Account, to: string, amount: number): Account {
   return { ...account, balance: account.balance - amount, sent }
 }
 
-/** Credits the transfers to `self`, and drops the receipts that their senders no longer need. */
+/** Adds incoming transfers to the balance of `self`. Also deletes each receipt once the sender no longer needs it. */
 export function acceptTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [sender, receipt] of account.received) {
@@ -45,14 +45,14 @@ export function completeTransfers(ledger: EscrowLedger, self: string, before: Ac
   return account
 }
 
-/** Returns how many units `sender` has sent without seeing a receipt yet. */
+/** Returns the total of the units that `sender` has sent and that no recipient has acknowledged yet. */
 export function inTransit(ledger: EscrowLedger, sender: string): number {
   let sum = 0
   for (const to of ledger.get(sender).sent.keys()) sum += inTransitTo(ledger, sender, to)
   return sum
 }
 
-/** Returns how many units `sender` has sent to the replica `to` without seeing a receipt yet. */
+/** Returns the units that `sender` has sent to the replica `to` and that `to` has not acknowledged yet. */
 export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
   const transfer = ledger.get(sender).sent.get(to)
   return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))

@@ -44,7 +44,7 @@ interface Totals {
   readonly version: number
   readonly value: number
   readonly holders: readonly RightsHolder[]
-  /** The part of `value` that can be sold without `reclaim()`. */
+  /** The number of units that can be sold without first calling `reclaim()`. */
   readonly sellable: number
 }
 
@@ -88,8 +88,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    * The replicas that seem to have stopped without handing over their units. These units cannot be sold, but still
    * count in `value`; see {@link reclaim}. A listed replica may only be partitioned.
    *
-   * `rights` counts a replica's own units and the units in transit to it. If a `Stock` reserve is locked because too
-   * many witnesses have stopped, its units are divided among those witnesses.
+   * `rights` counts a replica's own units and the units in transit to it. A `Stock` reserve is locked if too many of
+   * its witnesses have stopped. Its units are then listed under those witnesses, in equal shares.
    */
   get stranded(): RightsHolder[] {
     const { state, replica: self } = this.context
@@ -194,23 +194,25 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     this.#respond()
   }
 
-  /** Called by the replica after it has synced, to find the replicas that have stopped. Not for applications. */
+  /**
+   * Returns the ids of all known replicas, so that the library can check which ones have stopped. Not for applications.
+   */
   knownReplicas(): readonly string[] {
     return [...this.context.state.accounts.keys()]
   }
 
-  /** Called by the replica when it closes: starts to hand its rights over. Not for applications. */
+  /** Starts to hand this replica's rights over to another replica. Called on close. Not for applications. */
   onClose(): void {
     if (!this.#account.isLeaving) this.#respond({ ...this.#account, isLeaving: true, requests: new Map() })
   }
 
-  /** Called by the replica while it closes: describes the rights that it still has to hand over. Not for applications. */
+  /** Describes the rights that a closing replica has not handed over yet. Not for applications. */
   unconfirmed(): string | undefined {
     const { state, replica } = this.context
     return isEmpty(state, replica) ? undefined : `the rights to ${this.#unitsOf(replica)} units`
   }
 
-  /** Applies the type's own rules to this replica's account after a remote change. */
+  /** Called after a remote change, so that a subclass can update this replica's account. */
   protected review(account: Account): Account {
     return account
   }

@@ -5,8 +5,8 @@ import { LwwMapState, stampOf, winnerOf } from './lww-map-state.ts'
 import { checkKey } from './names.ts'
 
 /**
- * How many bytes of the newest tombstones are kept. A replica sweeps the rest whenever it has written this many bytes
- * of tombstones.
+ * The size limit for tombstones, in bytes. Each time a replica has written this much, it deletes the oldest tombstones
+ * above the limit.
  */
 const KEPT_TOMBSTONE_BYTES = 131_072
 /** The size of a tombstone, without its key. */
@@ -16,8 +16,8 @@ const UNSWEPT_BYTES = new WeakMap<DotStore, number>()
 
 /**
  * A last-writer-wins map, ordered by hybrid logical clocks. A deleted value never reappears, and eventually takes no
- * space. A recent deletion also beats concurrent writes with older timestamps. This holds for the latest few thousand
- * deletions, which keep a tombstone.
+ * space. The map keeps tombstones for the latest few thousand deletions. While its tombstone exists, a deletion also
+ * beats concurrent writes with older timestamps.
  *
  * @example
  * const flags = node.crdt('flags', LwwMap).value
@@ -76,8 +76,8 @@ export class LwwMap {
   }
 
   /**
-   * Removes the oldest tombstones. The delta also repeats all earlier removals. Otherwise, a replica that missed a
-   * removal would show the old value once the tombstone is gone.
+   * Removes the oldest tombstones. The delta must also repeat all earlier removals. Otherwise, a replica that missed a
+   * deletion could lose the tombstone and show the deleted value again.
    */
   #sweep(): void {
     const { state } = this.#context

@@ -36,9 +36,9 @@ export class MvRegister {
   }
 
   /**
-   * Identifies the writes that this replica has seen (the causal context). Pass it to {@link set} to replace those
-   * writes. For a standalone register, it covers all past writes. For a register inside a map, it covers only the
-   * current values.
+   * A token that identifies the writes that this replica has seen (the causal context). Pass the token to {@link set}
+   * to replace those writes. In a standalone register, the token covers all past writes. Inside a map, it covers only
+   * the current values.
    */
   get seen(): CausalContext {
     this.#context.publish() // the caller keeps the dots, so they must be final

@@ -1,4 +1,4 @@
-/** The separator between the member's name and a token in a strict-mode replica id. An id without it has no owner. */
+/** In strict mode, a replica id is the owner's member name, this separator and a token. Other ids have no owner. */
 export const OWNER_SEPARATOR = '/@'
 
 /** Returns the member that a replica or writer id belongs to, or undefined if it was not created in strict mode. */

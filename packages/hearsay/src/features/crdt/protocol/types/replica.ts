@@ -40,8 +40,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly replica: string
   readonly clock: HybridClock
   /**
-   * The local state. Do not send or persist it, because it includes updates that have no writer id yet. Use {@link
-   * encode} instead.
+   * The local state. Do not send or persist it; use {@link encode} instead. It may hold updates under a temporary
+   * writer id.
    */
   readonly state: S
   /** Always true, because a standalone replica has no first sync to wait for. */

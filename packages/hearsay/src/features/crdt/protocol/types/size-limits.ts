@@ -93,7 +93,10 @@ export class SizeLimits<S extends CrdtState<S>> {
     this.#hasShrunk = false
   }
 
-  /** Returns the size that the encoded state or its summary would have after merging `delta`, whichever is larger. */
+  /**
+   * Merges `delta` into a copy of the state. Returns the encoded size of the copy or of its summary, whichever is
+   * larger.
+   */
   #mergedBytes(delta: S): number {
     const copy = new this.#State()
     copy.merge(this.#state)

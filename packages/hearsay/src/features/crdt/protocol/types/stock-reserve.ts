@@ -2,7 +2,10 @@ import { type Account, MAX_WITNESSES, nextVersion, plus, type Reserve, UNLIMITED
 import type { EscrowLedger } from './escrow-ledger.ts'
 import { Tally } from './stock-votes.ts'
 
-/** The fraction of a replica's units that it can sell at once. The rest is in its reserve, which survives a crash. */
+/**
+ * The fraction of a replica's units that it can sell immediately. The rest is its reserve, which other replicas can
+ * recover after a crash.
+ */
 const BALANCE_FRACTION = 1 / 4
 
 /** Returns the units left in a replica's reserve. Units that another replica has inherited do not count. */
@@ -51,8 +54,8 @@ export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Ac
 }
 
 /**
- * Returns whether to replace the reserve's witnesses. Returns false if too few witnesses can vote to dissolve the
- * reserve, because trying would waste their votes.
+ * Returns whether to replace the reserve's witnesses. Replacing them requires a vote, so the result is false if too few
+ * witnesses can vote.
  */
 function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
   const { witnesses } = reserve

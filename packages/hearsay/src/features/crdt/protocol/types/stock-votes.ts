@@ -13,7 +13,10 @@ export class Tally {
     this.#reserve = reserve
   }
 
-  /** The total that at least half of the witnesses allow the owner to withdraw. */
+  /**
+   * How many units the owner may withdraw in total: the highest amount that at least half of the witnesses have
+   * approved.
+   */
   get granted(): number {
     const { witnesses } = this.#reserve
     const grants = witnesses.map((witness) => this.grantOf(witness)).sort((a, b) => b - a)
@@ -59,8 +62,8 @@ export class Tally {
   }
 
   /**
-   * Returns the candidate that gets a witness's vote. A candidate that votes for another candidate passes its votes on.
-   * Returns `witness` if the witness has not voted.
+   * Follows the chain of successor votes from `witness`: if A votes for B and B votes for C, returns C. Returns
+   * `witness` if it has not voted.
    */
   #choiceOf(witness: string): string {
     let choice = witness
@@ -70,8 +73,8 @@ export class Tally {
 }
 
 /**
- * Updates this replica's votes on other replicas' reserves. If it is elected successor of a stopped replica, it
- * inherits that replica's reserve.
+ * Updates this replica's votes on other replicas' reserves. Also takes over a stopped replica's reserve if this replica
+ * has won the vote.
  */
 export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before

@@ -2,8 +2,8 @@ import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
 /**
- * How many of this node's earlier replica ids are remembered. A peer may still transfer a writer id to one of those
- * replicas.
+ * How many of this node's previous replica ids are remembered. They are needed because a peer may still send a writer
+ * id to a closed replica.
  */
 const MAX_PREDECESSORS = 64
 
@@ -11,7 +11,10 @@ const MAX_PREDECESSORS = 64
 export interface WriterIdReuse {
   /** The writer id to create if there is none to reuse. Like a replica id, it must be unique. */
   readonly newId: string
-  /** Called after each update that waits for an id. The caller must ask a peer to `lend` an id, or call `publish`. */
+  /**
+   * Called after each update while the replica has no writer id. The callback must ask a peer to `lend` an id, or call
+   * `publish`.
+   */
   onDraft(): void
 }
 
@@ -42,9 +45,12 @@ export class WriterIds<S extends CrdtState<S>> {
   readonly #owner: WriterIdsOwner<S>
   /** The replica's state, or undefined if ids are not reused. */
   readonly #state: WriterState<S> | undefined
-  /** The writer id that this replica creates if it cannot reuse an id. The draft is written under this id. */
+  /** The writer id to use if no existing id can be reused. Unsent updates are stored under this id in the meantime. */
   #newId: string
-  /** This replica's id and the ids of its predecessors on this node. This replica may use their spare writer ids. */
+  /**
+   * The ids of this replica and of the earlier replicas on this node. This replica may reuse a writer id that was
+   * transferred to any of them.
+   */
   #holders: readonly string[]
   #id: string | undefined
   #draft: Draft<S> | undefined
@@ -89,8 +95,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * The state that may be sent to peers or persisted. Updates that have no writer id yet are left out, so that they
-   * cannot be counted twice under two ids.
+   * The state that may be sent to peers or persisted. It omits updates that are waiting for a writer id. Their id may
+   * still change, so peers could count them twice.
    */
   get shared(): S {
     return this.#draft?.shared ?? this.#owner.state
@@ -187,8 +193,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Moves the unsent updates to a spare writer id. The replica must first have received all earlier updates made under
-   * that id.
+   * Moves the unsent updates to a reusable writer id, and sends them. Skips an id until this replica has received all
+   * updates made under it.
    */
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]
@@ -216,7 +222,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Returns the spare writer ids of the replicas in `holders`. Skips an id if its generation is too high to increment.
+   * Returns the reusable writer ids that belong to `holders`. Skips an id if its transfer counter (`generation`) would
+   * overflow.
    */
   #spares(holders = this.#holders): (readonly [id: string, transfer: WriterTransfer])[] {
     return [...(this.#state?.writers.entries() ?? [])].filter(

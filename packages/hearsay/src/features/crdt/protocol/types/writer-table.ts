@@ -7,7 +7,10 @@ export interface WriterTransfer {
   readonly generation: number
   /** The replica that may reuse this writer id. Empty while a replica is writing under the id. */
   readonly holder: string
-  /** A replica may reuse this writer id only once {@link WriterState.progressOf} has reached this number. */
+  /**
+   * The writer's {@link WriterState.progressOf} value at the time of the transfer. The new holder must catch up to this
+   * value before it reuses the id.
+   */
   readonly progress: number
 }
 
@@ -15,13 +18,13 @@ export interface WriterTransfer {
 export interface WriterState<Self> extends CrdtState<Self> {
   readonly writers: WriterTable
   /**
-   * Returns a number that grows with each update by `writer`. The number must be lower if any of those updates is
-   * missing.
+   * Returns how far this state has caught up with the updates of `writer`. A state that lacks any of those updates must
+   * return a lower number than a complete state.
    */
   progressOf(writer: string): number
   /**
-   * Returns a delta that repeats the updates of writer `from` under writer `to`. Returns undefined if a count of `to`
-   * would overflow.
+   * Returns a delta that copies the updates of writer `from` to writer `to`. Returns undefined if a counter would
+   * overflow.
    */
   rebase(from: string, to: string): Self | undefined
   /**
@@ -35,7 +38,10 @@ export function isWriterState<S extends CrdtState<S>>(state: S): state is S & Wr
   return 'writers' in state && state.writers instanceof WriterTable
 }
 
-/** Records the holder of each transferred writer id. The higher generation wins. */
+/**
+ * Records which replica holds each transferred writer id. In a merge, the most recent transfer (highest `generation`)
+ * wins.
+ */
 export class WriterTable {
   /**
    * The latest transfer of each writer id. The map is created on demand, because nearly every delta has an empty table.

@@ -16,25 +16,25 @@ import type { RemoteRegions } from './regions.ts'
  */
 const SUMMARY_TIMEOUT_MS = 4000
 const PAGE_TIMEOUT_MS = 60_000
-/** How long the running comparisons may go without a response before another comparison starts in parallel. */
+/** If all running comparisons have had no response for this long, a new comparison starts in parallel. */
 const STALLED_MS = 1500
 /** If a comparison takes longer than this, the replica is assumed to be far behind its peer. */
 const BACKLOG_MS = 5000
 /** How often this node requests a peer's deletion history and clock. */
 const HISTORY_INTERVAL_MS = 30_000
-/** How often a region's coordinator compares with another region, in anti-entropy periods. */
+/** A region's coordinator node compares its replica with another region once per this many anti-entropy periods. */
 const COORDINATOR_PERIODS = 3
 /**
- * The interval between fallback comparisons with other regions, in anti-entropy periods. The ordinary nodes of a region
- * take turns at random, in case the coordinator has failed.
+ * In case its coordinator has failed, a region also compares with another region about once per this many anti-entropy
+ * periods. A random node of the region runs that comparison.
  */
 const BACKUP_PERIODS = 30
 /** The maximum number of callbacks that wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
 /**
- * How long to avoid comparing with a peer after rejecting its records. Each comparison would fetch the same records
- * again.
+ * After rejecting a peer's records, this node does not compare with that peer for this long. A comparison would only
+ * fetch the rejected records again.
  */
 const REJECTION_BACKOFF_MS = 15_000
 /**
@@ -130,7 +130,7 @@ export class StoreAntiEntropy {
     return this.#fetched
   }
 
-  /** Returns whether this replica may lack records that a peer had before `time`. */
+  /** Returns whether this replica may still lack records that its peers already had at `time`. */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
     if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true

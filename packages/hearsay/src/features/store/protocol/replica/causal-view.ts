@@ -38,7 +38,9 @@ export class CausalView {
   readonly #hidden = new Map<string, HiddenRecord>()
   /** Maps the key of a missing dependency to the keys of the hidden records that wait for it. */
   readonly #waiting = new Map<string, Set<string>>()
-  /** A cache of satisfied dependencies: the latest write known to be visible, per key and clock. */
+  /**
+   * Caches satisfied dependencies. For each key and writer clock, it holds the timestamp of the latest visible write.
+   */
   readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
   /** The keys of loaded records whose dependencies have not been checked yet. Undefined once loading has finished. */
   #unchecked: Set<string> | undefined = new Set()
@@ -94,8 +96,8 @@ export class CausalView {
   }
 
   /**
-   * Returns the dependencies that make a new write depend on the given version. If the version expires within
-   * `causalMs`, its own dependencies are included.
+   * Returns the dependencies that a new write needs in order to depend on a version. If that version expires within
+   * `causalMs`, the result also includes that version's dependencies.
    * @param keepsAll - Whether the key keeps all concurrent values. If so, the dependency is exact (see `isExact`).
    */
   dependenciesOn(

@@ -21,7 +21,10 @@ export class ChangeFeed {
   readonly #first: number
   #count = 0
 
-  /** @param random - Picks this process's range of version numbers, so that foreign versions can be detected. */
+  /**
+   * @param random - Picks this process's range of version numbers, so that a version from another process can be
+   * detected.
+   */
   constructor(random: () => number) {
     this.#first = (1 + randomInt(random, 0x1fff0)) * MAX_CHANGES
   }

@@ -20,7 +20,7 @@ export function hasChecksum(bytes: Uint8Array): boolean {
   return wordAt(bytes, end) === hash[0] && wordAt(bytes, end + 4) === hash[1]
 }
 
-/** Returns 52 bits of the trailing checksum, so that the sum of two checksums is still an exact number. */
+/** Returns the low 52 bits of the trailing checksum. With 52 bits, adding two checksums cannot lose precision. */
 export function checksumOf(bytes: Uint8Array): number {
   const end = bytes.length - CHECKSUM_BYTES
   return (wordAt(bytes, end + 4) & 0xfffff) * 0x100000000 + (wordAt(bytes, end) >>> 0)

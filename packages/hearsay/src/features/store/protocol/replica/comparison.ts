@@ -24,9 +24,12 @@ export interface StoreComparison {
   readonly missingRemotely: number
 }
 
-/** The latest comparison with a peer whose replica has differed in every comparison since `sinceMs`. */
+/**
+ * The latest comparison with a peer whose replica keeps differing from this node's. Every comparison since `sinceMs`
+ * has found a difference.
+ */
 export interface Divergence extends StoreComparison {
-  /** When the current run of differing comparisons started, in milliseconds since the Unix epoch. */
+  /** When the comparisons with this peer began to find differences, in milliseconds since the Unix epoch. */
   readonly sinceMs: number
 }
 

@@ -10,8 +10,8 @@ import { includesWrite, type Version } from './version.ts'
 const MAX_CLOCKS = 4096
 
 /**
- * A version vector of bounded size. It maps each clock id to a time in milliseconds. The vector covers a write if the
- * write is earlier than the time for its clock.
+ * A version vector of bounded size, which maps each writer's clock id to a time in milliseconds. The vector "covers"
+ * all writes that a clock made before its time.
  */
 class ClockVector {
   /** The default time for clocks that have no entry. It rises when entries are evicted. */
@@ -34,9 +34,7 @@ class ClockVector {
     return true
   }
 
-  /**
-   * Finds the clocks for which this vector is behind `other`, and returns the earliest of this vector's times for them.
-   */
+  /** Returns this vector's earliest time among the clocks where `other` is ahead. */
   earliestBehind(other: ClockVector): number {
     let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
     for (const [clock, timeMs] of other.#times)
@@ -96,16 +94,16 @@ export interface EncodedHistory {
  * Remembers deletions after their tombstones have been purged. The history is replicated, so it survives the
  * replacement of all nodes. See "Deletions" in README.md.
  *
- * For each writer's clock, the history holds the latest write that has been replaced or deleted. When a peer sends a
- * record for an unknown key, the record counts as possibly deleted if two conditions hold: the history covers it, and a
- * newer tombstone has been purged.
+ * For each writer's clock, the history has one entry: the latest write that was replaced or deleted. The entry covers
+ * that write and all earlier writes of the clock. A received record with an unknown key counts as possibly deleted if
+ * an entry covers it and a newer tombstone has been purged.
  *
- * An entry also covers all earlier writes of its clock. A replica that is still fetching those writes would reject them
- * as deleted. New entries therefore take effect only after two calls of {@link settle}.
+ * A new entry takes effect only after two calls of {@link settle}. Otherwise, a replica that is still fetching the
+ * covered writes would reject them as deleted.
  */
 export class DeletionHistory {
   readonly #tombstoneMs: number
-  /** Whether the store is in strict mode. The history is then disabled, because a peer's entries cannot be verified. */
+  /** Strict mode disables the history, because the entries that peers send cannot be verified. */
   readonly #isStrict: boolean
   /** The history entries that are in effect. `timeMs` is 1 ms after the timestamp of the newest purged tombstone. */
   readonly #settled: HistoryPart
@@ -130,7 +128,8 @@ export class DeletionHistory {
   }
 
   /**
-   * Records the values of `loser` that `winner` has replaced. Values with a TTL of at most `tombstoneMs` are skipped.
+   * Adds the values of `loser` to the history, if `winner` has replaced them. Skips values whose TTL is at most
+   * `tombstoneMs`.
    */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {
     const newest = this.#recent[1]
@@ -174,7 +173,7 @@ export class DeletionHistory {
     return wasReplaced(stamp) || (!hasKey && origin !== undefined && wasReplaced(origin))
   }
 
-  /** Makes the older generation of recent entries take effect. */
+  /** Puts the older of the two batches in `#recent` into effect. */
   settle(): void {
     const [older, newer] = this.#recent
     if (older.replaced.isEmpty && newer.replaced.isEmpty) return

@@ -16,8 +16,8 @@ export interface CausalDependency {
   /** When the dependency expires, in milliseconds since the Unix epoch, or Infinity. */
   readonly untilMs: number
   /**
-   * If true, the key's record must contain this write, or a write made with knowledge of it. If false, any later write
-   * to the key also satisfies the dependency.
+   * If false, any later write to the key satisfies the dependency. If true, a concurrent write does not: only this
+   * write does, or a write that has seen it.
    */
   readonly isExact: boolean
 }

@@ -19,8 +19,8 @@ export interface WriteOptions {
   /** Time to live in milliseconds. By default, the value does not expire. */
   readonly ttlMs?: number | undefined
   /**
-   * The `seen` field of an earlier read. If the key keeps concurrent values, the write replaces only the values that
-   * the read returned. By default, the write replaces all local values.
+   * The `seen` field of an earlier read. If the key keeps concurrent values, the write replaces only the values from
+   * that read. Default: the write replaces all of the key's values on this node.
    */
   readonly seen?: readonly HybridTimestamp[] | undefined
 }
@@ -40,7 +40,7 @@ export interface WriteCallbacks {
   readonly replication?: Replication | undefined
 }
 
-/** The settings for waiting until peers have durably stored a write, or a newer write to the same keys. */
+/** Makes a write wait until peers have stored it durably. A peer that has a newer write to the same keys counts too. */
 export interface Replication {
   /** The number of peers that must store the write. */
   readonly others: number

@@ -20,7 +20,7 @@ const LEAF_RECORDS = 64
 /** Ranges are added to a fetch request until it lists this many record ids. */
 const MAX_FETCH_IDS = 2048
 const MAX_FETCH_BYTES = 4_194_304
-/** How often a long comparison rechecks the higher-priority key ranges that it has already finished. */
+/** During a long comparison, high-priority key ranges are compared again at this interval. */
 const REPEAT_MS = 1000
 
 /** How an {@link Exchange} starts. */
@@ -60,7 +60,7 @@ export class Exchange {
   #isStarted = false
   /** The priority level that the outstanding request belongs to. */
   #level: RangeLevel | undefined
-  /** The local records that the outstanding fetch request lists, by id. */
+  /** The local records whose ids were sent in the outstanding fetch request. */
   #listed = new Map<number, { readonly key: string; readonly write: LastWrite }>()
   #repeatAt: number | undefined
   #missingLocally = 0

@@ -4,8 +4,8 @@ import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**
- * Remembers, across restarts, that a replica's first sync is incomplete. During that time, new entries in the deletion
- * history must not take effect. Otherwise, the replica would reject the remaining old records as deleted.
+ * Remembers, across restarts, that a replica's first sync is incomplete. Until the sync completes, new entries in the
+ * deletion history must not take effect. They would make the replica mistake old, unfetched records for deleted ones.
  */
 export class FirstSync {
   readonly #tombstoneMs: number
@@ -21,8 +21,8 @@ export class FirstSync {
   }
 
   /**
-   * When this replica stops waiting for the rest of its first sync, at most `tombstoneMs` after the wait began. 0 if no
-   * sync is incomplete.
+   * The deadline for completing the first sync, at most `tombstoneMs` after it was found incomplete. 0 if no sync is
+   * incomplete.
    */
   get partialUntilMs(): number {
     return this.#partialUntilMs

@@ -30,8 +30,8 @@ function encodeOrReuse(record: StoreRecord, sources: readonly EncodedRecord[]): 
 }
 
 /**
- * Builds a record from signed versions. It drops a version only if the result contains a later version that replaces
- * it. The causal contexts of `sources` are ignored, because they are not signed.
+ * Builds a record from signed versions. A version is dropped only if a remaining, later version replaces it. The `seen`
+ * fields of `sources` are ignored, because they are not signed.
  */
 export function joinSigned(key: string, candidates: readonly Version[], sources: readonly StoreRecord[]): StoreRecord {
   const replaced = new Map<number, HybridTimestamp>()
@@ -110,8 +110,8 @@ export function lastExpiry(versions: readonly Version[]): number {
 }
 
 /**
- * Applies last-writer-wins. A losing version with dependencies is kept as a stub without a value. Records that depend
- * on the losing version must still wait for the stub's dependencies.
+ * Applies last-writer-wins. If a losing version has dependencies, it is kept as a stub without a value. The stub is
+ * needed because dependencies are transitive: records that depend on the loser also wait for its dependencies.
  */
 function withStubs([latest, ...others]: readonly Version[]): Version[] {
   const stubs = others.flatMap(({ stamp, dependencies }) =>

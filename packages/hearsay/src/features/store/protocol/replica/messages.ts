@@ -43,10 +43,7 @@ export interface RecordPush extends Exchange {
   readonly records: readonly Uint8Array[]
 }
 
-/**
- * The response to a push or a {@link PullRequest}. It is sent once the pushed records are durable, or the requested
- * comparison is over.
- */
+/** Acknowledges a push once its records are durable, or a {@link PullRequest} once the comparison is over. */
 export interface Confirmation extends Exchange {
   readonly tag: typeof STORE_TAGS.pushAck | typeof STORE_TAGS.pulled
   /** Whether the sender now holds all the records, and is not about to leave. */
@@ -74,12 +71,15 @@ export interface Summary extends Exchange {
   readonly history?: PeerHistory | undefined
 }
 
-/** A key range to fetch, with the ids of the records that the requester already has in that range. */
+/** A key range to fetch. It lists the ids of the records that the requester already has. */
 export interface FetchRange extends KeyRange {
   readonly ids: readonly number[]
 }
 
-/** Requests the records in ascending, disjoint ranges, except those with the listed ids. */
+/**
+ * Requests the records in some key ranges, except the records that the requester already has. The ranges are sorted and
+ * disjoint.
+ */
 export interface FetchRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.fetch
   readonly ranges: readonly FetchRange[]
@@ -89,7 +89,7 @@ export interface FetchRequest extends Exchange {
 export interface RecordPage extends Exchange {
   readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /** The ids from the request for which the responder has no record. Covers only the keys before `endKey`. */
+  /** The record ids that the request listed, but the responder does not have. Only keys before `endKey` are checked. */
   readonly missingIds: readonly number[]
   /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
   readonly endKey: string

@@ -40,7 +40,9 @@ export class PullRequests {
     if (this.#pending.get(requestId)?.peer === from) this.#settle(requestId, isStored)
   }
 
-  /** Restarts the timeout of the requests to a peer. Call it whenever the peer sends a comparison request. */
+  /**
+   * Restarts the timeout of this node's pull requests to a peer. Call it whenever that peer sends a comparison request.
+   */
   onActivity(peer: PeerId): void {
     for (const pending of this.#pending.values()) if (pending.peer === peer) pending.activeAt = this.#env.now()
   }

@@ -44,7 +44,7 @@ function addIds(a: number, b: number): number {
 /** The totals for a group of consecutive keys. */
 class Segment extends Totals {
   readonly from: string
-  /** A lower bound on the time at which a record in this segment expires or is purged. */
+  /** No record in this segment expires or is purged before this time. */
   deadline = Number.POSITIVE_INFINITY
   /** Whether the segment may have to be split, because one of its records may be a segment boundary. */
   needsSplit = false
@@ -67,13 +67,13 @@ const BOUNDARY_BITS = 5
 /** A record above this size starts a new segment, so that no segment holds many large records. */
 const LARGE_RECORD_BYTES = 16_384
 /**
- * A pending split is delayed until the segment is queried or has this many records. One scan can then do several
- * splits.
+ * A segment with a pending split is split once it has this many records, or when it is queried. The delay lets one scan
+ * do several splits.
  */
 const SPLIT_RECORDS = 128
 /**
- * A segment is always split at this many records. This guards against keys that are crafted to avoid segment
- * boundaries.
+ * A segment is always split when it reaches this many records. Otherwise, crafted keys that never hash to a segment
+ * boundary could grow it without limit.
  */
 const MAX_SEGMENT_RECORDS = 512
 

@@ -36,7 +36,7 @@ const MAX_SCANNED_BYTES = 16_777_216
 export class RangeServer {
   readonly #env: Env<StoreMessage>
   readonly #host: RangeServerHost
-  /** The waiting request of each peer. A peer has at most one request outstanding. */
+  /** Each peer's fetch request that is waiting for bandwidth. A peer has at most one. */
   readonly #waiting = new Map<PeerId, FetchRequest>()
   #isTimerSet = false
 

@@ -35,7 +35,7 @@ export class RecordBuilder {
   readonly #clock: WriteClock
   /**
    * The clock for session writes. Merging assumes that a write has seen all earlier writes from the same clock. A
-   * session may not have seen this node's plain writes, so it needs its own clock.
+   * session may not have seen what this node wrote outside the session, so sessions need a separate clock.
    */
   readonly #sessionClock: WriteClock
 
@@ -65,7 +65,7 @@ export class RecordBuilder {
 
   /**
    * Builds the changes for a session's batch. Each write depends on the session's reads and on the previous write. The
-   * first write also depends on the last, and this cycle makes all writes become visible together.
+   * first write depends on the last. The writes thus form a cycle, and become visible together.
    * @throws {StoreError | RangeError} If a write is invalid.
    */
   buildSessionChanges(writes: readonly StoreWrite[], seen: readonly CausalDependency[]): SessionChange[] {
@@ -101,8 +101,8 @@ export class RecordBuilder {
   }
 
   /**
-   * Merges a session's write with the key's hidden record, if any. The session did not see the hidden record, so the
-   * write must not replace it.
+   * Merges a session's write with the key's stored record, if that record is still hidden from sessions. The write must
+   * not replace a record that the session could not see.
    */
   #withHidden(shown: EncodedRecord): EncodedRecord {
     const stored = this.#host.view.hiddenRecord(shown.key)
@@ -186,8 +186,8 @@ export class RecordBuilder {
   }
 
   /**
-   * Returns a write's dependencies, including those of the versions that it replaces. Records that depend on a replaced
-   * version must still wait for that version's dependencies.
+   * Returns a write's dependencies, plus those of the versions that it replaces. The write stands in for those
+   * versions, so it must not become visible before their dependencies do.
    */
   #allDependencies(
     before: EncodedRecord | undefined,
@@ -214,8 +214,8 @@ function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefine
 
 /**
  * Issues the timestamps of local writes. The deletion history requires that timestamps with the same clock id always
- * increase. A new id is therefore used after the wall clock is set back. Overwrites of future-dated keys get a separate
- * id.
+ * increase. So this class switches to a new id if the wall clock is set back. It also uses a separate id to overwrite
+ * keys whose timestamps are in the future.
  */
 class WriteClock {
   readonly #wallMs: () => number

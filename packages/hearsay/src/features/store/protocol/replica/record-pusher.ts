@@ -21,7 +21,7 @@ const WINDOW_BYTES = 4_194_304
 const ACK_INTERVAL_BYTES = 262_144
 /** After this long, an acknowledgment counts as lost. */
 const ACK_TIMEOUT_MS = 5000
-/** The number of extra peers that a write asks for acknowledgments, so that one slow peer does not delay the write. */
+/** A write asks this many more peers for an acknowledgment than it needs, so that one slow peer does not delay it. */
 const SPARE_ACKS = 2
 
 /** The dependencies of a {@link RecordPusher}. */
@@ -62,7 +62,7 @@ export class RecordPusher {
   readonly #windows = new BoundedMap<PeerId, Window>(1024)
   #batch: EncodedRecord[] = []
   #batchBytes = 0
-  /** The writes in the batch that wait for replicas. */
+  /** The writes in the current batch that are waiting for acknowledgments from peers. */
   #waiters: AckWaiter[] = []
   #isFlushScheduled = false
   #lastId: number
@@ -74,8 +74,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes the records of one local write. `waiter` receives the acknowledgments, unless the write is split across
-   * batches.
+   * Pushes the records of one local write. `waiter` is notified of acknowledgments, but only if all the records fit in
+   * one batch.
    */
   publish(records: readonly EncodedRecord[], waiter?: AckWaiter): void {
     if (this.#host.fanout === 0) return
@@ -142,8 +142,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes records to `peers`, and asks up to `wanted` of them for an acknowledgment. Returns `wanted` minus the number
-   * asked.
+   * Pushes records to `peers`, and tries to ask `wanted` of them for an acknowledgment. Returns how many more peers
+   * must still be asked.
    */
   #sendAll(
     peers: readonly PeerId[],

@@ -9,8 +9,8 @@ import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } fro
 import { hasSeen } from './version.ts'
 
 /**
- * A replica accepts keys from peers up to this multiple of `maxKeys`. During a partition, each side may reach
- * `maxKeys`, and the two sides must still be able to merge.
+ * A replica accepts keys from peers up to this multiple of `maxKeys`. Each side of a partition may reach `maxKeys`, so
+ * the merged store can exceed that limit.
  */
 const RECEIVED_KEYS_FACTOR = 4
 

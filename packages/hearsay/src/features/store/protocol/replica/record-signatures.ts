@@ -92,7 +92,8 @@ export class RecordSignatures {
   }
 
   /**
-   * Verifies a record's versions, and rebuilds the record from them, so that its unsigned fields have no effect.
+   * Verifies the signatures of a record's versions. It then rebuilds the record from those versions, so that forged
+   * unsigned fields have no effect.
    * @param expiredMs - A value may be missing only if it expires at or before this time.
    */
   *verifyInSteps(record: StoreRecord, expiredMs: number = Number.MAX_SAFE_INTEGER): Steps<EncodedRecord | Rejection> {

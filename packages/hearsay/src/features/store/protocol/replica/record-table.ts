@@ -70,7 +70,7 @@ export class RecordTable {
    */
   #totals: Totals
   #unflushed = 0
-  /** When the most recently postponed tombstone purge is retried. */
+  /** The time of the retry that was last scheduled for a tombstone purge. */
   #retryAtMs = 0
 
   constructor(options: RecordTableOptions) {
@@ -222,7 +222,7 @@ export class RecordTable {
     return Number.POSITIVE_INFINITY
   }
 
-  /** Returns a record as of a given time: unchanged, without its expired values, or undefined if nothing remains. */
+  /** Returns a record without the values that have expired by `nowMs`, or undefined if nothing remains of it. */
   asOf(record: EncodedRecord, nowMs: number): EncodedRecord | undefined {
     if (neededUntil(record) <= nowMs) return undefined
     const current = withoutExpired(record, nowMs)
@@ -301,7 +301,7 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
   )
 }
 
-/** Returns when a record's next value expires or, for a tombstone, when it can be purged. */
+/** Returns the earliest expiry time of a record's values. For a tombstone, returns when it can be purged. */
 function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
   if (!hasValue(record)) return purgeTime(record, tombstoneMs)
   let first = Number.POSITIVE_INFINITY

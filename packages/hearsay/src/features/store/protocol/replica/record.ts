@@ -26,8 +26,8 @@ export interface StoreRecord {
   /** The concurrent versions, newest first. There is at least one. */
   readonly versions: readonly Version[]
   /**
-   * The causal context: for each writer's clock, the timestamp of the latest write seen, even if that write was
-   * replaced. Sorted by clock id.
+   * The causal context: the latest timestamp from each clock that has written this key. Replaced writes count too.
+   * Sorted by clock id.
    */
   readonly seen: readonly HybridTimestamp[]
   /**
@@ -36,8 +36,8 @@ export interface StoreRecord {
    */
   readonly keepsAll: boolean
   /**
-   * The latest expiry time among the replaced versions, or 0 if none outlives `versions`. The record must be kept until
-   * then. Otherwise, another replica could bring a replaced version back.
+   * When the last replaced version expires, or 0 if no replaced version outlives `versions`. Deleting the record before
+   * this time would let another replica bring a replaced version back.
    */
   readonly replacedUntilMs: number
 }
@@ -67,7 +67,10 @@ export function hasDependencies({ versions }: Pick<StoreRecord, 'versions'>): bo
   return false
 }
 
-/** Returns whether every version of a record has a proof. Proofs are encoded only in that case. */
+/**
+ * Returns whether every version of a record has a signature proof. If any version lacks one, the record is encoded
+ * without proofs.
+ */
 export function isSigned({ versions }: Pick<StoreRecord, 'versions'>): boolean {
   for (const { proof } of versions) if (proof === undefined) return false
   return true
@@ -200,7 +203,7 @@ function decodeDependencies(list: Uint8Array | undefined): readonly CausalDepend
   return dependencies
 }
 
-/** Reads a record's key. As a fast path, it skips UTF-8 decoding if the bytes match an ASCII `expected`. */
+/** Reads a record's key. Skips UTF-8 decoding if `expected` is ASCII and matches the bytes. */
 function readKey(bytes: Uint8Array, from: VarintReader, expected: string | undefined): string {
   const length = from.next()
   const start = from.at

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../../core/env.ts'
 export interface RemoteRegions {
   /** All known live replicas in other regions. */
   readonly remotePeers: readonly PeerId[]
-  /** One replica per remote region. Each forwards this node's writes within its own region. */
+  /** One replica in each remote region. It receives this node's writes and forwards them to the rest of its region. */
   readonly gateways: readonly PeerId[]
   /** Whether this node is its region's coordinator. The coordinator regularly syncs with other regions. */
   readonly isCoordinator: boolean

@@ -20,8 +20,8 @@ const PAGE_BYTES = 262_144
 export type RestoreMode = 'merge' | 'overwrite'
 
 /**
- * What restoring a record does to its key. `rewritten` means that the same value is stored again. `superseded` means
- * that the store keeps a later write or deletion instead.
+ * The effect of restoring one record. `rewritten`: the key gets the value that it already had. `superseded`: the store
+ * has a later write or deletion, and keeps it.
  */
 export type RestoreOutcome = 'added' | 'replaced' | 'rewritten' | 'deleted' | 'quarantined' | 'superseded' | 'skipped'
 
@@ -31,7 +31,7 @@ export interface ReplicaBackupsHost {
   readonly policies: ConflictPolicies
   readonly options: StoreOptions
   readonly wallMs: () => number
-  /** Removes expired keys now if the store has no room for `keys` more keys. */
+  /** Frees space by removing expired keys, if `keys` new keys would not fit in the store. */
   readonly makeRoom: (keys: number) => void
   readonly write: (writes: readonly StoreWrite[], callbacks: WriteCallbacks) => void
   /** Stores changes, and pushes them to peers. */
@@ -101,7 +101,7 @@ export class ReplicaBackups {
     throw new StoreError('ERR_STORE_FULL', `the store has ${live} keys, and ${problem}`)
   }
 
-  /** Returns the outcome that {@link restore} would currently have for a record, without changing anything. */
+  /** Predicts what {@link restore} would do with a record. Changes nothing. */
   outcomeOf(theirs: EncodedRecord, mode: RestoreMode): RestoreOutcome {
     const table = this.#host.records
     const ours = table.read(theirs.key)

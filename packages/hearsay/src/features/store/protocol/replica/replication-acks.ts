@@ -42,7 +42,7 @@ export class ReplicationAcks {
     this.#host = host
   }
 
-  /** Starts waiting until `others` peers have a write that is already durable locally. */
+  /** Waits for acknowledgments of a locally durable write. `others` is the number of peers that must acknowledge it. */
   wait(others: number, callback: () => void): AckWaiter {
     const waiter = { others, peers: new Set<PeerId>(), startedAt: this.#env.now(), callback }
     this.#waiting.add(waiter)
@@ -54,7 +54,7 @@ export class ReplicationAcks {
     this.#waiting.delete(waiter)
   }
 
-  /** Records which waiting writes the push `pushId` carries. Returns how many acknowledgments the push needs. */
+  /** Associates a push with the waiting writes that it contains. Returns how many peers must acknowledge the push. */
   expect(pushId: number, waiters: readonly AckWaiter[]): number {
     this.#byPush.set(pushId, waiters)
     return waiters.reduce((max, { others }) => Math.max(max, others), 0)

@@ -48,7 +48,7 @@ export class CausalSession {
   readonly #host: CausalSessionHost
   /** The dependencies of the session's next write: its last write, and everything that it has read since. */
   readonly #dependencies = new Map<string, CausalDependency>()
-  /** Dependencies from the token that have not reached this node. */
+  /** The writes that the session's token depends on and that this node has not received yet. */
   #awaited: readonly CausalDependency[]
   /** The newest dependency that was dropped because the session had too many dependencies. */
   #overflow: CausalDependency | undefined
@@ -61,8 +61,8 @@ export class CausalSession {
   }
 
   /**
-   * Whether this node has every write that the session's token depends on. Until it does, reads and writes throw. That
-   * usually lasts a second or two at most.
+   * Whether this node has received every write that the session's token depends on. Reads and writes throw while this
+   * is false, which usually lasts a second or two at most.
    */
   get isCaughtUp(): boolean {
     if (!this.#host.view.isLoaded) return false
@@ -78,8 +78,9 @@ export class CausalSession {
   }
 
   /**
-   * The session's dependencies, encoded for `StoreReplica.session` on another node. After a write, the token is 16
-   * bytes plus one key; reads enlarge it. Read the token only once the last write is durable.
+   * An encoding of the session's dependencies. Pass it to `StoreReplica.session` to resume the session on another node.
+   * Right after a write, its size is 16 bytes plus one key. Reads make it larger. Do not take the token until the last
+   * write is durable.
    * @throws {StoreError} `ERR_TOO_MANY_DEPENDENCIES`.
    */
   get token(): Uint8Array {

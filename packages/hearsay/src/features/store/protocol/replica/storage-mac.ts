@@ -3,14 +3,17 @@ import { METADATA_KEYS } from './keys.ts'
 
 /** The domain separation bytes. They keep record hashes and the stored MAC independent of each other. */
 const DOMAINS = { record: 0, sum: 1 } as const
-/** The number of 16-bit words in a hash. Each word has its own sum, which is exact for up to 2^37 records. */
+/**
+ * The number of 16-bit words in a record's hash. The hashes are summed word by word, which is exact for up to 2^37
+ * records.
+ */
 const WORDS = 16
 /** The size of the shared hashing buffer. A larger record gets its own buffer. */
 const BUFFER_BYTES = 2048
 
 /**
- * A message authentication code for the set of records that this node has verified and stored. It is updated with each
- * write, as a keyed additive multiset hash (Clarke et al., ASIACRYPT 2003). See "Strict mode" in README.md.
+ * A message authentication code over all records that this node has verified and stored. Each write updates it
+ * incrementally. It is a keyed additive multiset hash (Clarke et al., ASIACRYPT 2003). See "Strict mode" in README.md.
  */
 export class StorageMac {
   readonly #hasher: Pick<Signatures, 'hash'>

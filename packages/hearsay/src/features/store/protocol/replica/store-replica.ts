@@ -35,8 +35,8 @@ import type { SignedVersion, Version } from './version.ts'
 const TIMER = { period: 0, comparison: 1, server: 2, pull: 3, acks: 4, load: 5, expiry: 6, flush: 7 } as const
 
 /**
- * How many bytes of records are indexed at once when the store opens (about 100 ms). The rest is indexed in steps of
- * `LOAD_BYTES` (about 10 ms each).
+ * How many bytes of records the store indexes immediately on opening, which takes about 100 ms. Any remaining records
+ * are indexed later, `LOAD_BYTES` at a time (about 10 ms per step).
  */
 const FIRST_LOAD_BYTES = 16_777_216
 const LOAD_BYTES = 1_048_576
@@ -93,7 +93,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly #server: RangeServer
   readonly #antiEntropy: StoreAntiEntropy
   readonly #conditions = new ConditionWaiters()
-  /** The action that the flush timer runs, if the setup has no `defer`. */
+  /** The action passed to `#deferByTimer`, which runs when the flush timer fires. */
   #deferred = (): void => {}
   #settledAt: number
   #isExpiring = false
@@ -193,15 +193,16 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Whether all stored records are indexed. Until then, the replica serves reads and writes, but does not compare with
-   * peers.
+   * Whether all stored records have been indexed. While this is false, the replica serves reads and writes but does not
+   * sync with peers.
    */
   get isLoaded(): boolean {
     return this.#records.index.isLoaded
   }
 
   /**
-   * False if this replica has received only part of a peer's records, or has synced only with an incomplete replica.
+   * False if this replica may lack records: it received only part of a peer's records, or synced only with an
+   * incomplete peer.
    */
   get isComplete(): boolean {
     return this.#records.firstSync.partialUntilMs <= this.#wallMs()
@@ -239,7 +240,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     return this.signatures && this.#records.read(key)?.versions[0]?.proof?.writer
   }
 
-  /** Yields the entries whose keys start with `prefix` and follow `after`, in order. Corrupt records are skipped. */
+  /** Yields the entries under `prefix` in key order, starting after the key `after`. Skips corrupt records. */
   *entries(prefix = '', after = ''): Generator<[key: string, entry: StoreEntry]> {
     for (const key of this.#records.keys(prefix, after)) {
       const record = this.#records.read(key)
@@ -293,8 +294,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Maps each key under `prefix` that has changed since `version` to the version of its latest change. Returns
-   * undefined if `version` is too old, or came from another process.
+   * Returns the keys under `prefix` that changed after `version`, each with the version of its latest change. Returns
+   * undefined if `version` is too old or came from another process.
    */
   changedSince(prefix: string, version: number): Map<string, number> | undefined {
     return this.#changeFeed.changedSince(prefix, version)
@@ -344,7 +345,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#isLeaving = true
   }
 
-  /** Ends all requests to a peer that has failed or closed the store, or whose connection has broken. */
+  /** Ends all pending requests to a peer. Call it when the peer fails, closes the store or loses its connection. */
   onPeerLost(peer: PeerId): void {
     this.#pusher.onPeerLost(peer)
     this.#server.onPeerLost(peer)
@@ -451,7 +452,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.#isExpiring) this.#env.setTimer(1, TIMER.expiry, 0)
   }
 
-  /** Removes expired keys now if the store has no room for `keys` more keys. */
+  /** Frees space by removing expired keys, if `keys` new keys would not fit in the store. */
   #makeRoom(keys: number): void {
     const records = this.#records
     if (this.size + keys <= this.options.maxKeys) return

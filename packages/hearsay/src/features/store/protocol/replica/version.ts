@@ -14,8 +14,8 @@ export interface Version {
   /** Undefined for a tombstone, including the tombstone of an expired value. */
   readonly value: Uint8Array | undefined
   /**
-   * The timestamp of the write that created the key. Set only if this version replaced a value. Replicas use it to
-   * recognize a key that they have already deleted.
+   * The timestamp of the write that first created the key. Set only if this version overwrote a value. It lets a
+   * replica recognize an update to a key that the replica has already deleted.
    */
   readonly origin?: HybridTimestamp | undefined
   /** The write's causal dependencies. Present if it was made through a session, or replaced a session's write. */
@@ -26,7 +26,7 @@ export interface Version {
 /** A version that was written in strict mode. */
 export type SignedVersion = Version & { readonly proof: WriteProof }
 
-/** Returns a version's timestamp, together with the timestamps that its proof lists as replaced. */
+/** Returns the timestamps of a version and of the writes that it replaced, as listed in its signature proof. */
 export function contextOf({ stamp, proof }: Version): HybridTimestamp[] {
   return [stamp, ...(proof?.replaces ?? [])]
 }

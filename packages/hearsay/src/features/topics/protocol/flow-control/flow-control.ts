@@ -10,8 +10,8 @@ const RENEW_MS = 1000
 /** The maximum pause. Longer pauses are shortened to this duration. */
 const MAX_PAUSE_MS = 10_000
 /**
- * The maximum number of paused topics, and of subscribers that may pause one topic. Pause requests beyond these limits
- * are ignored.
+ * Limits on the number of paused topics and on the number of pausing subscribers per topic. Further pause requests are
+ * ignored.
  */
 const MAX_TOPICS = 1000
 const MAX_SUBSCRIBERS = 1000

@@ -28,8 +28,8 @@ export interface Arrival {
 /** The capacity of the log, in batches (560 KB when full). */
 export const MAX_ARRIVALS = 10_000
 /**
- * How many recent entries are searched for a duplicate's original. Duplicates arrive soon after the original, so a
- * short search is enough.
+ * How many recent entries are searched when a duplicate arrives. A duplicate follows its original closely, so a short
+ * search finds the original.
  */
 const MAX_LOOKBACK = 1000
 const REPAIRED = -1

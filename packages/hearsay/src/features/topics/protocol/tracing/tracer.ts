@@ -53,10 +53,7 @@ export class Tracer implements Layer<TraceMessage> {
    */
   #lagMs = 0
 
-  /**
-   * @param peers - Its `neighbors` must include every node that may subscribe.
-   * @param peers - A sampler whose neighbors are all nodes that may subscribe.
-   */
+  /** @param peers - A sampler whose `neighbors` must include every node that may subscribe. */
   constructor(env: Env<TraceMessage>, peers: PeerSampler) {
     this.#env = env
     this.#peers = peers

@@ -3,7 +3,7 @@ import { NetworkQuality, type ProbeCounters } from '../../adaptive-threshold/net
 import type { AdaptiveLevel } from '../heartbeats/options.ts'
 import { type AccrualOptions, adaptiveSettings } from './options.ts'
 
-/** The rate of probe loss that doubles an adaptive threshold. */
+/** At this rate of probe loss, an adaptive threshold is doubled. */
 const DOUBLING_LOSS = 0.2
 
 /** The measurements of the membership layer that affect the threshold. */

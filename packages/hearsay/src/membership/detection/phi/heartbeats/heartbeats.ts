@@ -18,8 +18,8 @@ export interface MemberSource {
 }
 
 /**
- * The peers for heartbeats: either the members of a cluster, or a fixed list of peers that all monitor each other. With
- * a list, the caller must keep the peers pinned in the address book.
+ * Where the peers for heartbeats come from: a cluster's members, or a fixed list of peers that all monitor each other.
+ * The caller must keep the peers of a fixed list pinned in the address book.
  */
 export type PeerSource = MemberSource | readonly PeerId[]
 
@@ -147,7 +147,7 @@ export class Heartbeats implements Layer<Heartbeat> {
     this.#trust(peer, before, false)
   }
 
-  /** Tells the adaptive thresholds for how long unsuspected peers have been monitored. */
+  /** Adds `ms` of monitoring time to each adaptive threshold, once for every peer that is not suspected. */
   #observe(ms: number): void {
     for (const [i, level] of this.#options.levels.entries()) {
       if (typeof level === 'number') continue

@@ -2,8 +2,8 @@ import type { AccrualDetector } from '../accrual-detector.ts'
 import type { Heartbeat } from './protocol.ts'
 
 /**
- * The maximum number of outdated heartbeats that are ignored in a row. The next one is accepted, in case the stored
- * instance id or sequence number is wrong.
+ * The maximum number of consecutive heartbeats that are ignored as outdated. After that, one is accepted anyway,
+ * because the stored instance id or sequence number may be wrong.
  */
 const MAX_IGNORED = 8
 

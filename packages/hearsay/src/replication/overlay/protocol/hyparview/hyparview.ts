@@ -59,7 +59,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   /** Whether a rejoin was attempted recently. */
   #isRejoining = false
   #hasLeft = false
-  /** The members that have joined since the `adopt` timer was set. */
+  /** The newly joined members that have yet to be considered as neighbors. */
   #newMembers: Set<PeerId> | undefined
 
   /**
@@ -101,7 +101,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Sends a disconnect to `from` unless it is a neighbor. Call this for each message that only a neighbor should send.
+   * Call this when `from` sends a message that only a neighbor should send. If `from` is not a neighbor, it is told to
+   * disconnect.
    */
   reportActive(from: PeerId): void {
     if (!this.#hasLeft && !this.#active.has(from)) this.#disconnect(from, false)
@@ -368,11 +369,11 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Gives a member that has just joined a small chance of becoming a neighbor. After a partition, this reconnects the
-   * two halves of the overlay even if every view is full.
+   * Makes a newly joined member a neighbor, with a small probability. After a partition, this reconnects the two halves
+   * of the overlay, even if no node needs more neighbors.
    *
-   * The choice is deferred until a whole batch of joins has been reported. The chance depends on the cluster size, so
-   * an earlier choice would open too many connections.
+   * The probability falls as the cluster grows, so the decision waits until a whole batch of joins has been reported.
+   * Deciding earlier would underestimate the cluster size and open too many connections.
    */
   protected onMember(peer: PeerId): void {
     if (this.#hasLeft || this.#contacts?.includes?.(peer) === false) return
@@ -431,7 +432,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#env.emit(event)
   }
 
-  /** Sends a message over a connection. A failure of the connection reveals a dead neighbor. */
+  /** Sends a message over a connection, so that a broken connection can reveal a dead neighbor. */
   #send(to: PeerId, message: HyParViewMessage): void {
     this.#env.send(to, message, 'connection')
   }

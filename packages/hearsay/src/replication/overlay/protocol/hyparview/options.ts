@@ -15,8 +15,8 @@ export interface HyParViewOptions {
   /** The active random walk length (ARWL). A new node becomes a neighbor of the node where the walk ends. Default 6. */
   readonly activeWalk: number
   /**
-   * The passive random walk length (PRWL). A join is forwarded along a random walk. The node that receives it with this
-   * many hops left adds the new node to its passive view. Default 3.
+   * The passive random walk length (PRWL). A join request is forwarded from node to node. When this many hops remain,
+   * the current node adds the newcomer to its passive view. Default 3.
    */
   readonly passiveWalk: number
   /** The number of active peers sent in a shuffle (k_a). Default 3. */

@@ -9,7 +9,8 @@ export const PLUMTREE_TAGS = {
 } as const
 
 /**
- * Tells a peer that a message exists, without sending the payload. `hops` is the message's hop count via the announcer.
+ * Tells a peer that a message exists, without sending the payload. `hops` is the length of the message's route through
+ * the announcing node.
  */
 export interface Announcement {
   readonly id: number

@@ -4,9 +4,10 @@ import type { Channel } from '../../../../core/env.ts'
 /** Options for Plumtree. Defaults are not from the paper unless stated. */
 export interface PlumtreeOptions {
   /**
-   * How long to wait before pruning the links that delivered duplicates, in milliseconds. The wait lets all nodes prune
-   * for the same message (see {@link PruneScheduler}). With 0, every duplicate causes a prune at once, as in the paper.
-   * Use 0 only with a single sender, or with one message at a time. Default: 200.
+   * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, all nodes
+   * choose the same message, and prune only for its duplicates (see {@link PruneScheduler}). With 0, every duplicate
+   * causes a prune at once, as in the paper. Use 0 only with a single sender, or with one message at a time. Default:
+   * 200.
    */
   readonly settleMs: number
   /** How long announcements are batched (the paper's lazy push policy), in milliseconds. Default: 50. */
@@ -25,9 +26,9 @@ export interface PlumtreeOptions {
    */
   readonly optimizationThreshold: number
   /**
-   * How long a sender's message ids are remembered after its last message, in milliseconds. A later duplicate is
-   * delivered again. This also limits how long an outgoing message is queued while the node has no neighbor. Default:
-   * 120000.
+   * How long a sender's message ids are remembered after its last message, in milliseconds. After that time, a
+   * duplicate is delivered as a new message. This option also limits how long an outgoing message is queued while the
+   * node has no neighbor. Default: 120000.
    */
   readonly seenTtlMs: number
   /** How long payloads are retained for grafts, in milliseconds. Capped at `seenTtlMs`. Default: 120000. */
@@ -53,9 +54,9 @@ export interface PlumtreeOptions {
    */
   readonly announces: 'all' | 'few'
   /**
-   * When to rebuild the tree after new neighbors appear. `'always'` (default) rebuilds every time. `'once-used'`
-   * rebuilds only after the tree has carried a message. An unused tree then causes no traffic, but its first messages
-   * flood every link.
+   * When to rebuild the tree after new neighbors appear. `'always'` (default) rebuilds every time. `'once-used'` skips
+   * rebuilds until the tree has carried a message. This saves traffic while the tree is unused, but the first messages
+   * then flood every link.
    */
   readonly rebuilds: 'always' | 'once-used'
 }

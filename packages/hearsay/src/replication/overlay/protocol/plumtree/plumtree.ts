@@ -48,8 +48,8 @@ interface Missing {
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
   /**
-   * Whether an older message from the same source arrived during the wait for this one. If so, the tree is only slow,
-   * and needs no repair.
+   * Whether an older message from the same source has arrived since this message was announced. If so, the tree is slow
+   * but not broken.
    */
   isBehindBacklog: boolean
 }
@@ -95,7 +95,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /** The number of members in the overlay, including this node, if known. */
   readonly #participants: { readonly liveCount: number } | undefined
   readonly #pruneScheduler: PruneScheduler
-  /** The message that this node will prune links for. See {@link PruneScheduler}. */
+  /** The message whose duplicates decide which links are pruned next. See {@link PruneScheduler}. */
   #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
   /** When the newest unused link was added. Undefined if every link has carried a message. */
   #untriedSince: number | undefined
@@ -227,8 +227,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Schedules a tree rebuild after a message has taken too many hops. Does nothing unless every member is a neighbor of
-   * this node.
+   * Schedules a tree rebuild after a message has taken too many hops. This applies only if every member is a direct
+   * neighbor of this node.
    */
   #onLongPath(): void {
     const neighbors = this.#eager.size + this.#lazy.size
@@ -381,8 +381,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Asks a neighbor to remove its link from the tree. The request is sent even if this node has already removed the
-   * link, because the neighbor may not have.
+   * Asks a neighbor to remove the link to this node from its tree. It asks even if the link is already removed locally,
+   * because the neighbor may still use the link.
    */
   #pruneIfNeighbor(peer: PeerId): void {
     if (this.#isNeighbor(peer)) this.#prune(peer)
@@ -454,7 +454,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#send(peer, gossip)
   }
 
-  /** Sends a message to a peer. Announcements always go as datagrams, so that they keep no connection open. */
+  /**
+   * Sends a message to a peer. With the `'connection'` channel, announcements are sent as packets instead, so that they
+   * keep no connection open.
+   */
   #send(peer: PeerId, message: PlumtreeMessage): void {
     const { channel } = this.#options
     if (channel === 'connection' && message.tag === PLUMTREE_TAGS.ihave) {
@@ -467,7 +470,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
-/** Returns a message's rank for {@link PruneScheduler}, which chooses the lowest. Rebuild messages rank lowest. */
+/**
+ * Returns a message's rank. {@link PruneScheduler} chooses the message with the lowest rank, and rebuild messages rank
+ * lowest.
+ */
 function rankOf(id: number, payload: Uint8Array): number {
   return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id
 }

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../../core/env.ts'
 
 /**
- * Chooses one of several concurrent broadcast messages. Only the links that delivered duplicates of that message are
- * pruned from the tree.
+ * Decides which links to prune from the broadcast tree when several messages are in flight. It chooses one message, and
+ * prunes only the links that delivered duplicates of that message.
  *
  * A duplicate reveals a cycle, which must be cut exactly once. Pruning for two messages could cut the same cycle twice,
  * and split the tree. All nodes therefore choose the same message: the one with the lowest rank. The choice is final
