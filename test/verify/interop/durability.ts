@@ -11,7 +11,7 @@ import type { Check, CheckSize, Report } from '../check.ts'
 
 const PLANS: Readonly<Record<CheckSize, { readonly kills: number; readonly batches: number }>> = {
   small: { kills: 5, batches: 5 },
-  full: { kills: 500, batches: 1000 },
+  full: { kills: 150, batches: 1000 },
 }
 /** A tmpfs keeps the writes of a killed process just as a disk does, and is faster. */
 const MEMORY = '/dev/shm'

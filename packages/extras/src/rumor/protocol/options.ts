@@ -24,8 +24,7 @@ export interface RumorOptions {
   readonly fanout: number
   /**
    * The parameter of the stopping rule. A higher value spreads each rumor for longer. It is k in the coin and counter
-   * rules (Demers et al.), and ctrMax in the median-counter rule (Karp et al.). Default: 4. With k = 4, push-pull mode
-   * and feedback, over 99.9% of runs reach every node in a 1000-node cluster (experiment `rumor-layer-median-counter`).
+   * rules (Demers et al.), and ctrMax in the median-counter rule (Karp et al.). Default: 4.
    */
   readonly k: number
   /**

@@ -69,7 +69,10 @@ export interface RingLoad {
 export type RingMessage = RingStatus | RingLoad
 
 /** The events of the ring layer. */
-export type RingEvent = { readonly ring: string } /** The set of shards that this node serves may have changed. */ & (
+export type RingEvent = { readonly ring: string } & RingChange
+
+type RingChange =
+  /** The set of shards that this node serves may have changed. */
   | { readonly type: 'progress' }
   /** The ring has messages to send: call its `flush`. */
   | { readonly type: 'flush-due' }
@@ -81,7 +84,6 @@ export type RingEvent = { readonly ring: string } /** The set of shards that thi
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }
-)
 
 /** The exchange of weights, claims and handoff progress between the members of rings. */
 export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
