@@ -26,9 +26,10 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   'real-faults': shard(1, 'chaos large-payload broadcast-churn'),
   processes: shard(
     2,
-    `etcd consul-applications federation partial-partition durability partition-healing minority-partition nat rotation
+    `consul-applications federation partial-partition durability partition-healing minority-partition nat rotation
     context diagnosis upgrade object-repair two-tables handlers`,
   ),
+  'strong-store': shard(1, 'etcd'),
   peers: shard(
     2,
     `swap consul-clients consul-diff serf-cluster serf-cli restarts keys queries coordinates alertmanager silences tls

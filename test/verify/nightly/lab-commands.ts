@@ -9,7 +9,7 @@ import type { Check } from '../check.ts'
 
 const TIMEOUT_MS = 3_600_000
 
-/** The checks `studies`, `studies-real` and `studies-full` run these lines. */
+/** The checks `studies` and `studies-real` run these lines. Of those with `--full`, `studies-full` runs the quickest. */
 const RUN_ELSEWHERE = /^hearsay-lab study run \S+(?: --real| --full| --data DIR)?$/
 
 /** Lines with `--data DIR` need a folder in `HEARSAY_DATA`. */

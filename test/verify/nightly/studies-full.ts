@@ -1,13 +1,14 @@
-import { studies } from '../../../packages/lab/src/studies/index.ts'
 import { runStudies } from '../../support/studies.ts'
 import type { Check } from '../check.ts'
 
-/** To run a single study at this size, use `hearsay-lab study run NAME --full`. */
+/** The other studies take too long at this size for the nightly run. Run one with `hearsay-lab study run NAME --full`. */
+const STUDIES = ['cassandra', 'swim-at-scale']
+
 export const check: Check = {
   name: 'studies-full',
-  title: 'every case study keeps its guarantees at its largest scale',
+  title: 'the two case studies of failure detection keep their guarantees at their largest scale',
   async run(_size, report, signal) {
-    const jobs = studies.map(({ name }) => ({ name, flags: ['--full'], usesData: true }))
-    await runStudies(jobs, 2, report, signal)
+    const jobs = STUDIES.map((name) => ({ name, flags: ['--full'], usesData: true }))
+    await runStudies(jobs, 1, report, signal)
   },
 }
