@@ -35,12 +35,14 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 /**
- * The codec of the agent's stores, which passes bytes through unchanged. It must be an object, not the name `'bytes'`.
- * Peers compare codec names, and would report a mismatch if theirs differed.
+ * The codec of the agent's stores, which passes bytes through unchanged. It must be an object, because peers compare
+ * codec names. With the name `'bytes'`, a peer that uses another codec would report a mismatch.
  */
 const ANY_CODEC = resolveCodec('bytes') as Codec<Uint8Array>
 
-/** An open store, and a promise that resolves to true after its first sync, or to false after the timeout. */
+/**
+ * An open store, with a promise for its first sync. The promise resolves to true on success, and to false on timeout.
+ */
 interface OpenedStore {
   readonly store: ReplicatedStore
   readonly synced: Promise<boolean>
@@ -80,7 +82,10 @@ export class AgentStores {
     for (const [name, { isProvisional }] of this.#opened) if (!isProvisional) invitationsOf(this.#node).offer(name)
   }
 
-  /** The name of the default store: the configured store if there is exactly one, otherwise "default". */
+  /**
+   * The name of the default store. If exactly one store is configured, it is the default. Otherwise, the name is
+   * "default".
+   */
   get defaultName(): string {
     const [only, ...others] = this.#settings.keys()
     return only === undefined || others.length > 0 ? DEFAULT_STORE : only
@@ -92,7 +97,7 @@ export class AgentStores {
   }
 
   /**
-   * Opens the configured stores and the stores in the data directory, so that they stay in sync with their peers.
+   * Opens the configured stores and the stores in the data directory, so that they stay in sync with other agents.
    * @throws {HearsayError} The errors of `node.store()`.
    */
   async openAtStartup(): Promise<void> {
@@ -106,7 +111,8 @@ export class AgentStores {
   }
 
   /**
-   * Returns a store, and waits briefly for its first sync. If necessary, opens the store and keeps it open permanently.
+   * Returns a store, after waiting briefly for its first sync. If necessary, opens the store, which then stays open
+   * permanently.
    * @throws {HearsayError}
    */
   get(name: string = this.defaultName): Promise<ReplicatedStore> {
@@ -116,7 +122,7 @@ export class AgentStores {
     })
   }
 
-  /** Returns a store if it is already open, without opening it or waiting for a sync. */
+  /** Returns a store only if it is already open. Does not wait for a sync. */
   async peek(name: string): Promise<ReplicatedStore | undefined> {
     this.#refuseInternal(name, 404, 'ERR_NO_SUCH_STORE')
     const opened = await this.#opened.get(name)?.opening
@@ -128,7 +134,9 @@ export class AgentStores {
     return this.#use(name ?? this.defaultName, (store) => action(store))
   }
 
-  /** Like {@link useExisting}, but creates the default store on demand if no stores are configured. */
+  /**
+   * Like {@link useExisting}, with one exception: if no stores are configured, the default store is created on demand.
+   */
   useExistingOrDefault<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
     const isImplicit = this.#settings.size === 0 && (name ?? DEFAULT_STORE) === DEFAULT_STORE
     return isImplicit ? this.use(name, action) : this.useExisting(name, action)
@@ -148,7 +156,7 @@ export class AgentStores {
 
   /**
    * Waits for a store's first sync. Until then, the store may lack keys that its peers have.
-   * @throws {HearsayError} As `store.ready()`.
+   * @throws {HearsayError} The same errors as `store.ready()`.
    */
   async synced(store: ReplicatedStore, timeoutMs = 1000): Promise<void> {
     if (!this.#synced.has(store)) await store.ready({ timeoutMs })
@@ -184,8 +192,8 @@ export class AgentStores {
   }
 
   /**
-   * Ends a request's use of a store. A temporary store becomes permanent if it has records. An empty temporary store is
-   * removed when its last request ends.
+   * Ends a request's use of a store. If the store is temporary and has records, it becomes permanent. If it is
+   * temporary and empty, it is removed when its last request ends.
    */
   async #release(slot: Slot, store: ReplicatedStore): Promise<void> {
     const { name } = store
@@ -201,8 +209,8 @@ export class AgentStores {
   }
 
   /**
-   * Closes and deletes a store. Incoming records are no longer acknowledged, so peers do not count this agent as
-   * holding a copy.
+   * Closes and deletes a store. The store stops acknowledging records, so that peers do not count this agent as a
+   * replica.
    */
   async #remove(store: ReplicatedStore): Promise<void> {
     await store.close({ signal: AbortSignal.abort() })

@@ -63,7 +63,7 @@ export class Agent implements AsyncDisposable {
   readonly node: AgentNode
   /** The node in the WAN pool, if the agent is a gateway. */
   readonly wan: HearsayNode | undefined
-  /** The store that the `strongStore` option names, if any. It is closed with the agent. */
+  /** The store selected by the `strongStore` option, if any. It closes when the agent closes. */
   readonly strongStore: StrongStore | undefined
   /** Resolves when the agent has stopped, for any reason. */
   readonly closed: Promise<void>
@@ -182,7 +182,7 @@ export class Agent implements AsyncDisposable {
     return this.#servers.monitorAddress
   }
 
-  /** The `host:port` of the DNS server, for UDP and TCP, or undefined if it is disabled. */
+  /** The `host:port` of the DNS server, or undefined if the server is disabled. UDP and TCP use the same address. */
   get dnsAddress(): string | undefined {
     return this.#dns.address
   }
@@ -248,7 +248,8 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Returns the store that the agent serves under `name`, or its default store, opening it if necessary.
+   * Returns the store that the agent serves under `name`. Without a name, returns the default store. Opens the store if
+   * necessary.
    *
    * Use this instead of `node.store()` to share the store with HTTP clients. A store opened with `node.store()` is not
    * available to HTTP clients.
@@ -305,7 +306,7 @@ export class Agent implements AsyncDisposable {
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
    * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs` instead of being
-   *   removed. If the agent has a snapshot, it also rejoins its previous peers when it starts again. Add
+   *   removed. With that option, an agent that has a snapshot also rejoins its previous peers when it starts again. Add
    *   `keepServices: false` if the services stop along with the agent, as in a reboot.
    * @returns The same result as `node.leave()`: the data that no peer acknowledged within `leaveTimeoutMs`. The result
    *   is also logged.

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 
 /**
- * Returns an id for the current boot of this host. Uses the kernel's boot id on Linux, and the boot time in minutes on
- * other systems.
+ * Returns an id for the current boot of this host. On Linux, it is the kernel's boot id. On other systems, it is the
+ * boot time in minutes.
  */
 export function bootId(): string {
   try {

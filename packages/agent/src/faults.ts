@@ -22,7 +22,7 @@ export function faultsOf(node: object): Faults {
   return (node as { readonly faults: Faults }).faults
 }
 
-/** Returns a node's fault sources. These are functions that the {@link agentFaults} plugin calls to collect faults. */
+/** Returns a node's fault sources. The {@link agentFaults} plugin calls these functions to collect faults. */
 export function sourcesOf(node: object): (() => Finding[])[] {
   return (node as { readonly faultSources: (() => Finding[])[] }).faultSources
 }

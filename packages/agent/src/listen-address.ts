@@ -4,7 +4,8 @@ import { DEFAULT_PORTS, type ListenSetting } from './default-address.ts'
 
 /**
  * Parses and validates a listen address.
- * @throws {HearsayError} `ERR_BAD_ADDRESS`; `ERR_INSECURE_BIND` for a non-loopback address unless that is allowed.
+ * @throws {HearsayError} `ERR_BAD_ADDRESS`; `ERR_INSECURE_BIND` for a non-loopback address, unless `isRemoteAllowed` is
+ *   true.
  */
 export function checkListenAddress(setting: ListenSetting, address: string, isRemoteAllowed: boolean): HostPort {
   const { host, port } = parseAddress(address, DEFAULT_PORTS[setting])
@@ -18,7 +19,7 @@ export function checkListenAddress(setting: ListenSetting, address: string, isRe
   )
 }
 
-/** Converts an error from `listen()` into one that says how to fix the problem. */
+/** Converts a `listen()` error into an error that says how to fix the problem. */
 export function listenError(setting: ListenSetting, address: string, cause: unknown): Error {
   const code = (cause as NodeJS.ErrnoException).code
   if (code === 'EADDRINUSE') {

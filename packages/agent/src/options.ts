@@ -66,36 +66,41 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly insecureRpc?: boolean | undefined
   /**
    * A token that clients may present instead of the generated `agent.token`. It must be 22 to 1024 random ASCII
-   * characters. Setting it allows `http` to be a non-loopback address, but does not encrypt HTTP. Default: none.
+   * characters. With a token, the `http` option may be a non-loopback address. The HTTP traffic is still unencrypted.
+   * Default: none.
    */
   readonly token?: string | undefined
   /**
    * The directory in which the agent saves its generated token for the CLI. The directory is created if its parent
-   * exists. Default: `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
+   * exists. Default: `~/.hearsay`, or `/tmp/hearsay-UID` if `~/.hearsay` is not writable.
    */
   readonly tokenDir?: string | undefined
   /**
-   * The access rules for the Consul-compatible API. Default: loopback clients without a token may read services and
-   * nodes.
+   * The access rules for the Consul-compatible API. By default, loopback clients may read services and nodes without a
+   * token.
    */
   readonly acl?: AclOptions | undefined
   /**
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
   readonly http?: string | false | undefined
-  /** The `host:port` at which the HTTP API and the dashboard are also served over TLS. Default: none. */
+  /** The `host:port` of a second listener, which serves the HTTP API and the dashboard over TLS. Default: none. */
   readonly https?: string | undefined
-  /** The server certificate for `https`. May also name the certificate authorities that verify client certificates. */
+  /**
+   * The server certificate for `https`. The option can also specify the certificate authorities for verifying client
+   * certificates.
+   */
   readonly httpsTls?: HttpsFiles | undefined
   /** Serves the dashboard at `/ui/` of the HTTP API. Default: `true`. */
   readonly ui?: boolean | undefined
   /**
-   * The `host:port` of a separate, unauthenticated endpoint that serves only health checks and metrics. Use it for
-   * probes and Prometheus on other machines. Default: none; health checks and metrics are served only at `http`.
+   * The `host:port` of a separate, unauthenticated endpoint that serves only health checks and metrics. Use it when
+   * health probes or Prometheus run on other machines. By default, health checks and metrics are served only at the
+   * `http` address.
    */
   readonly monitor?: string | undefined
   /**
-   * Enables the DNS server, which answers names such as `web.service.consul`. Pass a `host:port` or an options object.
+   * Enables the DNS server, which resolves names such as `web.service.consul`. Pass a `host:port` or an options object.
    * Default: `false` (disabled).
    */
   readonly dns?: string | false | DnsOptions | undefined
@@ -104,9 +109,9 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    */
   readonly rpc?: string | false | undefined
   /**
-   * The key that RPC clients must present, like Serf's `rpc_auth`. Setting it allows `rpc` to be a non-loopback
-   * address, but does not encrypt RPC. If it is not set, clients must present a token. On Linux, they may run as the
-   * agent's OS user instead.
+   * The key that RPC clients must present, like Serf's `rpc_auth`. With this key, `rpc` may be a non-loopback address.
+   * The key does not encrypt RPC traffic. Without it, a client must present a token, or (on Linux only) run as the
+   * agent's OS user.
    */
   readonly rpcAuthKey?: string | undefined
   /**
@@ -116,11 +121,12 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly wan?: WanOptions | undefined
   /** How the agent uses the services of other datacenters. */
   readonly federation?: AgentFederationOptions | undefined
-  /** Additional metric naming schemes to export alongside hearsay's own. */
+  /** Also exports metrics under these naming schemes, in addition to hearsay's own names. */
   readonly metricsCompat?: readonly CompatibleMetrics[] | undefined
   /**
-   * The directory in which stores are persisted. It is created if its parent exists. The directory is also the default
-   * location for `snapshot`, `keyring` and `strict.revocations`. Default: stores are kept in memory.
+   * The directory in which stores are persisted. It is created if necessary, but its parent must exist. The directory
+   * is also the default location for `snapshot`, `keyring` and `strict.revocations`. Default: stores are kept in
+   * memory.
    */
   readonly dataDir?: string | undefined
   /** Stores to open at startup, by name. Other stores are opened on first use. */

@@ -9,7 +9,7 @@ export interface RecentWarning extends NodeWarning {
 const MAX_WARNINGS = 20
 const MAX_AGE_MS = 600_000
 
-/** The last 20 warnings of the node and the agent from the past ten minutes. */
+/** Keeps the last 20 warnings from the node and the agent, for ten minutes each. */
 export class RecentWarnings {
   readonly #rateLimiter = new WarningRateLimiter(Date.now)
   #warnings: readonly RecentWarning[] = []

@@ -15,8 +15,8 @@ const FANOUT = 8
 const TIMEOUT_MS = 2000
 
 /**
- * Invites all other agents to open the stores that this agent uses, so that every agent holds a replica. Invitations
- * spread by gossip, and are repeated periodically.
+ * Invites all other agents to open this agent's stores, so that every agent holds a replica. The invitations are
+ * gossiped, and repeated periodically.
  */
 export class StoreInvitations {
   /** Called when another agent is leaving and asks this agent to take over a store that has no other replica. */
@@ -57,7 +57,7 @@ export class StoreInvitations {
     context.hook('close', () => clearInterval(this.#timer))
   }
 
-  /** Registers `open` to be called when another agent invites this agent to open `store`. */
+  /** Registers a callback that opens `store`. It is called when another agent sends an invitation for that store. */
   accept(store: string, open: () => Promise<unknown>): void {
     this.#openers.set(store, open)
   }
@@ -75,12 +75,18 @@ export class StoreInvitations {
     void this.invite(store)
   }
 
-  /** If no other agent has `store` open, marks it to be offered to other agents when this agent leaves. */
+  /**
+   * Marks `store` so that this agent offers it to other agents when leaving. Does nothing if another agent has the
+   * store open.
+   */
   offer(store: string): void {
     if (this.peers(store).length === 0) this.#offered.add(store)
   }
 
-  /** Invites random members that are not known to have the store open. Resolves to whether any member accepted. */
+  /**
+   * Invites random members to open the store, skipping those that are known to have it already. Resolves to whether any
+   * member accepted.
+   */
   invite(store: string, count: number = FANOUT): Promise<boolean> {
     const peers = new Set([this.#node.name, ...this.peers(store)])
     const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))

@@ -6,7 +6,8 @@ export class TurnQueue {
   #isScheduled = false
 
   /**
-   * @param delayMs - The delay before an idle queue runs a new task. Default: until the next turn of the event loop.
+   * @param delayMs - How long an idle queue waits before it runs a new task. By default, it waits for the next turn of
+   *   the event loop.
    */
   constructor(tasksPerTurn: number, delayMs?: number) {
     this.#tasksPerTurn = tasksPerTurn

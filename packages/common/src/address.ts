@@ -1,6 +1,6 @@
 import { HearsayError } from './error-classes.ts'
 
-/** A parsed address, optionally with the name of the member expected there. */
+/** A parsed address. It may include the name of the member that is expected at that address. */
 export interface HostPort {
   readonly host: string
   readonly port: number

@@ -9,7 +9,9 @@ import { VarintReader } from './varint.ts'
  * const read = (from: ByteReader) => ({ name: from.text('name'), count: from.integer('count') })
  */
 export class ByteReader {
-  /** Timestamps later than this are rejected as clock skew. In milliseconds since the Unix epoch. */
+  /**
+   * The latest acceptable timestamp, in milliseconds since the Unix epoch. Later timestamps are rejected as clock skew.
+   */
   readonly maxTimestampMs: number
   readonly #reader: VarintReader
   readonly #length: number
@@ -25,7 +27,7 @@ export class ByteReader {
     return this.#reader.isAtEnd
   }
 
-  /** Reads a varint between `min` and `max`. @throws {DecodeError} */
+  /** Reads a varint, which must be between `min` and `max`. @throws {DecodeError} */
   integer(label: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     const { at } = this.#reader
     const value = this.#reader.next()

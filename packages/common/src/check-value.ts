@@ -46,7 +46,7 @@ export function object(value: unknown, field: string): Readonly<Record<string, u
   throw new RangeError(`${field}: ${formatValue(value)} is not an object`)
 }
 
-/** Formats a value for an error message, as truncated JSON where possible. */
+/** Formats a value for an error message. Uses JSON where possible, and truncates long output. */
 export function formatValue(value: unknown): string {
   if (isNumber(value)) return String(value)
   if (typeof value === 'function' || typeof value === 'bigint') return typeof value

@@ -1,6 +1,6 @@
 /**
- * A growable array of numbers, backed by a typed array. Each number takes 1 to 8 bytes, compared with about 90 bytes
- * for an object in an array.
+ * A growable array of numbers, backed by a typed array. Each number takes 1 to 8 bytes. An array of objects would take
+ * about 90 bytes per element.
  */
 export class Column<A extends NumberArray> {
   #cells: A

@@ -85,7 +85,7 @@ export class HearsayError extends Error {
  * - `ERR_TRUNCATED`: the data ends early. On a stream, more data may still complete it.
  * - `ERR_BAD_PACKET`, `ERR_BAD_STREAM`: the data violates the format.
  * - `ERR_BAD_VALUE`: a field has an invalid value, such as a negative count or a string instead of a number.
- * - `ERR_OUT_OF_RANGE`: a Lamport time above 2^53 − 1, which would corrupt every clock that witnessed it.
+ * - `ERR_OUT_OF_RANGE`: a Lamport time above 2^53 − 1, which would corrupt the receiver's Lamport clock.
  * - `ERR_UNKNOWN_MESSAGE`: the message type is unknown or not allowed here.
  * - `ERR_CHECKSUM`: the CRC does not match.
  * - `ERR_TOO_LARGE`: the size, item count or nesting depth exceeds a limit.

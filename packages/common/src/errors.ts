@@ -1,11 +1,14 @@
 import { HearsayError } from './error-classes.ts'
 
-/** @internal Like `instanceof Error`, but also true for errors from another realm, such as Node's own under Jest. */
+/**
+ * @internal Like `instanceof Error`, but also true for errors from another realm, such as Node.js core errors under
+ *   Jest.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 
-/** Returns the message of an error, or any other thrown value as text. */
+/** Returns an error's message. Any other thrown value is converted to text. */
 export function errorMessage(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown)
 }

@@ -1,4 +1,4 @@
-/** The largest buffer that an empty queue keeps for reuse. */
+/** An empty queue keeps its buffer for reuse, unless the capacity exceeds this limit. */
 const MAX_IDLE_CAPACITY = 16
 /** An empty buffer, shared by all queues that have not allocated their own. It is never written to. */
 const NO_ITEMS: never[] = []

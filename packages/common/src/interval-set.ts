@@ -1,6 +1,6 @@
 /** A set of integers stored as sorted, non-adjacent runs, such as 1…5 and 8…8. */
 export class IntervalSet {
-  /** The first and last number of each run, alternating. */
+  /** The bounds of the runs, as a flat list: first, last, first, last, and so on. */
   readonly #ends: number[] = []
 
   /** The number of runs. */
@@ -15,7 +15,7 @@ export class IntervalSet {
     return size
   }
 
-  /** The largest integer, or 0 if the set is empty. */
+  /** The largest integer in the set, or 0 if the set is empty. */
   get max(): number {
     return this.#ends.at(-1) ?? 0
   }

@@ -5,7 +5,7 @@
 export class KeyedListeners<Key> {
   readonly #listeners = new Map<Key, Set<() => void>>()
 
-  /** The number of keys that have a listener. */
+  /** The number of keys with at least one listener. */
   get size(): number {
     return this.#listeners.size
   }

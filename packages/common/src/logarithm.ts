@@ -1,7 +1,7 @@
 /**
- * Logarithms with bit-identical results on every JavaScript engine. `Math.log` is implementation-approximated, so a
- * timeout computed with it could differ between Node.js, a browser and a replay. These functions use only the four
- * correctly rounded arithmetic operations.
+ * Logarithms with bit-identical results on every JavaScript engine. The precision of `Math.log` depends on the engine,
+ * so a timeout computed with it could differ between Node.js, a browser and a replay. These functions use only the four
+ * basic arithmetic operations, which are correctly rounded everywhere.
  */
 
 /** The high part of ln 2. It has few enough bits that multiplying it by an exponent is exact (fdlibm, e_log.c). */
@@ -15,7 +15,8 @@ const LOG10_2_LOW = 3.694239077158931e-13
 export const LOG10_E = 0.4342944819032518
 
 /**
- * Returns the natural logarithm of a positive finite number, or NaN otherwise. Accurate to 1 unit in the last place.
+ * Returns the natural logarithm of `x`, accurate to 1 unit in the last place. Returns NaN unless `x` is positive and
+ * finite.
  */
 export function ln(x: number): number {
   const exponent = exponentOf(x)
@@ -63,7 +64,7 @@ export function ceilLog2(x: number): number {
   return exponent
 }
 
-/** Returns the exponent if x is a power of ten up to 10^22 (the largest exact one), or -1 otherwise. */
+/** Returns n if x is 10^n, or -1 otherwise. n is at most 22, because higher powers of ten are not exact. */
 function exactPowerOfTen(x: number): number {
   let power = 1
   for (let exponent = 0; exponent <= 22 && power <= x; exponent++) {

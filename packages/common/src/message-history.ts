@@ -45,7 +45,9 @@ export class MessageHistory {
     return this.#payloads.get(id)
   }
 
-  /** Adds a new message and evicts entries over the limits. A payload larger than the byte limit is not cached. */
+  /**
+   * Adds a new message, and evicts entries if a limit is exceeded. A payload larger than the byte limit is not cached.
+   */
   add(id: number, hops: number, payload: Uint8Array, now: number): void {
     this.#hops.set(id, hops)
     this.#arrivedAt.push({ id, at: now })

@@ -2,8 +2,9 @@ import { exp } from './exponential.ts'
 import { ln, ln1p, LOG10_E } from './logarithm.ts'
 
 /**
- * Returns log10 of P(N > z) for a standard normal N, with bit-identical results on every engine. It is computed in log
- * space, so it still works where the probability underflows a double (z ≈ 38). The relative error is below 10^-13.
+ * Returns log10 of P(N > z) for a standard normal N, with bit-identical results on every engine. It works in log space,
+ * so it also handles probabilities that are too small for a double (z above about 38). The relative error is below
+ * 10^-13.
  */
 export function log10UpperTail(z: number): number {
   if (z === Number.POSITIVE_INFINITY) return Number.NEGATIVE_INFINITY
@@ -23,8 +24,8 @@ function upperTail(z: number): number {
 }
 
 /**
- * Returns P(0 < N < z) as the density times z + z³/3 + z⁵/(3·5) + … (Abramowitz and Stegun 26.2.11). All terms are
- * positive.
+ * Returns P(0 < N < z). It multiplies the density by the series z + z³/3 + z⁵/(3·5) + … (Abramowitz and Stegun
+ * 26.2.11). All terms are positive.
  */
 function center(z: number): number {
   const square = z * z

@@ -6,7 +6,7 @@ import { hasLoneSurrogate, utf8Length } from './utf8.ts'
 
 /** The longest delay that a timer supports, about 24 days. */
 export const MAX_DELAY_MS = 0x7fffffff
-/** The upper limit for count options that have no specific limit. */
+/** The default upper limit for options that are counts. */
 export const MAX_COUNT = 0x40000000
 const MAX_QUOTED_LENGTH = 80
 
@@ -17,7 +17,7 @@ type TypeName = 'string' | 'number' | 'boolean' | 'object' | 'array' | 'function
 
 /** A condition on a value. */
 export interface Constraint {
-  /** Describes the valid values. An error message shows this text after "…, but must be". */
+  /** Describes the valid values. It completes the error message "…, but must be <expected>". */
   readonly expected: string
   test(value: unknown): boolean
 }
@@ -28,7 +28,7 @@ export type Rule = TypeName | Constraint | readonly (TypeName | Constraint)[]
 /** A rule for each option. */
 export type Rules<Options> = Readonly<Record<keyof Options, Rule>>
 
-/** The default and the rule of each option. */
+/** Maps each option to its default value and its validation rule. */
 export type OptionTable<Options> = { readonly [K in keyof Options]-?: readonly [fallback: Options[K], rule: Rule] }
 
 /** A constraint for a range of numbers. The `expected` text is formatted only when an error needs it. */
@@ -115,7 +115,7 @@ export const STRING_RECORD: Constraint = {
   expected: 'an object of strings, such as { role: "web" }',
   test: (value) => typeOf(value) === 'object' && STRINGS.test(Object.values(value as object)),
 }
-/** The validation rules for `signal` and `timeoutMs`, the options of every call that waits. */
+/** The validation rules for `signal` and `timeoutMs`. Every call that waits accepts these two options. */
 export const WAIT_RULES: Rules<{ signal: unknown; timeoutMs: unknown }> = { signal: SIGNAL, timeoutMs: TIMEOUT }
 
 /**
@@ -192,7 +192,7 @@ export function checkText(kind: string, text: string, maxLength: number): void {
 /**
  * Throws if arguments were passed to a plugin that has no options. Without this check, the arguments would be silently
  * ignored.
- * @param target - The call that the error message suggests passing the options to.
+ * @param target - The call that does accept the options. The error message suggests it.
  */
 export function checkNoOptions(plugin: string, given: readonly unknown[], target: string): void {
   if (given.length > 0) throw badOption(`${plugin}() takes no options: pass them to ${target}`)

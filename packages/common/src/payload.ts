@@ -4,8 +4,8 @@ import { badOption } from './errors.ts'
 import { encodeUtf8 } from './utf8.ts'
 
 /**
- * Returns a payload as bytes, without copying a Uint8Array.
- * @throws {HearsayError} `ERR_BAD_OPTION` if untyped code passed anything else.
+ * Converts a payload to bytes. A Uint8Array is returned as is, not copied.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the payload is neither a string nor a Uint8Array.
  */
 export function payloadBytes(payload: string | Uint8Array): Uint8Array {
   if (typeof payload === 'string') return encodeUtf8(payload)
@@ -14,14 +14,16 @@ export function payloadBytes(payload: string | Uint8Array): Uint8Array {
   throw badOption(`the payload is of type ${typeof payload}: ${advice}`)
 }
 
-/** Like {@link payloadBytes}, but returns a private copy. Avoids `slice()`, which does not copy a Buffer. */
+/**
+ * Like {@link payloadBytes}, but always returns a copy. `slice()` would not work, because it does not copy a Buffer.
+ */
 export function copyPayload(payload: string | Uint8Array): Uint8Array {
   return typeof payload === 'string' ? encodeUtf8(payload) : new Uint8Array(payloadBytes(payload))
 }
 
 /**
  * Returns a private copy of a payload.
- * @param limit - The option that sets `maxBytes`, for the error message.
+ * @param limit - The name of the option that sets `maxBytes`. It appears in the error message.
  * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION` if it is neither a string nor bytes.
  */
 export function checkedPayload(payload: string | Uint8Array, maxBytes: number, limit: string): Uint8Array {

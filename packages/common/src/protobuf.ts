@@ -71,7 +71,7 @@ export class ProtobufFields {
     return decodeUtf8(this.#delimited())
   }
 
-  /** Reads a nested message, which counts as one item. */
+  /** Reads a nested message, and counts it against the item limit. */
   message(): ProtobufFields {
     this.count()
     return new ProtobufFields(this.#delimited(), this.#budget)
@@ -117,14 +117,14 @@ export function writeTextField(writer: BinaryWriter, field: number, value: strin
   if (value !== undefined) writeBytesField(writer, field, encodeUtf8(value))
 }
 
-/** Writes a bytes field from a string with one character per byte. */
+/** Writes a bytes field. Each character of `value` is one byte. */
 export function writeBinaryField(writer: BinaryWriter, field: number, value: string): void {
   const bytes = new Uint8Array(value.length)
   for (let i = 0; i < value.length; i++) bytes[i] = value.charCodeAt(i)
   writeBytesField(writer, field, bytes)
 }
 
-/** Writes a nested message whose fields are written by `write`. */
+/** Writes a nested message. The `write` callback supplies its fields. */
 export function writeMessageField(writer: BinaryWriter, field: number, write: () => void): void {
   writer.tag(field, WireType.LengthDelimited).fork()
   write()
@@ -132,8 +132,8 @@ export function writeMessageField(writer: BinaryWriter, field: number, write: ()
 }
 
 /**
- * Calls `read`, and converts its errors to `WireError`. `BinaryReader` throws a `RangeError` at the end of its input,
- * and a plain `Error` otherwise.
+ * Calls `read`, and converts its errors to `WireError`. `BinaryReader` throws a `RangeError` if its input ends too
+ * soon, and a plain `Error` for other problems.
  */
 function orWireError<T>(read: () => T): T {
   try {

@@ -11,8 +11,8 @@ const MAX_PEERS_PER_CODE = 64
 const MAX_CODES = 256
 
 /**
- * Rate-limits warnings. Warnings with the same code, peer and subject are allowed once a minute. Each code is also
- * reported for only a limited number of peers.
+ * Rate-limits warnings. It allows one warning a minute for each combination of code, peer and subject. It also limits
+ * the number of peers per code.
  */
 export class WarningRateLimiter {
   /** When the last warning was emitted for each code and peer. The oldest entries come first. */
@@ -77,7 +77,7 @@ export class TokenBucket {
     this.#tokens = perSecond
   }
 
-  /** Returns how full the bucket is, as a fraction of at most 1. `now` is in milliseconds. */
+  /** Returns the bucket's fill level, where 1 means full. `now` is in milliseconds. */
   level(now: number): number {
     this.#tokens = Math.min(this.perSecond, this.#tokens + ((now - this.#filledAt) * this.perSecond) / 1000)
     this.#filledAt = now

@@ -40,8 +40,8 @@ export class Rng {
 }
 
 /**
- * Derives the seed of an independent random stream, such as one per node, from `seed` and `keys`. Adding a stream never
- * changes the existing streams.
+ * Derives a seed from `seed` and `keys`. Use it to create independent random streams, such as one per node. Adding a
+ * stream never changes the existing streams.
  */
 export function deriveSeed(seed: number, ...keys: number[]): number {
   let derived = seed
@@ -53,7 +53,7 @@ export function deriveSeed(seed: number, ...keys: number[]): number {
   return derived
 }
 
-/** Derives the seed of an independent stream from a seed and a name. */
+/** Derives a new seed from `seed` and `name`. Each name gives an independent random stream. */
 export function namedSeed(seed: number, name: string): number {
   return deriveSeed(seed, ...Array.from(name, (_, i) => name.charCodeAt(i)))
 }
@@ -110,7 +110,7 @@ export function sampleItems<T>(from: readonly T[], count: number, random: () => 
   return items.slice(0, sampleSize)
 }
 
-/** Expands a seed into 32-bit words. Its state has 64 bits, so no bit of the 53-bit seed is lost. */
+/** Expands a seed into 32-bit words. The mixer has 64 bits of state, so no bit of the 53-bit seed is lost. */
 class SeedMixer {
   #high = 0x9e3779b9 | 0
   #low = 0x7f4a7c15

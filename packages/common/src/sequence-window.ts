@@ -4,8 +4,8 @@ const MIN_WINDOW = 32
 export const MAX_WINDOW = 4096
 
 /**
- * Tracks which sequence numbers (counted from 0) have arrived from one source, in a sliding bitmap. The bitmap grows if
- * sliding it would drop a number that has not arrived.
+ * Tracks which sequence numbers have arrived from one source. The numbers start at 0, and are kept in a sliding bitmap.
+ * The bitmap grows when necessary, so that it never slides past a missing number.
  */
 export class SequenceWindow {
   #latest = -1
@@ -32,7 +32,7 @@ export class SequenceWindow {
     return this.#bits[(number >>> 5) & (this.#bits.length - 1)] as number
   }
 
-  /** Slides the window forward, reusing the bits of the oldest numbers. */
+  /** Slides the window forward. The bits that tracked the oldest sequence numbers are reused. */
   #advance(latest: number): void {
     while (this.#size < MAX_WINDOW && this.#wouldDropMissing(latest)) this.#widen()
     for (let number = Math.max(this.#latest + 1, latest - this.#size + 1); number <= latest; number++) {
@@ -41,7 +41,7 @@ export class SequenceWindow {
     this.#latest = latest
   }
 
-  /** Returns whether sliding the window to `latest` would push a missing number out of it. */
+  /** Returns whether a missing number would fall out of the window if the window advanced to `latest`. */
   #wouldDropMissing(latest: number): boolean {
     const through = latest - this.#size
     if (through > this.#latest) return true

@@ -19,8 +19,8 @@ export class StepLimit {
 }
 
 /**
- * A generator that splits slow work into steps, so that the event loop can run in between. A step yields `true` to
- * exclude itself from overload detection. That is meant for work that this node requested itself.
+ * A generator that splits slow work into steps, so that the event loop can run in between. If a step yields `true`,
+ * overload detection ignores that step. Use this for work that the local node requested.
  */
 export type Steps<R = void> = Generator<true | undefined, R, void>
 

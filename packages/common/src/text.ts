@@ -1,4 +1,6 @@
-/** The number of characters converted per function call. Engines limit how many arguments a call can have. */
+/**
+ * The number of characters converted per function call. JavaScript engines limit how many arguments a call can have.
+ */
 const CHUNK_SIZE = 4096
 
 /** Creates a string from UTF-16 code units. Building the same string with `+=` would take ten times the memory. */
@@ -73,7 +75,7 @@ export function trimFloatNoise(value: number): number {
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
 const DURATION = /^(.*?)(ms|s|m|h)?$/s
 
-/** The unit in which {@link parseDuration} returns its result. It is also the unit of input without a suffix. */
+/** The unit of the result of {@link parseDuration}. Input without a suffix is also read in this unit. */
 export type DurationUnit = 'ms' | 's'
 
 /** Parses a duration such as `500ms`, `2s`, `5m` or `1h`. Returns undefined for any other text. */

@@ -94,7 +94,7 @@ export class TimerHeap {
   }
 }
 
-/** Orders timers by due time, and then by handle, which is insertion order. */
+/** Orders timers by due time. Ties go to the lower handle, which was inserted first. */
 function isBefore(a: HeapTimer, b: HeapTimer): boolean {
   return a.at < b.at || (a.at === b.at && a.handle < b.handle)
 }

@@ -1,6 +1,6 @@
 /**
- * A hierarchical timing wheel (Varghese and Lauck, SOSP 1987, scheme 7) with levels of 4096, 1024 and 1024 slots over
- * integer ticks. Scheduling, canceling and popping are O(1).
+ * A hierarchical timing wheel (Varghese and Lauck, SOSP 1987, scheme 7). Time is measured in integer ticks. The three
+ * levels have 4096, 1024 and 1024 slots. Scheduling, canceling and popping are O(1).
  *
  * Each slot is an intrusive doubly linked list. Entries live in one typed array, to reduce CPU cache misses.
  * Entries with the same tick are popped in insertion order, which makes simulations reproducible.
@@ -65,7 +65,7 @@ export class TimingWheel {
   }
 
   /**
-   * Reschedules a pending entry to tick `at`, behind any entries already due then. Its handle remains valid.
+   * Reschedules a pending entry to tick `at`, after any other entries for that tick. Its handle remains valid.
    * @returns Whether the entry was pending.
    */
   move(handle: number, at: number): boolean {
@@ -168,7 +168,7 @@ export class TimingWheel {
   }
 
   /**
-   * Advances to `tick`, and moves the entries of any coarse slot that it reaches into finer levels. The caller must
+   * Advances to `tick`. Entries in the coarse slots reached on the way move down to finer levels. The caller must
    * ensure that no entry is due before `tick`.
    */
   #advanceTo(tick: number): void {
@@ -318,14 +318,14 @@ export class TimingWheel {
 const NONE = -1
 const LEVELS = 3
 /**
- * The index of each level's first bucket, followed by the index of the overflow bucket. Each index must be a multiple
- * of 1024, the number of buckets per `#summary` word.
+ * The index at which each level's buckets start. The last entry is the index of the overflow bucket. Each index must be
+ * a multiple of 1024, because one `#summary` word covers 1024 buckets.
  */
 const FIRST: readonly number[] = [0, 0x1000, 0x1400, 0x1800]
 const OVERFLOW = 0x1800
 const BUCKETS = OVERFLOW + 1
 const TURN = 0x100000000
-/** For each level, how many bits to shift a tick right to get the level's slot index. */
+/** For each level, the right shift that converts a tick to a slot index. */
 const SHIFT: readonly number[] = [0, 12, 22]
 const SPAN: readonly number[] = [1, 0x1000, 0x400000, TURN]
 const HANDLE_BASE = 0x1000000 // 24 bits of entry index and 29 of generation fit in a safe integer
@@ -337,7 +337,7 @@ const ENTRY_DOUBLES = ENTRY_WORDS / 2
 /** Float64 offsets within an entry: the due tick and the caller's key. */
 const AT = 0
 const KEY = 4
-/** Int32 offsets within an entry: list pointers, bucket, reuse count, owner and kind. */
+/** The offsets of an entry's fields, in 32-bit words. `GENERATION` counts how often the entry has been reused. */
 const NEXT = 2
 const PREV = 3
 const BUCKET = 4

@@ -1,8 +1,8 @@
 import { flatString } from './text.ts'
 
 /**
- * Lossless UTF-8, for names from Go peers, which may contain invalid bytes. An invalid byte is decoded as a lone
- * surrogate (U+DC80…U+DCFF) and encoded back to the same byte.
+ * Lossless UTF-8 conversion. Names from Go peers may contain invalid bytes. Each invalid byte is decoded as a lone
+ * surrogate (U+DC80…U+DCFF), and is encoded back to the same byte.
  */
 
 /** Decodes `bytes[start, end)`. */

@@ -37,7 +37,7 @@ export class VarintReader {
     this.#end = end
   }
 
-  /** Returns the next integer, or NaN if it is truncated or at least 2^53. */
+  /** Returns the next integer. Returns NaN if the encoding is truncated, or if the value is 2^53 or more. */
   next(): number {
     let value = 0
     for (let scale = 1; this.at < this.#end; scale *= 0x80) {
@@ -74,7 +74,7 @@ export class VarintReader {
     this.at = this.at + length <= this.#end ? this.at + length : Number.NaN
   }
 
-  /** Skips `bytes` if they come next. Returns whether they were skipped. */
+  /** Skips `bytes` if the input continues with them. Returns whether they were skipped. */
   skipIf(bytes: Uint8Array): boolean {
     if (!(this.at + bytes.length <= this.#end)) return false
     for (let i = 0; i < bytes.length; i++) if (this.#bytes[this.at + i] !== bytes[i]) return false

@@ -1,4 +1,4 @@
-/** Plugins for hearsay that few applications need. This module also loads in a browser. */
+/** Less commonly needed plugins for hearsay. This module also loads in a browser. */
 export {
   clock,
   type ClockApi,

@@ -1,6 +1,6 @@
 /**
  * APIs for programs that operate a cluster, such as `hearsay-agent`: configuration validation, a node's files,
- * diagnostic queries, and copies of the catalog. Applications do not need it.
+ * diagnostic queries, and copies of the catalog. Applications do not need this module.
  */
 import { randomInt } from 'node:crypto'
 import { NODE_FILES } from 'hearsay-common/node'
@@ -127,10 +127,10 @@ export const LIMITS: {
 export const DIAGNOSTICS: {
   /** The query that returns a node's status and a digest of its member list. The digest has `viewGroups` parts. */
   readonly survey: typeof SURVEY
-  /** The query for a page of a node's member list. The payload comes from {@link viewRequest}. */
+  /** The query that fetches one page of a node's member list. Build its payload with {@link viewRequest}. */
   readonly view: typeof VIEW
   readonly viewGroups: number
-  /** The query that returns what a node has recorded about one member. The payload is the member's name. */
+  /** The query for a node's records about one member. The payload is that member's name. */
   readonly opinion: typeof OPINION
   /**
    * The request method that returns a node's latest probe results. The payload is a JSON array of up to `maxMembers`
@@ -139,8 +139,8 @@ export const DIAGNOSTICS: {
   readonly members: string
   readonly maxMembers: number
   /**
-   * The request method that returns up to `maxTopics` {@link TopicReport}s. The payload is a topic name, or empty for
-   * all topics.
+   * The name of the request method for topic reports. The method returns up to `maxTopics` {@link TopicReport}s. Its
+   * request payload is a topic name, or empty for all topics.
    */
   readonly topics: string
   readonly maxTopics: number
@@ -158,7 +158,7 @@ export const DIAGNOSTICS: {
 /**
  * Validates a node's options and its stores' options, without binding a port.
  *
- * @throws {HearsayError} As `createNode()` and `node.store()` would.
+ * @throws {HearsayError} The same errors that `createNode()` and `node.store()` throw for these options.
  * @example
  * checkConfiguration({ name: 'web-1' }, { inventory: { periodMs: 500 } })
  */
@@ -173,8 +173,8 @@ export function checkConfiguration(
 /**
  * Reads a node's keyring file, which uses Serf's format.
  *
- * @returns `keys` lists the keys, primary key first. `retired` lists the hexadecimal SHA-256 hashes of the retired
- *   keys. Both lists are empty if the file does not exist.
+ * @returns Two arrays. `keys` holds the keys, starting with the primary key. `retired` holds the hexadecimal SHA-256
+ *   hashes of the retired keys. Both are empty if the file does not exist.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`.
  * @example
  * const { keys } = readKeyring('keyring.json')
@@ -198,7 +198,8 @@ export function writeKeyring(path: string, keys: readonly Uint8Array[]): Promise
  * Creates a folder and locks it, as a durable store does. The lock works across containers, and is released when the
  * process exits.
  *
- * @throws {HearsayError} `ERR_BUSY` if the folder is locked, or `ERR_MISSING_DEPENDENCY` without the package `lmdb`.
+ * @throws {HearsayError} `ERR_BUSY` if the folder is locked, or `ERR_MISSING_DEPENDENCY` if the `lmdb` package is not
+ *   installed.
  * @example
  * const lock = await lockFolder('lock')
  * await lock.close()

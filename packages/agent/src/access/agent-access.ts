@@ -64,7 +64,7 @@ export class AgentAccess {
     this.isRpcOpen = insecureRpc === true && rpcAuthKey === undefined
   }
 
-  /** The file with the generated token, once it is written. */
+  /** The file that holds the generated token. Undefined until the file is written. */
   get file(): TokenFile | undefined {
     return this.#file
   }

@@ -22,10 +22,11 @@ const FILE_NAME = /^([0-9a-f]{8})-(\d{1,10})-[0-9a-f]{16}\.token$/
 const USER = process.geteuid?.()
 
 /**
- * Writes a token to a new file that only this user can read, and removes the files of agents that have crashed.
+ * Writes a token to a new file that only this user can read. Also removes the token files that crashed agents left
+ * behind.
  *
  * @param configured - The directory to use. Default: `~/.hearsay`, or `/tmp/hearsay-UID` as a fallback.
- * @throws {Error} If no directory is usable, with the reason for each.
+ * @throws {Error} If no directory is usable. The message gives the reason for each directory.
  */
 export async function writeTokenFile(token: string, configured: string | undefined): Promise<TokenFile> {
   const scope = await processScope()
@@ -49,7 +50,7 @@ export async function removeTokenFile({ directory, name }: TokenFile): Promise<v
   await rm(join(directory, name), { force: true }).catch(() => {}) // a token is useless once its agent has stopped
 }
 
-/** Removes the token files that killed agents have left behind. */
+/** Removes token files left behind by agents that were killed. */
 export async function removeStaleTokenFiles(configured: string | undefined): Promise<void> {
   const scope = await processScope()
   for (const directory of configured === undefined ? userDirectories() : [resolve(configured)])
@@ -57,7 +58,7 @@ export async function removeStaleTokenFiles(configured: string | undefined): Pro
 }
 
 /**
- * Reads the token file that a server names. Ignores any file that another user could have planted.
+ * Reads a token file. `name` comes from a server. Ignores any file that another user could have planted.
  *
  * @param configured - A directory to search before the default ones.
  * @returns Undefined if this user has no such file.
@@ -73,8 +74,8 @@ export async function readTokenFile(name: string, configured: string | undefined
 }
 
 /**
- * Returns the directories that can hold token files: one in the user's home, and a fallback in case the home is not
- * writable. The fallback ignores `TMPDIR`, which differs between sessions.
+ * Returns the directories that can hold token files: one under the user's home directory, and a fallback in case that
+ * is not writable. The fallback does not depend on `TMPDIR`, because `TMPDIR` differs between sessions.
  */
 function userDirectories(): string[] {
   const shared = USER === undefined ? [] : [`/tmp/hearsay-${USER}`]
@@ -118,8 +119,8 @@ function isControlledBy(user: number, stats: Stats): boolean {
 }
 
 /**
- * Returns an id for this host and PID namespace. It tells local token files from those of other hosts that share the
- * directory.
+ * Returns an id for this host and PID namespace. If several hosts share the directory, the id shows which token files
+ * are local.
  */
 async function processScope(): Promise<string> {
   const namespace = await readlink('/proc/self/ns/pid').catch(() => '')

@@ -14,8 +14,8 @@ export function isOneOf(candidate: string, secrets: readonly string[]): boolean 
 }
 
 /**
- * Returns an HMAC that proves that the server knows `token`. The HMAC covers `channel`, so an impostor cannot replay it
- * on another connection.
+ * Returns an HMAC as proof that the server knows `token`. The HMAC covers `channel`, so an impostor cannot replay it on
+ * another connection.
  */
 export function tokenProof(token: string, challenge: string, channel: string): string {
   return createHmac('sha256', token).update(`hearsay-agent ${challenge} ${channel}`).digest('base64url')

@@ -5,7 +5,8 @@ import type { PageQuery } from './requests.ts'
 import type { KeyPageResponse, KeyRow } from './responses.ts'
 
 /**
- * Yields, in order, the keys that match the query's prefix and sort after `after`. A source may leave out the values.
+ * Yields the keys that match the query's prefix and come after the key `after`, in sorted order. A source may leave out
+ * the values.
  */
 export type KeySource = (after: string | undefined) => Iterable<KeyValue> | AsyncIterable<KeyValue>
 type KeyValue = readonly [key: string, value: Uint8Array | undefined]

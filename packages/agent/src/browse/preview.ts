@@ -1,9 +1,14 @@
 import type { Preview } from './responses.ts'
 
-/** How many bytes of a value are shown: `list` in a list of keys, and `value` when a single key is viewed. */
+/**
+ * How many bytes of a value are shown. `list` applies to key listings, and `value` applies to the view of a single key.
+ */
 export const PREVIEW_BYTES = { list: 120, value: 65_536 } as const
 
-/** Returns the first bytes of a value as text, or in hexadecimal if they are not UTF-8 or have control characters. */
+/**
+ * Returns the first bytes of a value as text. Uses hexadecimal if the bytes are not UTF-8 or contain control
+ * characters.
+ */
 export function preview(value: Uint8Array, maxBytes: number): Preview {
   const start = value.subarray(0, maxBytes)
   const size = { bytes: value.length, isTruncated: value.length > maxBytes }

@@ -2,7 +2,7 @@ import type { TopicReport } from 'hearsay/admin'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { TopicGapLine, Versioned } from '../http/responses.ts'
 
-/** The start of a value or a payload. */
+/** The first part of a value or a payload. */
 export interface Preview {
   /** The size of the whole value, in bytes. */
   readonly bytes: number
@@ -39,7 +39,7 @@ export interface ServicesResponse extends Versioned {
     readonly name: string
     readonly tags: readonly string[]
   })[]
-  /** The number of checks that are not passing. `checks` lists the first 200. */
+  /** The number of checks that are not passing. The first 200 of them are in `checks`. */
   readonly failingChecks: number
   readonly checks: readonly CheckSummary[]
 }
@@ -66,7 +66,7 @@ export interface TopicSummary extends Pick<TopicReport, 'name' | 'published' | '
   readonly publishers: number
   /** The number of members that subscribe to the topic. */
   readonly subscribers: number
-  /** The number of members that are waiting for slow subscribers. */
+  /** The number of members whose publishing is blocked by slow subscribers. */
   readonly blocked: number
 }
 
@@ -137,7 +137,8 @@ export interface KvValueResponse extends Versioned {
   /** An unsigned 64-bit number, in decimal. */
   readonly flags: string
   /**
-   * The index to pass as `cas` in a compare-and-set write: 0 if the key does not exist. Null without a strong store.
+   * The index to pass as `cas` in a compare-and-set write. It is 0 if the key does not exist, and null if there is no
+   * strong store.
    */
   readonly modifyIndex: number | null
   /** The session that has locked the key. */
@@ -163,6 +164,6 @@ export interface SessionsResponse extends Versioned {
     readonly isValid: boolean
     readonly locks: readonly string[]
   }[]
-  /** Whether there are more sessions or locks than are listed. */
+  /** Whether some sessions or locks were left out of the response. */
   readonly isTruncated: boolean
 }

@@ -9,8 +9,8 @@ const MAX_FAILING_CHECKS = 200
 const SHORT_OUTPUT = 200
 
 /**
- * Counts the instances of each service by health, and lists the checks that are not passing. Pass a node's name as
- * `only` to cover just that node.
+ * Counts the instances of each service by health, and lists the checks that are not passing. If `only` is set, the
+ * result is limited to the node with that name.
  */
 export function listServices(agent: AgentNode, only?: string): ServicesResponse {
   const { view, isReady } = agent.catalog
@@ -61,7 +61,10 @@ export function describeService(
   return { schema: SCHEMA, isReady, dnsName: isLabel ? `${query.name}.service.${domain}` : null, instances }
 }
 
-/** Returns a function that lists the health checks of a service instance, or of the node if no instance is given. */
+/**
+ * Returns a function that lists a service instance's health checks. Without an instance, the function lists the node's
+ * checks.
+ */
 function checkReader(agent: AgentNode, maxOutput: number): (node: CatalogNode, of?: ServiceInstance) => CheckSummary[] {
   const restarting = new Set(agent.stats().catalog.restarting)
   return (node, instance) => {

@@ -92,7 +92,7 @@ export interface TagChanges {
   readonly delete: readonly string[]
 }
 
-/** Query parameters. An array repeats a parameter, and undefined leaves it out. */
+/** Query parameters. An array value repeats the parameter. An undefined value omits it. */
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>
 
 /** The parts of a request to a Consul-compatible route. */
@@ -108,8 +108,8 @@ export interface ConsulRequestOptions extends RequestOptions {
 /**
  * A client for the agent's HTTP API.
  *
- * Methods reject with a `CliError` that carries a message and an exit code, or with the abort reason if their signal
- * aborts. The client uses `node:http`, because loading `fetch` takes longer than most commands.
+ * Methods reject with a `CliError`, which carries a message and an exit code. An aborted call rejects with the abort
+ * reason instead. The client uses `node:http`, because loading `fetch` takes longer than running most commands.
  */
 export class AgentClient {
   readonly address: string
@@ -135,8 +135,8 @@ export class AgentClient {
   }
 
   /**
-   * Requests a restricted token from the agent: a session token, which expires when the agent stops, or a read-only
-   * token.
+   * Requests a restricted token from the agent: either a session token or a read-only token. A session token expires
+   * when the agent stops.
    */
   async derivedToken(kind: 'session' | 'read-only-token'): Promise<string> {
     return (await this.#request<SessionResponse>('POST', kind)).token
@@ -179,7 +179,7 @@ export class AgentClient {
     return this.#request('GET', withQuery('dns', { name, type }))
   }
 
-  /** Returns the quarantined members, after applying `change` if it is given. */
+  /** Applies `change`, if it is given, and returns the quarantined members. */
   reputation(change?: object): Promise<ReputationResponse> {
     return this.#request(change === undefined ? 'GET' : 'POST', 'quarantine', change)
   }
@@ -292,7 +292,7 @@ export class AgentClient {
     return this.#stream(withQuery('store/entries', { ...query }))
   }
 
-  /** Yields changes under a prefix until the signal aborts or the agent stops. */
+  /** Yields changes to the keys with a given prefix, until the signal aborts or the agent stops. */
   watchStore(query: StorePrefix & { readonly since?: string }, signal?: AbortSignal): AsyncGenerator<ChangeLine> {
     return this.#stream(withQuery('store/watch', { ...query }), { signal })
   }
@@ -309,7 +309,7 @@ export class AgentClient {
     }
   }
 
-  /** Sends a backup, and yields the progress and the result of restoring it. */
+  /** Uploads a backup to restore. Yields progress updates, and then the result. */
   restoreStore(query: Query, backup: Upload): AsyncGenerator<RestoreLine> {
     return this.#stream(withQuery('store/restore', query), { method: 'POST', body: backup })
   }
@@ -323,7 +323,7 @@ export class AgentClient {
     return this.#request('POST', `store/quarantine/${action}`, query)
   }
 
-  /** Returns the log level, after setting it if `level` is given. */
+  /** Sets the log level if `level` is given. Returns the current level. */
   logLevel(level?: LogLevel): Promise<LogLevelResponse> {
     return level === undefined ? this.#request('GET', 'log-level') : this.#request('PUT', 'log-level', { level })
   }
@@ -426,7 +426,7 @@ export class AgentClient {
     return value as T
   }
 
-  /** Sends a request, and resolves with the response once a successful status has arrived. */
+  /** Sends a request. Resolves with the response as soon as its headers arrive with a success status. */
   async #send(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
     const response = await this.#connect(method, path, body, signal)
     const { statusCode = 0 } = response

@@ -41,10 +41,12 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The maximum length of the server's `identity` response, which is read before the server is trusted. */
+/**
+ * The maximum length of the server's `identity` response. The client reads this response before it trusts the server.
+ */
 const MAX_IDENTITY_LENGTH = 4096
 
-/** Reads the client's access settings from hearsay's environment variables, or else from Consul's. */
+/** Reads the client's access settings from hearsay's environment variables. Falls back to Consul's variables. */
 export function accessFromEnvironment(): ClientAccess {
   const read = (name: string): string | undefined => (process.env[name] === '' ? undefined : process.env[name])
   return {
@@ -75,7 +77,7 @@ export class AgentConnection {
   }
 
   /**
-   * Authenticates, sends the request and resolves with the response. The connection closes with the response.
+   * Authenticates, sends the request and resolves with the response. The connection closes when the response ends.
    * @param path - Relative to `/v1/hearsay/`, unless it starts with a slash.
    */
   async send(path: string, options: RequestOptions): Promise<IncomingMessage> {
@@ -90,8 +92,8 @@ export class AgentConnection {
   }
 
   /**
-   * Verifies the server, unless verification is off, and returns the token to send. Without verification, the result is
-   * undefined if no token is configured.
+   * Returns the token to send. Verifies the server first, unless verification is off. Returns undefined if verification
+   * is off and no token is configured.
    * @throws {CliError} If the server cannot prove that it has one of this user's tokens.
    */
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {

@@ -6,15 +6,13 @@ import { CliError } from './exit-codes.ts'
 /** Options of {@link followConsul}. */
 export interface FollowConsulOptions extends Pick<ConsulRequestOptions, 'query' | 'accept' | 'signal'> {
   /**
-   * Called with the error when requests start to fail, and with undefined when they succeed again. Throw to stop
-   * retrying. Default: prints a note to standard error.
+   * Called with the error when requests start to fail. Called with undefined when they succeed again. Throw from this
+   * callback to stop the retries. Default: prints a note to standard error.
    */
   readonly onOutage?: (error: CliError | undefined) => void
 }
 
-/**
- * How long the agent may take to answer a blocking query. A longer wait would delay the detection of a frozen agent.
- */
+/** The wait time of a blocking query. A longer wait would delay the detection of a frozen agent. */
 const WAIT_MS = 30_000
 const MIN_DELAY_MS = 100
 const MAX_DELAY_MS = 2000
@@ -22,7 +20,7 @@ const MAX_DELAY_MS = 2000
 /**
  * Yields the current result of a blocking query, and then the new result after each change.
  *
- * Each request is sent only when the consumer asks for the next result, so several changes may yield one result. If the
+ * Each request is sent only when the consumer asks for the next result, so one result may cover several changes. If the
  * first request fails, its error is thrown. Later failures are retried with backoff, so the loop survives a restart of
  * the agent.
  *

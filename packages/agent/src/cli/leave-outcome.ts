@@ -1,6 +1,6 @@
 import type { LeaveResult } from 'hearsay'
 
-/** The time that a leaving agent gets to notify the cluster (up to 15 s) and then stop. */
+/** How long a leaving agent has to notify the cluster and stop. Notifying takes up to 15 s. */
 const ANNOUNCE_MS = 17_000
 /** The longest delay of a Node.js timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1
@@ -10,7 +10,9 @@ export function maxLeaveMs(leaveTimeoutMs: number): number {
   return Math.min(MAX_DELAY_MS, Math.ceil(leaveTimeoutMs) + ANNOUNCE_MS)
 }
 
-/** Returns whether the agent lost data when it left: some state is neither on a peer nor on the agent's disk. */
+/**
+ * Returns whether the agent lost data when it left. Data is lost if it is neither on a peer nor on the agent's disk.
+ */
 export function hasLostData({ unconfirmed }: LeaveResult): boolean {
   return unconfirmed.some(({ isOnDisk }) => !isOnDisk)
 }

@@ -10,7 +10,7 @@ const FLAGS = [
 /** The newest major version of Node.js on which `FLAGS` were tested. */
 const MAX_NODE_VERSION = 24
 
-/** Runs `load`, which imports modules, with V8 flags that save memory. Restores the default flags afterward. */
+/** Sets V8 flags that save memory while `load` imports modules. Restores the default flags afterward. */
 export async function loadSparingly<T>(load: () => Promise<T>): Promise<T> {
   if (!hasDefaultFlags()) return load()
   for (const [flag] of FLAGS) setFlagsFromString(flag)

@@ -27,7 +27,10 @@ export function durationIn(
 /** Node.js timers are limited to 2^31 − 1 ms (about 24 days), and fire immediately for a longer delay. */
 const MAX_TIMER_SECONDS = 2_147_483
 
-/** Parses a duration that fits in a timer, and returns it in seconds. @throws InvalidArgumentError */
+/**
+ * Parses a duration, and returns it in seconds. The duration must not exceed the longest timer delay. @throws
+ * InvalidArgumentError
+ */
 export function timerSeconds(text: string): number {
   const seconds = durationIn('s')(text)
   if (seconds <= MAX_TIMER_SECONDS) return seconds
@@ -55,7 +58,7 @@ export function seedNumber(text: string): number {
   throw new InvalidArgumentError('It must be a whole number from 0 to 9007199254740991.')
 }
 
-/** Parses a fraction above 0 and at most 1. @throws InvalidArgumentError */
+/** Parses a number in the range (0, 1]. @throws InvalidArgumentError */
 export function shareAboveZero(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && value > 0 && value <= 1) return value

@@ -5,8 +5,8 @@ import { Output } from './output/output.ts'
 const WATCH_INTERVAL_MS = 1000
 
 /**
- * Prints the result once, or every second with `--watch`. When watching, a table is redrawn in place, and JSON is
- * appended.
+ * Prints the result once, or every second with `--watch`. In watch mode, table output is redrawn in place, and JSON
+ * output is appended.
  */
 export async function printOrWatch(
   output: Output,

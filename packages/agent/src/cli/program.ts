@@ -77,7 +77,9 @@ export async function main(args: readonly string[]): Promise<void> {
   await runCommandLine(await createProgram(args), args)
 }
 
-/** Creates a program with only the command that `args` names, or the full program if `args` names no command. */
+/**
+ * Creates a program that contains only the command given in `args`. If `args` has no command, creates the full program.
+ */
 async function createProgram(args: readonly string[]): Promise<Command> {
   const [name = ''] = args
   if (name === '--version' || name === '-V') return createRoot()

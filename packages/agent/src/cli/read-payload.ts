@@ -9,8 +9,8 @@ const MAX_TOPIC_MESSAGE_BYTES = 0x1000000
 const MAX_VALUE_BYTES = 0x400000
 
 /**
- * Returns the payload of an event or query. This is `argument` itself, or standard input if `argument` is "-". As in
- * Serf, "@" has no special meaning.
+ * Returns the payload of an event or query. If `argument` is "-", the payload is read from standard input. Otherwise,
+ * `argument` is the payload. As in Serf, "@" has no special meaning.
  * @throws {CliError} If standard input is too large for an HTTP request. The agent may enforce a lower limit.
  */
 export async function readPayload(argument = ''): Promise<Buffer> {
@@ -18,7 +18,8 @@ export async function readPayload(argument = ''): Promise<Buffer> {
 }
 
 /**
- * Returns a store value: the argument itself, standard input for "-", or a file's contents for "@path".
+ * Reads the value to store from a command-line argument. "-" reads standard input, and "@path" reads a file. Any other
+ * argument is the value itself.
  * @throws {CliError} If the value is too large for any store, or the file cannot be read.
  */
 export function readValue(argument: string): Promise<Buffer> {

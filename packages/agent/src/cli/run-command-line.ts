@@ -15,7 +15,7 @@ export async function runCommandLine(program: Command, args: readonly string[]):
   }
 }
 
-/** Exits quietly when the reader of standard output closes it early, as in `hearsay members | head -1`. */
+/** Makes the process exit quietly if its output pipe is closed, as in `hearsay members | head -1`. */
 export function exitOnClosedOutput(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.failed)

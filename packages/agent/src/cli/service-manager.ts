@@ -3,8 +3,9 @@ import { inheritedEnvironment, runProgram } from 'hearsay-common/node'
 /**
  * Sends states such as "READY=1" to systemd, if `NOTIFY_SOCKET` is set.
  *
- * Node.js cannot write to that datagram socket, so this runs `systemd-notify`. The unit needs `NotifyAccess=all`.
- * @returns The reason, if it failed.
+ * Node.js cannot write to Unix datagram sockets, so this function runs `systemd-notify`. The systemd unit needs
+ * `NotifyAccess=all`.
+ * @returns The reason for the failure, or undefined if there was none.
  */
 export async function notifyServiceManager(states: readonly string[]): Promise<string | undefined> {
   const { NOTIFY_SOCKET = '' } = process.env

@@ -4,8 +4,8 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SI
 const TERMINATION_SIGNALS = [...STOP_SIGNALS, 'SIGHUP'] as const
 
 /**
- * Makes the process ignore SIGUSR1, which would open the inspector, and SIGUSR2, which would kill it. An agent also
- * ignores SIGHUP, and exits with code 0 if it is told to stop early in startup.
+ * Makes the process ignore SIGUSR1 and SIGUSR2. By default, SIGUSR1 opens the inspector and SIGUSR2 kills the process.
+ * An agent also ignores SIGHUP. If an agent gets a stop signal early in its startup, it exits with code 0.
  */
 export function guardSignals(isAgent: boolean): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2', ...(isAgent ? ['SIGHUP'] : [])]) process.on(signal, () => {})

@@ -2,8 +2,8 @@ import { onTerminationSignals } from './termination-signals.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
 /**
- * Runs a task, and aborts its `AbortSignal` when the process receives a termination signal. A second termination signal
- * exits the process.
+ * Runs a task. If the process receives a termination signal, the task is aborted. A second termination signal exits the
+ * process.
  */
 export async function untilInterrupted<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const cancel = new AbortController()

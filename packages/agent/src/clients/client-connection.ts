@@ -10,13 +10,13 @@ const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
 const PIECE_BYTES = 4096
 /**
- * The maximum number of bytes that one request adds to the memory budget's total. A larger request is streamed, so it
- * is never all in memory.
+ * The maximum number of bytes that one request counts against the memory budget. A larger request is streamed, so it is
+ * never fully in memory.
  */
 const MAX_INPUT_CHARGE = MIB
 /**
- * The maximum number of bytes that one response adds to the memory budget's total. This keeps one large response from
- * exceeding the whole budget.
+ * One response counts for at most this many bytes in the memory budget, so that a single large response cannot exceed
+ * the whole budget.
  */
 const MAX_OUTPUT_CHARGE = 24 * MIB
 
@@ -48,11 +48,11 @@ export function logEvictions(logger: Logger | undefined): OnEvicted {
 }
 
 /**
- * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the client that uses the most
- * loses a connection.
+ * Wraps a client's socket and tracks its memory use. When sockets or memory run out, one connection of the heaviest
+ * client is closed.
  */
 export class ClientConnection {
-  /** The client's address, or the name of the token that it has presented. */
+  /** Identifies the client, either by its address or by the name of its token. */
   client: string
   /** Whether the client has the rights of a local client. */
   isLoopback: boolean
@@ -149,7 +149,7 @@ export class ClientConnection {
     this.#budget.charge(this.#slot, input + Math.min(this.#outputBytes, MAX_OUTPUT_CHARGE))
   }
 
-  /** Passes the socket's input on in small pieces, so that parsing a flood of input does not delay timers. */
+  /** Forwards the socket's input in small pieces, so that parsing a flood of input does not delay timers. */
   #paceInput(): void {
     const socket = this.#socket
     const [push, read] = [socket.push.bind(socket), socket._read.bind(socket)]

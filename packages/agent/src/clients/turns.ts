@@ -1,14 +1,11 @@
 import { setImmediate as nextIteration } from 'node:timers/promises'
 
-/**
- * The name of the queue for cheap requests. They have their own queue so that they never wait behind expensive
- * requests.
- */
+/** The name of the queue for cheap requests. A separate queue keeps them from waiting behind expensive requests. */
 export const QUICK = ' quick'
 /** The prefix for the names of authenticated clients. Anonymous clients are named by their IP address instead. */
 export const TOKEN_CLIENT = ' token '
 
-/** How long client requests may run before the event loop gets time for other work. */
+/** How long client requests may run before they yield to the event loop. */
 export const SLICE_MS = 5
 /** The maximum number of client queues. Once it is reached, new client addresses share one queue. */
 const MAX_QUEUES = 64
@@ -24,15 +21,15 @@ interface Queue {
 
 const queues = new Map<string, Queue>()
 /**
- * A running total of the average CPU time per active client. A new client's `usedMs` starts at this value instead of 0,
- * so that the new client cannot starve existing clients.
+ * The average CPU time used per active client, accumulated over time. A new client's `usedMs` starts at this value
+ * instead of 0, so that the new client cannot starve existing clients.
  */
 let fairShareMs = 0
 let isRunning = false
 
 /**
- * Waits until the client `name` may use the event loop, or until the signal aborts. The client that has used the least
- * time goes first (weighted fair queueing). Its turn lasts until the caller next waits for I/O.
+ * Waits for a client's turn on the event loop, or until the signal aborts. The client that has used the least time goes
+ * first (weighted fair queueing). A turn ends when the caller next waits for I/O.
  *
  * @param isResuming - Whether the caller is resuming a task. Resumed tasks run before the client's new tasks.
  */

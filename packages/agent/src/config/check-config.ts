@@ -18,7 +18,7 @@ export interface CheckedConfig {
 /**
  * Validates settings as `createAgent()` would, without binding any ports.
  *
- * @param origin - The location to report for errors that no single setting causes.
+ * @param origin - The location to report if an error is not tied to one setting.
  * @throws {ConfigError} If an agent could not start with these settings.
  * @example
  * const { settings } = await loadConfig({ flags: {}, environment: {}, file: 'hearsay.yaml' })

@@ -15,12 +15,12 @@ import {
 } from 'hearsay-common/settings'
 import { SETTINGS } from './settings.ts'
 
-/** The maximum size of a configuration file, so that a wrong path cannot exhaust memory. */
+/** The maximum size of a configuration file. Without a limit, a path to the wrong file could exhaust memory. */
 const MAX_BYTES = 1 << 20
 
 /**
  * Reads a YAML or JSON configuration file. For a directory, reads its files in name order; later files take precedence.
- * @throws {ConfigError} Naming the file, line and key.
+ * @throws {ConfigError} The message names the file, line and key.
  */
 export function readConfig(path: string): SettingsMap {
   if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return combine(parseConfig(readText(path), path))

@@ -28,7 +28,10 @@ export class LiveConfig {
     this.#running = running
   }
 
-  /** Loads the configuration, and remembers its sources for reloading. @throws {ConfigError} As `loadConfig()`. */
+  /**
+   * Loads the configuration, and remembers its sources for reloading. @throws {ConfigError} In the same cases as
+   * `loadConfig()`.
+   */
   static async load(sources: ConfigSources): Promise<{ config: LiveConfig } & LoadedConfig> {
     const loaded = await loadConfig(sources)
     return { config: new LiveConfig(sources, loaded.settings), ...loaded }

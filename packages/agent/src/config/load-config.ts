@@ -28,7 +28,8 @@ export interface LoadedConfig {
  * Loads and merges the agent's settings. Flags override environment variables, which override the file. An overridden
  * setting is replaced as a whole; lists and maps are not merged.
  *
- * @throws {ConfigError} With the location of the error and, for an unknown key, the closest known one.
+ * @throws {ConfigError} The message gives the location of the error. For an unknown key, it also suggests the closest
+ *   known key.
  * @example
  * const { settings, warnings } = await loadConfig({ flags: { name: ['web-1'] }, environment: process.env })
  */

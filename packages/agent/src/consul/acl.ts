@@ -30,13 +30,13 @@ export interface AclOptions {
   /** Allows every request from loopback and ignores its token, as Consul does by default. Default: `false`. */
   readonly openLoopback?: boolean | undefined
   /**
-   * The host names that a client without a token may use to reach the agent. `localhost` is always allowed. Default:
+   * The host names under which clients may reach the agent without a token. `localhost` is always allowed. Default:
    * none.
    */
   readonly hosts?: readonly string[] | undefined
 }
 
-/** A token of {@link AclOptions}. It has either `secret` or `secretSha256`. */
+/** A token defined in {@link AclOptions}. Each token has either `secret` or `secretSha256`. */
 export interface AclToken {
   /** The secret that clients present: 22 to 1024 random ASCII characters, such as a UUID. */
   readonly secret?: string | undefined
@@ -48,7 +48,7 @@ export interface AclToken {
 const RESOURCES: readonly AclResource[] = ['service', 'node', 'kv', 'session', 'event', 'agent', 'operator']
 const RULE = new RegExp(`^(${RESOURCES.join('|')}):(.*):(read|write)$`, 's')
 
-/** The permissions that a list of rules grants. */
+/** The permissions granted by a list of ACL rules. */
 export class RulePermissions implements Permissions {
   readonly rules: readonly string[]
   readonly tokenName: string | undefined
@@ -88,8 +88,8 @@ export class RulePermissions implements Permissions {
 }
 
 /**
- * Rejects a list request if the client has no read access at all to `resource`. An empty list would look like an outage
- * to the client.
+ * Rejects a request for a list if the client has no read access at all to `resource`. If it got an empty list instead,
+ * the client would assume an outage.
  * @throws ConsulError 403
  */
 export function requireSomeRead(permissions: Permissions, resource: AclResource): void {
@@ -141,7 +141,7 @@ export class Acl {
   readonly #anonymous: ByOrigin
   readonly #isLoopbackOpen: boolean
   /**
-   * The permissions of each token. The key is the secret's hash, so that lookup timing reveals nothing about the
+   * The permissions of each token, keyed by the hash of its secret. Hashing keeps lookup timing from revealing the
    * secret.
    */
   readonly #tokens = new Map<string, ByOrigin>()

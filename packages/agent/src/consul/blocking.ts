@@ -24,7 +24,7 @@ export interface Contact {
 
 const DEFAULT_WAIT_MS = 300_000
 const MAX_WAIT_MS = 600_000
-/** Changes within this time of each other are reported in one response. */
+/** Changes that occur within this interval are combined into one response. */
 const COALESCE_MS = 20
 const WAKES_PER_TURN = 32
 

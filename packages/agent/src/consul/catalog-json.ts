@@ -14,7 +14,7 @@ function nodeFields({ id, name, address, datacenter, taggedAddresses }: CatalogN
 /** A service in Consul's format. */
 export type ServiceJson = Readonly<Record<string, unknown>> & { readonly ID: string }
 
-/** Converts the fields of a service that both the catalog and `/v1/agent` report. */
+/** Converts a service to Consul's JSON. Includes only the fields that the catalog and `/v1/agent` have in common. */
 export function serviceFields(service: Omit<Service, 'checks'>): ServiceJson {
   const tagged = Object.entries(service.taggedAddresses).map(
     ([name, { address, port }]) => [name, { Address: address, Port: port }] as const,
@@ -74,7 +74,7 @@ export function checksJson(node: CatalogNode, instance?: ServiceInstance): Check
   return sorted.map((check) => checkJson(check, node.name, instance, owner))
 }
 
-/** Converts a check to Consul's format. Without `instance`, it is a node check. The indexes default to 0. */
+/** Converts a check to Consul's format. For a node check, `instance` is undefined. The indexes default to 0. */
 export function checkJson(
   { id, name, status, notes, output, type }: HealthCheck,
   nodeName: string,

@@ -11,7 +11,7 @@ import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts
 /** The part of the catalog that a response depends on. `all` is the whole catalog. */
 export type Dependency = CatalogResource | 'all'
 
-/** Returns the catalog view from which to answer a request. */
+/** Returns the catalog view that is used to answer a request. */
 export type ViewSource = (request: ConsulRequest, dependency: Dependency) => CatalogView | Promise<CatalogView>
 
 /** Computes the JSON of a response. The function must read the catalog before its first `await`. */
@@ -59,7 +59,7 @@ export class CatalogReads {
     this.#blocking = blocking
   }
 
-  /** Runs a blocking query. @param path - The route's path, which identifies `render` in the cache. */
+  /** Runs a blocking query. @param path - The route's path. The cache uses it to identify `render`. */
   async answer(request: ConsulRequest, path: string, scope: Dependency, render: Render): Promise<ConsulResponse> {
     const view = await this.viewOf(request, scope)
     const dependency: Dependency = scope.startsWith('node:') ? `node:${nodeNameOf(view, request.rest)}` : scope

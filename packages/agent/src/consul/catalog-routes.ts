@@ -17,7 +17,7 @@ import { applyFilter } from './filter.ts'
 import { booleanParam, requireRest } from './query.ts'
 import type { ConsulRequest, ConsulRoute } from './route.ts'
 
-/** Authorizes a request, and returns the dependencies of its response. */
+/** Authorizes a request, and returns the part of the catalog that the response depends on. */
 type Scope = (request: ConsulRequest) => Dependency
 
 /** Returns the routes that read the catalog: `/v1/catalog`, `/v1/health` and `/v1/sd/prometheus`. */

@@ -14,8 +14,8 @@ export function nodeNameOf(view: CatalogView, text: string): string {
 export class CatalogSelection {
   readonly view: CatalogView
   /**
-   * Whether ACL rules have hidden any entry from the client. Set it before applying the request's filters. Otherwise, a
-   * client could learn about hidden entries by trying filters and watching this flag.
+   * Whether ACL rules have hidden any entry from the client. Set this flag before applying the request's filters.
+   * Otherwise, a client could learn about hidden entries by trying filters and watching this flag.
    */
   isFilteredByAcl = false
   readonly #request: ConsulRequest

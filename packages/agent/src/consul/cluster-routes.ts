@@ -17,7 +17,7 @@ export const CONSUL_VERSION = '1.17.0'
 const UNCHANGING: IndexSource = { index: () => 1, subscribe: () => () => {} }
 const MEMBER_STATUS = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const
 
-/** Converts a member to Consul's format. Adds the tags from which `consul members` fills its columns. */
+/** Converts a member to Consul's format. Adds the tags that `consul members` needs for its columns. */
 export function memberJson(member: Member, datacenter: string, isWan = false): object {
   const Tags = {
     role: 'node',

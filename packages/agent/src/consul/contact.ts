@@ -6,7 +6,7 @@ const SAMPLE_INTERVAL_MS = 1000
 const RECENT_FAILURE_MS = 300_000
 
 /**
- * Checks once a second whether the agent is in contact with the cluster. The first read of `contact` starts the checks.
+ * Checks once a second whether the agent is in contact with the cluster. The checks start when `contact` is first read.
  */
 export class ContactMonitor {
   readonly #node: HearsayNode

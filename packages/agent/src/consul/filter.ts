@@ -5,8 +5,8 @@ import { type Expression, filterError, type Match, parseFilter } from './filter-
 import { ConsulError, type ConsulRequest } from './route.ts'
 
 /**
- * Describes the fields that a filter can select, in the form of an example item: `{ ID: '', Port: 0, Tags: [''], Meta:
- * { '*': '' } }`. In the example, each list has one element, and each map has the single key `*`.
+ * Describes the fields that a filter can select. The description is an example item, such as `{ ID: '', Port: 0, Tags:
+ * [''], Meta: { '*': '' } }`. Each list in it has one element, and each map has the single key `*`.
  */
 export type FilterShape = string | number | boolean | readonly FilterShape[] | { readonly [field: string]: FilterShape }
 

@@ -12,12 +12,12 @@ import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMat
 
 /** Authorizes requests. */
 export interface Authorizer {
-  /** The host names that a client without a token may use to reach the agent. */
+  /** The host names under which the agent accepts requests that have no token. */
   hosts(): readonly string[]
   permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>): Permissions
 }
 
-/** The time allowed for receiving a request's body, and for a client to accept a response. */
+/** How long a client has to send a request body, or to read a response. */
 const TRANSFER_TIMEOUT_MS = 30_000
 /** If a request body arrives in more chunks than this, the chunks are joined into one buffer to save memory. */
 const MAX_CHUNKS = 256
@@ -136,7 +136,7 @@ function readBody(request: IncomingMessage, route: ConsulRoute | undefined): Pro
 }
 
 /**
- * Briefly reads and discards the rest of a rejected request's body. Closing the socket at once would reset the
+ * Discards the rest of a rejected request's body, for a limited time. Closing the socket at once would reset the
  * connection, and the client would lose the response.
  */
 function discardBody(request: IncomingMessage): void {

@@ -63,7 +63,7 @@ export class JsonFields {
     return this.#read(name, 'an array of strings', (value) => Array.isArray(value) && value.every(isString))
   }
 
-  /** Reads a map, such as `Meta`. Its keys keep their case. */
+  /** Reads a map, such as `Meta`. The case of its keys is preserved. */
   stringMap(name: string): Record<string, string> | undefined {
     return this.#read(name, 'an object of strings', (value) => isObject(value) && Object.values(value).every(isString))
   }

@@ -6,8 +6,8 @@ type HasQuery = Pick<ConsulRequest, 'query'>
 const MAX_UINT64 = 0xffff_ffff_ffff_ffffn
 
 /**
- * Reads a boolean parameter such as `?passing`. A parameter without a value counts as true. If the value should be
- * ignored, as for `?recurse`, use `query.has()` instead.
+ * Reads a boolean parameter such as `?passing`. A parameter without a value counts as true. If only the parameter's
+ * presence matters, as with `?recurse`, use `query.has()` instead.
  *
  * @throws ConsulError 400 for a value that Go's `ParseBool` rejects.
  */
@@ -44,7 +44,7 @@ export function requireRest({ rest }: Pick<ConsulRequest, 'rest'>, what: string)
   return rest
 }
 
-/** Returns whether a text has the form of Consul's ids for sessions, nodes and events. */
+/** Returns whether `text` has the UUID format that Consul uses for session, node and event ids. */
 export function isUuid(text: string): boolean {
   return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)
 }

@@ -27,7 +27,7 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 
 const SECTIONS = ['agent', 'catalog', 'coordinate', 'event', 'health', 'operator', 'sd', 'session', 'status']
 
-/** Returns the routes that explain why a request is not served. */
+/** Returns routes that refuse a request and explain why. */
 export function refusalRoutes(): ConsulRoute[] {
   const refuse = (path: string, status: number, body: string, methods: ConsulRoute['methods'] = ALL_METHODS) => ({
     methods,

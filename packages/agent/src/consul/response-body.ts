@@ -10,7 +10,7 @@ export class CachedJson {
     this.bytes = Buffer.from(stringify(value))
   }
 
-  /** Makes the value available to `JSON.stringify`, which `?pretty` uses. */
+  /** Lets `JSON.stringify` serialize the value. The `?pretty` query parameter needs this. */
   toJSON(): unknown {
     return JSON.parse(this.bytes.toString())
   }

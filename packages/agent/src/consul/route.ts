@@ -42,9 +42,9 @@ export interface ConsulResponse {
   /** Default: 200. */
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>
-  /** Serialized as JSON. A bigint becomes a number with all of its digits. */
+  /** The body, which is serialized as JSON. A bigint is written as a JSON number, without losing digits. */
   readonly json?: unknown
-  /** Sent as it is, by default as `text/plain`. */
+  /** The response body, sent unchanged. The default content type is `text/plain`. */
   readonly body?: string | Uint8Array | Readable
 }
 

@@ -6,8 +6,8 @@ import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute 
 export type ConsulCall = Omit<ConsulRequest, 'rest' | 'query'>
 
 /**
- * Handles a request whose `?dc=` names another datacenter. The function either sends the request there, or calls
- * `route.handle` to answer from a local replica.
+ * Handles a request for another datacenter (`?dc=`). The function either forwards the request, or calls `route.handle`
+ * to answer from a local replica.
  */
 export type Forward = (
   datacenter: string,
@@ -15,7 +15,7 @@ export type Forward = (
   route: ConsulRoute,
 ) => ConsulResponse | Promise<ConsulResponse>
 
-/** The routes that match a request's path, and the part of the path after their prefix. */
+/** The routes that match a request's path, and the rest of the path after the matched prefix. */
 export interface RouteMatch {
   readonly routes: readonly ConsulRoute[]
   readonly rest: string
@@ -39,14 +39,14 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
 
 /** Routes the requests of the Consul-compatible API, independently of the transport. */
 export class ConsulRouter {
-  /** Sends a request to another datacenter. The default throws; federation replaces it. */
+  /** Sends a request to another datacenter. This function throws until federation replaces it. */
   forward: Forward = () => {
     throw new ConsulError(500, 'No path to datacenter')
   }
   readonly #datacenter: string
   readonly #logger: Logger
   readonly #routes = new Map<string, ConsulRoute[]>()
-  /** The route paths that are prefixes, longest first. */
+  /** The paths of the routes that match by prefix, longest first. */
   #prefixes: string[] = []
 
   constructor(datacenter: string, logger: Logger) {

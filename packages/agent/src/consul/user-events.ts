@@ -35,7 +35,10 @@ const PREFIX = 'consul:event:'
 const REMOTE_EXEC = '_rexec'
 const MAX_EVENTS = 256
 
-/** Consul's user events. They have Consul's encoding, so they also reach Consul agents in the same gossip pool. */
+/**
+ * Implements Consul's user events. They use Consul's encoding, so they also reach Consul agents in the same gossip
+ * pool.
+ */
 export class UserEvents {
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries
@@ -119,8 +122,8 @@ function compileFilters({ nf, sf, tf }: WireEvent): Record<'node' | 'service' | 
 }
 
 /**
- * Derives a blocking query index from an event's id. Consul clients compute this index themselves, so the formula must
- * match Consul's.
+ * Converts an event's id to an index for blocking queries. Consul clients compute this index themselves, so the formula
+ * must match Consul's.
  */
 function indexOfId(id: string | undefined): bigint {
   if (id === undefined) return 1n

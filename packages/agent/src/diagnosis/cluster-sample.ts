@@ -37,16 +37,19 @@ export interface MatrixRow {
    * are null if the observer did not respond.
    */
   readonly statuses: readonly (MemberStatus | null)[]
-  /** The relays through which this observer reaches each member. Empty for a member that is reached directly. */
+  /**
+   * For each member, the relays that this observer uses to reach it. The list is empty if the member is reached
+   * directly.
+   */
   readonly relays: readonly (readonly string[])[]
   /**
-   * For each member, the round-trip time of the observer's last acknowledged probe. Null if the observer does not
+   * The round-trip time to each member, from the observer's last acknowledged probe. Null if the observer does not
    * consider that member to be running.
    */
   readonly measuredMs: readonly (number | null)[]
   /**
-   * The round-trip time from this observer to each member, estimated from network coordinates. Null unless both the
-   * observer and the member are running.
+   * The round-trip time from this observer to each member, estimated from network coordinates. An entry is null if the
+   * observer or the member is not running.
    */
   readonly estimatedMs: readonly (number | null)[]
 }
@@ -60,7 +63,7 @@ export interface MemberMatrix extends Pick<ClusterSample, 'total'> {
 export interface RecentProbe {
   readonly from: string
   readonly to: string
-  /** When the ack arrived, in milliseconds since the Unix epoch on the clock of `from`. */
+  /** When the ack arrived, in milliseconds since the Unix epoch. Measured by the clock of the member `from`. */
   readonly at: number
   readonly ageMs: number
   readonly rttMs: number
@@ -93,8 +96,8 @@ export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
 }
 
 /**
- * Picks the members for the sample, always including this node. At least a quarter of the sample is reserved for
- * members that are not alive, if there are enough of them.
+ * Picks the members for the sample, always including this node. Members that are not alive get at least a quarter of
+ * the places, if there are that many.
  */
 function choose(members: readonly Member[]): Member[] {
   const others = members.filter(({ self }) => !self)

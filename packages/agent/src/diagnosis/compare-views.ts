@@ -30,15 +30,15 @@ type View = ReadonlyMap<string, ViewEntry>
 
 /** The maximum number of distinct membership views to fetch. If there are more, the least common views are skipped. */
 const MAX_VIEWS = 16
-/** How many members to ask for one membership view before giving up. */
+/** At most this many members are asked for the same membership view. */
 const MAX_ATTEMPTS = 3
 /** The maximum number of pages to fetch for one membership view. The limit is enough for over 100,000 members. */
 const MAX_PAGES = 4096
 const EVERY_GROUP: readonly number[] = Array.from({ length: DIAGNOSTICS.viewGroups }, (_, group) => group)
 
 /**
- * Compares the members' views of the cluster. First compares a digest of each view. If the digests differ, fetches the
- * views and reports the entries that still differ.
+ * Compares the members' views of the cluster, starting with a digest of each view. If the digests differ, it fetches
+ * the views and reports the entries on which they disagree.
  * @throws {HearsayError} `ERR_UNSUPPORTED`, `ERR_CLOSED`.
  */
 export async function compareViews(node: HearsayNode): Promise<ViewComparison> {
@@ -98,7 +98,7 @@ async function fetchSharedView(
   return undefined
 }
 
-/** Returns the members on which the views differ. */
+/** Returns the members that the views disagree about. */
 function findDisagreements(responses: readonly (SharedView | undefined)[]): Disagreement[] {
   const views = responses.filter((response) => response !== undefined)
   const names = [...new Set(views.flatMap(({ view }) => [...view.keys()]))].toSorted()
@@ -119,8 +119,8 @@ function groupVariants(member: string, views: readonly SharedView[]): ViewVarian
 }
 
 /**
- * Returns a key that is equal for two reports that agree about a member. The statuses `failed`, `left` and `unknown`
- * count as equal, because nodes forget departed members at different times.
+ * Returns a comparison key. Two reports have the same key if they agree about a member. The statuses `failed`, `left`
+ * and `unknown` count as equal, because nodes forget departed members at different times.
  */
 function comparisonKey({ status, incarnation }: ViewVariant): string {
   return status !== 'unknown' && isRunning(status) ? `${status} ${incarnation}` : 'gone'

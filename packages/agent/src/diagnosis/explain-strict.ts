@@ -25,8 +25,8 @@ export function explainRevocation(name: string): Conclusion {
 }
 
 /**
- * Returns one sentence of advice for each reason why this node has refused other nodes. The refused nodes are not
- * recorded, so each sentence only suggests that `name` may be one of them.
+ * Explains why this node has refused other nodes, with one sentence of advice per reason. This node does not record
+ * which nodes it refused, so the advice says only that `name` may be one of them.
  */
 export function describeRefusals(node: HearsayNode, name: string): string[] {
   const { dropped } = node.stats()

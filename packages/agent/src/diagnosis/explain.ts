@@ -9,7 +9,7 @@ export interface Span {
   readonly to: number
 }
 
-/** The evidence from which a member's status is explained. */
+/** The evidence used to explain a member's status. */
 export interface Evidence {
   readonly name: string
   /** The member whose status is explained. Undefined if it has been reaped. */
@@ -20,18 +20,18 @@ export interface Evidence {
   /** The member's uptime in milliseconds, if it reported one. */
   readonly upMs: number | undefined
   /**
-   * The periods during which the explained member considered this node suspect or failed. Undefined if the member did
-   * not report them.
+   * The periods during which the member considered this node suspect or failed. Undefined if the member did not report
+   * them.
    */
   readonly suspectedUs: readonly Span[] | undefined
-  /** What some other live members know about the member. */
+  /** What a few of the live members know about the member being diagnosed. */
   readonly witnesses: readonly (OpinionResponse & { readonly from: string })[]
   /** Other members that went silent at about the same time as this member. */
   readonly alsoFailed: readonly string[]
   readonly others: number
   /** How many packets this node could not decrypt since it started. */
   readonly undecrypted?: number | undefined
-  /** The reasons why this node has refused other nodes in strict mode, one sentence each. */
+  /** Why this node has refused other nodes in strict mode. Each reason is one sentence. */
   readonly refusals?: readonly string[]
 }
 
@@ -39,7 +39,7 @@ export interface Evidence {
 export interface Conclusion {
   readonly conclusion: string
   readonly advice: string
-  /** Whether the cause in the conclusion is inferred rather than observed. */
+  /** Whether the reported cause is inferred rather than observed. */
   readonly isGuess: boolean
 }
 
@@ -122,7 +122,7 @@ function explainAlive(evidence: Evidence): Explanation {
   }
 }
 
-/** Explains why a member that is alive again had been marked as failed. */
+/** Explains why a member was marked as failed before it came back. */
 function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Explanation {
   const { name, now, upMs, suspectedUs } = evidence
   const suspectedAt = suspectedSince(evidence.entries, failed)
@@ -200,7 +200,7 @@ function guess(conclusion: string, advice: string): Explanation {
   return { conclusion, advice, isGuess: true }
 }
 
-/** Lists the peers that report one of `statuses` for the member. Returns undefined if there are none. */
+/** Lists the peers whose reported status for the member is in `statuses`. Returns undefined if there are none. */
 function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionResponse['status'][]): string | undefined {
   const names = witnesses.filter(({ status }) => statuses.includes(status)).map(({ from }) => from)
   return names.length === 0 ? undefined : formatList(names)
@@ -209,12 +209,15 @@ function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionRespon
 /** Observations less than this many milliseconds apart count as one incident. */
 export const INCIDENT_WINDOW_MS = 60_000
 
-/** Returns when the suspicion that led to the failure began. */
+/** Returns the start time of the suspicion that led to the failure. */
 function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'fail'>): number {
   return last(entries.slice(0, entries.indexOf(failed)), 'suspect')?.at ?? failed.at
 }
 
-/** Returns whether this node or a peer got "connection refused" from the member just before the member last failed. */
+/**
+ * Returns whether the member refused a connection just before its latest failure. The connection may have come from
+ * this node or from a peer.
+ */
 export function wasRefused({ entries, witnesses }: Pick<Evidence, 'entries' | 'witnesses'>): boolean {
   return [entries, ...witnesses.map((witness) => witness.entries)].some(showsRefusal)
 }
@@ -234,7 +237,9 @@ function last<T extends HistoryEntry['type']>(entries: readonly HistoryEntry[], 
   return entries.findLast((entry): entry is EntryOfType<T> => entry.type === type)
 }
 
-/** Formats the time since the last entry of a type. Returns an empty string if there is none. */
+/**
+ * Formats the time since the last history entry of the given type. Returns an empty string if there is no such entry.
+ */
 function elapsed({ entries, now }: Evidence, type: HistoryEntry['type'], text: (duration: string) => string): string {
   const entry = last(entries, type)
   return entry === undefined ? '' : text(formatDurationUnits(now - entry.at))

@@ -23,14 +23,14 @@ export interface Findings {
   /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
   readonly stores: readonly StoreInfo[]
-  /** The problems that the node and its plugins report themselves. */
+  /** The problems reported by the node itself and by its plugins. */
   readonly reported: readonly Finding[]
   /** The fingerprints of the WAN pool's encryption keys, primary key first. Only gateways have them. */
   readonly wanKeys?: readonly string[] | undefined
   readonly histories: readonly MemberHistory[]
 }
 
-/** The maximum number of members tested over TCP. In a larger cluster, the first members by name are tested. */
+/** The maximum number of members tested over TCP. Members are chosen in name order. */
 const MAX_STREAMS = 32
 const STREAM_TIMEOUT_MS = 3000
 

@@ -15,8 +15,8 @@ export function redactedSettings(options: { readonly key?: unknown }): Readonly<
 }
 
 /**
- * Returns the Node.js diagnostic report of this process, without the environment and command line, which may contain
- * keys.
+ * Returns the Node.js diagnostic report of this process. Omits the environment and the command line, because they may
+ * contain keys.
  */
 export function processReport(): Readonly<Record<string, unknown>> {
   if (process.report === undefined) return {}

@@ -44,14 +44,14 @@ export interface OpinionResponse {
 }
 
 /**
- * A member's report on how it sees other members, in the order in which they were requested. Times use the reporting
- * member's clock.
+ * One member's view of other members. `members` has the same order as the request. Times use the reporting member's
+ * clock.
  */
 export interface ReportResponse {
   readonly at: number
   readonly members: readonly (Pick<OpinionResponse, 'status'> &
     Pick<MemberHistory, 'lastAck'> & { readonly via?: readonly string[] | undefined })[]
-  /** The member's latest directly acknowledged probes, newest first. */
+  /** The member's latest probes that got a direct ack, newest first. */
   readonly probes: readonly { readonly name: string; readonly at: number; readonly rttMs: number }[]
 }
 
@@ -128,7 +128,7 @@ export function readSurvey(payload: Uint8Array): SurveyResponse | undefined {
   return read(survey, payload)
 }
 
-/** Parses a page of a view. Returns undefined for any other payload. */
+/** Parses one page of a member's view of the cluster. Returns undefined for any other payload. */
 export function readView(payload: Uint8Array): ViewPage | undefined {
   return read(view, payload)
 }

@@ -4,7 +4,7 @@ import { readSurvey, type SurveyResponse } from './responses.ts'
 
 /** The timeout of diagnostic queries. Most members respond within milliseconds, but Serf agents never respond. */
 export const QUERY_TIMEOUT_MS = 2000
-/** How many members relay a copy of each query response, in case the direct response is lost. */
+/** The number of members that relay a copy of each query response, in case the direct response is lost. */
 export const RELAY_FACTOR = 1
 
 /** A member's survey response, with its estimated clock skew. */

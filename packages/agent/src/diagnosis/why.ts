@@ -11,7 +11,7 @@ import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
 /** The default number of peers to ask about a member's status. */
 const MAX_WITNESSES = 4
 
-/** What another member knows about the member whose status is being explained. */
+/** One member's view of the member being diagnosed. */
 export interface Opinion extends OpinionResponse {
   readonly from: string
   /** The `entries` in words. */
@@ -29,9 +29,9 @@ export interface MemberExplanation extends Conclusion, MemberHistory {
 }
 
 /**
- * Explains a member's status from what this node and other members have seen. If the member is alive, it is also asked
- * whether it has restarted.
- * @param all - Whether to ask every other member.
+ * Explains a member's status, based on the observations of this node and other members. Also asks the member whether it
+ * has restarted, if it is alive.
+ * @param all - Whether to ask all of the other members.
  * @returns Undefined if the member is unknown.
  */
 export async function explainMember(
@@ -83,7 +83,7 @@ async function askWitnesses(node: HearsayNode, name: string): Promise<readonly O
   return opinions.flat()
 }
 
-/** Filters out the members whose process has exited, as shown by a "connection refused" error from their host. */
+/** Filters out members whose process has exited. A refused connection counts as proof of an exit. */
 async function withoutExited(node: HearsayNode, names: readonly string[]): Promise<string[]> {
   const hasExited = await Promise.all(
     names.map(async (name, i) => {
@@ -105,7 +105,7 @@ async function fetchOpinions(node: HearsayNode, name: string, filter: QueryOptio
   return opinions.toSorted((a, b) => (a.from < b.from ? -1 : 1))
 }
 
-/** Asks the member for its uptime, and for the periods in which it suspected this node. */
+/** Asks the member how long it has been up, and when it suspected this node. */
 async function fetchSelfReport(
   node: HearsayNode,
   member: Member | undefined,
@@ -136,7 +136,7 @@ function suspectedSpans(entries: readonly HistoryEntry[]): readonly Span[] {
 }
 
 /**
- * Finds the members that failed at about the same time as `name`. The result's `others` is the number of members that
+ * Finds the members that failed at about the same time as `name`. In the result, `others` is the number of members that
  * were checked.
  */
 function concurrentFailures(

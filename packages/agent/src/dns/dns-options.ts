@@ -7,20 +7,20 @@ import { isHostName } from './records.ts'
 /** Options for the agent's DNS server. */
 export interface DnsOptions {
   /**
-   * The `host:port` to listen on, for UDP and TCP, or `false` for none. Port 0 picks a free port. Queries are not
-   * authenticated. Default: `'127.0.0.1:8600'`.
+   * The `host:port` on which to listen for UDP and TCP. `false` disables the listener. Port 0 picks a free port.
+   * Queries are not authenticated. Default: `'127.0.0.1:8600'`.
    */
   readonly address?: string | false | undefined
-  /** The domain of all names, at most 128 characters. Default: `'consul'`. */
+  /** The domain under which all DNS names are served. At most 128 characters. Default: `'consul'`. */
   readonly domain?: string | undefined
   /**
-   * How long clients may cache a service's records, by service name. A name that ends with `*` matches by prefix. If
-   * several names match, the longest wins. Default: `{ '*': 0 }`.
+   * How long clients may cache a service's records, keyed by service name. A name that ends with `*` matches by prefix.
+   * If several names match, the longest wins. Default: `{ '*': 0 }`.
    */
   readonly serviceTtlSeconds?: Readonly<Record<string, number>> | undefined
   /** How long clients may cache a node's records. Default: 0. */
   readonly nodeTtlSeconds?: number | undefined
-  /** How long clients may cache the answer that there is no such name or record. Default: 0. */
+  /** How long clients may cache a negative answer (no such name or record). Default: 0. */
   readonly negativeTtlSeconds?: number | undefined
   /**
    * Whether to omit instances whose health status is `warning`. Critical instances are always omitted. Default:
@@ -38,8 +38,7 @@ export interface DnsOptions {
 export type DnsSettings = { readonly [Key in keyof DnsOptions]-?: Exclude<DnsOptions[Key], undefined> }
 
 /**
- * The maximum length of the DNS domain. The rest of a DNS name must have room for an IPv6 address and a datacenter
- * name.
+ * The maximum length of the DNS domain. The limit leaves room in a DNS name for an IPv6 address and a datacenter name.
  */
 const MAX_DOMAIN_LENGTH = 128
 const MAX_INTEGER = 0x7fffffff

@@ -14,7 +14,7 @@ export interface DnsRecordLine {
   readonly data: string
 }
 
-/** `GET dns`: what the agent would answer to a DNS query, if the response had no size limit. */
+/** `GET dns`: the agent's answer to a DNS query, without the usual size limit. */
 export interface DnsResponse extends Versioned {
   /** The `host:port` of the DNS server, or null if it is disabled. */
   readonly server: string | null
@@ -23,7 +23,7 @@ export interface DnsResponse extends Versioned {
   readonly reason: string | null
   readonly answers: readonly DnsRecordLine[]
   readonly additional: readonly DnsRecordLine[]
-  /** The instances of the service that are not in the answer. */
+  /** The service instances that were left out of the answer. */
   readonly omitted: readonly {
     readonly datacenter: string
     readonly node: string

@@ -15,7 +15,7 @@ import { PUBLIC_UDP_BYTES, UdpLimits } from './udp-limits.ts'
 /** The counters of a {@link DnsServer}. */
 export interface DnsStats {
   readonly responses: Record<'udp' | 'tcp', Partial<Record<DnsStatus, number>>>
-  /** Responses from which records were left out for lack of space. */
+  /** The number of responses that omitted records for lack of space. */
   truncated: number
   /** The number of UDP queries that exceeded the rate limit. Their clients were told to retry over TCP. */
   rateLimited: number
@@ -34,7 +34,7 @@ const RETRY_OVER_TCP: Answer = {
   answers: [{ name: undefined, type: 'TXT', ttl: 0, text: '', data: new Uint8Array(0) }],
 }
 
-/** Serves the catalog over DNS, on one UDP and TCP port. */
+/** Serves the catalog over DNS. UDP and TCP use the same port number. */
 export class DnsServer {
   readonly resolver: Resolver
   readonly stats: DnsStats = {
@@ -73,7 +73,10 @@ export class DnsServer {
     return this.#address
   }
 
-  /** Does nothing if the settings have no address. @throws HearsayError ERR_BAD_ADDRESS or ERR_PORT_IN_USE */
+  /**
+   * Starts listening. Does nothing if the settings have no address. @throws HearsayError ERR_BAD_ADDRESS or
+   * ERR_PORT_IN_USE
+   */
   async listen(): Promise<void> {
     const { address } = this.#settings
     if (address === false) return
@@ -139,7 +142,7 @@ export class DnsServer {
   }
 
   /**
-   * Builds the response to a packet. For UDP, `client` is the sender's address. For TCP, it is the client's name.
+   * Builds the response to a packet.
    * @param client - The source of a datagram, or the name of a TCP client.
    */
   #respond(packet: Buffer, client: RemoteInfo | string): Buffer | Promise<Buffer> | undefined {
@@ -169,8 +172,8 @@ export class DnsServer {
   }
 
   /**
-   * Encodes and counts a response. `udpBytes` is the size limit for a UDP response, or undefined for TCP.
-   * @param udpBytes - The largest response that the source may get over UDP. Undefined for TCP.
+   * Encodes a response, and counts it in the statistics.
+   * @param udpBytes - The size limit for a UDP response to this client. Undefined for TCP.
    */
   #encode(query: Query, answer: Answer, udpBytes: number | undefined): Buffer {
     const isUdp = udpBytes !== undefined

@@ -11,7 +11,7 @@ export interface Answer {
   readonly answers?: readonly DnsRecord[]
   readonly authority?: readonly DnsRecord[]
   readonly additional?: readonly DnsRecord[]
-  /** Why there are no answers, for `hearsay dns`. */
+  /** The reason why the response has no answers. The `hearsay dns` command shows it. */
   readonly reason?: string
 }
 
@@ -23,7 +23,7 @@ export interface Query {
   /** The queried name, in lowercase and without the final dot. */
   name: string
   type: number
-  /** The size of the largest UDP response that the client accepts, if it uses EDNS (RFC 6891). */
+  /** The largest UDP response that the client accepts, in bytes. Undefined unless the client uses EDNS (RFC 6891). */
   ednsBytes: number | undefined
   /** The error status to respond with, or undefined if the query is acceptable. */
   error: DnsStatus | undefined
@@ -43,8 +43,8 @@ const CLASS_IN = 1
 const FLAG = { response: 0x8000, opcode: 0x7800, authoritative: 0x400, truncated: 0x200, copied: 0x7910 } as const
 
 /**
- * Decodes a query. Returns undefined if the packet must not be answered, because it is a response or is shorter than a
- * header.
+ * Decodes a query. Returns undefined if the packet is a response or is shorter than a header. Such packets must not be
+ * answered.
  */
 export function decodeQuery(packet: Buffer): Query | undefined {
   if (packet.length < HEADER_BYTES || (packet.readUInt16BE(2) & FLAG.response) !== 0) return undefined
@@ -99,7 +99,7 @@ const NO_RECORDS: readonly DnsRecord[] = []
 
 /** Options for {@link encodeResponse}. */
 export interface ResponseLimits {
-  /** The size limit. Records that do not fit are omitted, starting with the last. With 0, all records are omitted. */
+  /** The size limit. Records are dropped from the end until the message fits. With 0, all records are omitted. */
   readonly maxBytes: number
   /** The UDP size to advertise to a client that uses EDNS. */
   readonly ednsBytes: number

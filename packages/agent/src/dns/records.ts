@@ -1,6 +1,6 @@
 import { formatIp } from 'hearsay-common'
 
-/** The codes of the record types that the server answers or treats specially. */
+/** The numeric codes of the DNS record types that the server handles. */
 export const TYPE = {
   A: 1,
   NS: 2,
@@ -22,8 +22,8 @@ export type TypeName = keyof typeof TYPE
 /** A resource record of class IN. It is encoded once, and then copied into many responses. */
 export interface DnsRecord {
   /**
-   * The record's owner name, without the final dot. If undefined, the queried name is used, exactly as the client
-   * spelled it.
+   * The domain name that the record belongs to, without the final dot. If undefined, the queried name is used, exactly
+   * as the client spelled it.
    */
   readonly name: string | undefined
   readonly type: TypeName
@@ -32,8 +32,7 @@ export interface DnsRecord {
   readonly text: string
   readonly data: Uint8Array
   /**
-   * The domain name at the end of `data`, if any. Later records in the response can refer to this name through name
-   * compression.
+   * The domain name at the end of `data`, if any. Later records in the response can point to it (DNS name compression).
    */
   readonly target?: string
 }

@@ -41,7 +41,10 @@ const NO_DATA = 'the name has no record of this type'
 export class Resolver {
   readonly #sources: ResolverSources
   readonly #settings: DnsSettings
-  /** Caches each service's DNS records, keyed by its instance array and then by record type and tag. */
+  /**
+   * Caches each service's DNS records. The outer key is the service's instance array. The inner key is the record type
+   * and tag.
+   */
   readonly #selections = new WeakMap<readonly ServiceInstance[], Map<string, Selection>>()
   readonly #nodeIndexes = new WeakMap<readonly CatalogNode[], Map<string, CatalogNode | undefined>>()
   readonly #rng = new Rng(Math.random() * Number.MAX_SAFE_INTEGER)
@@ -56,7 +59,7 @@ export class Resolver {
   /**
    * Answers a DNS question.
    * @param name - In lowercase, without the final dot.
-   * @param client - Identifies the client. One client may have at most half of the concurrent remote lookups.
+   * @param client - Identifies the client. One client may use at most half of the limit on concurrent remote lookups.
    */
   resolve(name: string, type: number, client?: string): Resolution | Promise<Resolution> {
     if (type === TYPE.AXFR || type === TYPE.IXFR)
@@ -208,10 +211,7 @@ export class Resolver {
       : this.#positive(addresses, meta)
   }
 
-  /**
-   * Answers a reverse lookup with the name of the node that has this IP address. If no node has it, looks for a service
-   * instead.
-   */
+  /** Answers a reverse lookup. Looks for a node with this IP address first, and then for a service. */
   #resolveAddress(ip: string, type: number): Answer {
     const { view } = this.#sources.catalog
     const { domain, nodeTtlSeconds } = this.#settings
@@ -254,8 +254,8 @@ export class Resolver {
 }
 
 /**
- * Indexes nodes by lowercase name. For a dotted name such as `a.example.com`, the parent names `example.com` and `com`
- * are added with the value undefined.
+ * Indexes nodes by lowercase name. Also maps the parents of a dotted name to undefined. For example, the parents of
+ * `a.example.com` are `example.com` and `com`.
  */
 function indexNodes(nodes: readonly CatalogNode[]): Map<string, CatalogNode | undefined> {
   const index = new Map<string, CatalogNode | undefined>()

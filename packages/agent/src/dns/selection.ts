@@ -65,7 +65,7 @@ function exclusionOf(instance: ServiceInstance, tag: string | undefined, onlyPas
   return `check ${id} ${state}${output === '' ? '' : `: ${output.slice(0, 200)}`}`
 }
 
-/** Returns an instance's records of a type, or the reason why it has none. */
+/** Returns an instance's DNS records of the given type. If there are none, returns the reason. */
 function recordsOf(
   instance: ServiceInstance,
   type: number,
@@ -107,8 +107,8 @@ export function nodeHost({ address, taggedAddresses }: CatalogNode, type: number
 }
 
 /**
- * Creates an answer record that points to `host`: A or AAAA if `host` is an IP address, or CNAME if it is a host name.
- * `type` is the query's record type.
+ * Creates an answer record for `host`. An IP address gets an A or AAAA record, and a host name gets a CNAME record.
+ * Returns `undefined` if that record does not suit the query's `type`.
  */
 export function hostRecord(host: string, type: number, ttl: number): DnsRecord | undefined {
   const ip = parseIp(host)
@@ -121,8 +121,8 @@ export function hostRecord(host: string, type: number, ttl: number): DnsRecord |
 }
 
 /**
- * Chooses the address for a DNS answer. As in Consul, prefers `ipv6` (except for A queries), then `ipv4` (except for
- * AAAA queries), then `address`.
+ * Chooses the address for a DNS answer. As in Consul, the order of preference is `ipv6`, `ipv4`, `address`. A query of
+ * type A skips `ipv6`, and a query of type AAAA skips `ipv4`.
  */
 function preferredHost(address: string, ipv4: string | undefined, ipv6: string | undefined, type: number): string {
   return (type !== TYPE.A && ipv6) || (type !== TYPE.AAAA && ipv4) || address

@@ -6,12 +6,13 @@ import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay-common'
 export const PUBLIC_UDP_BYTES = 1232
 const PRIVATE_UDP_BYTES = 8192
 /**
- * The maximum number of source networks that the rate limiter tracks each second. Queries from any further network are
- * treated as over the limit.
+ * The maximum number of source networks that the rate limiter tracks each second. Queries from untracked networks count
+ * as over the rate limit.
  */
 const MAX_NETWORKS = 10_000
 /**
- * A response up to this many times the size of its query does not count as traffic amplification (RFC 9000, section 8).
+ * A response does not count as traffic amplification if it is at most this many times as large as its query (RFC 9000,
+ * section 8).
  */
 const HARMLESS_FACTOR = 3
 
@@ -53,8 +54,8 @@ export class UdpLimits {
   }
 
   /**
-   * Counts a response, and returns whether to send it. Large responses are limited to `rateLimit` KiB per second in
-   * total. The limit is not per source, because an attacker can forge source addresses.
+   * Counts a response, and returns whether to send it. Large responses are limited to `rateLimit` KiB per second. All
+   * sources share this limit, because an attacker can forge source addresses.
    */
   admitResponse(source: string, queryBytes: number, responseBytes: number): boolean {
     if (responseBytes <= HARMLESS_FACTOR * queryBytes || /^(?:::1$|(?:::ffff:)?127\.)/.test(source)) return true

@@ -8,14 +8,17 @@ import { routeOf } from '../consul/router.ts'
 import type { AgentNode } from '../options.ts'
 import { forward, serveForwarded, toConsulError } from './forwarding.ts'
 
-/** The routes that this agent can answer for another datacenter, if it has a local copy of the requested service. */
+/**
+ * The routes that this agent can answer on behalf of another datacenter. The agent needs a local copy of the requested
+ * service.
+ */
 const SERVICE_PATHS: ReadonlySet<string> = new Set([
   '/v1/health/service/',
   '/v1/health/checks/',
   '/v1/catalog/service/',
 ])
 
-/** The maximum number of pending forwarded requests from clients without a token. */
+/** The maximum number of forwarded requests that may be pending for anonymous clients (those without a token). */
 const MAX_ANONYMOUS_FORWARDS = 512
 
 /**

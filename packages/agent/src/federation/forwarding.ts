@@ -17,8 +17,8 @@ const CATALOG_RULES = ['service::read', 'node::read']
 const FORWARDED_HEADER = /^(?:x-consul-[\w-]+|content-type)$/i
 
 /**
- * The JSON header of a forwarded request. `readsCatalog` is true if the client has permission to read the whole catalog
- * on the agent that forwarded the request.
+ * The JSON header of a forwarded request. `readsCatalog` is true if the forwarding agent allows the client to read the
+ * whole catalog.
  */
 interface RequestHead {
   readonly method: string

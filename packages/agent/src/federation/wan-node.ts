@@ -5,17 +5,20 @@ import { checkOptions } from 'hearsay-common'
 import { checkConfiguration } from 'hearsay/admin'
 import { catalog, federation } from 'hearsay/plugins'
 
-/** Options for a gateway's second node, which joins the WAN pool. Addresses without a port use port 8302. */
+/**
+ * Options for a gateway's WAN node. A gateway runs this second node to join the WAN pool. The default port for
+ * addresses is 8302.
+ */
 export interface WanOptions extends Pick<NodeOptions, 'advertise' | 'join' | 'key'> {
-  /** The `host:port` to listen on, for UDP and TCP. An address other than loopback needs a `key`. */
+  /** The `host:port` to listen on, for UDP and TCP. Unless it is a loopback address, you must also set `key`. */
   readonly bind: string
 }
 
-/** How an agent uses other datacenters, whether or not it is a gateway. */
+/** The options for using other datacenters. They apply to all agents, not only to gateways. */
 export interface AgentFederationOptions {
   /**
-   * How long to keep using the local copy of another datacenter's services after losing contact, in milliseconds.
-   * Default: 300000.
+   * How long to keep using the local copy of another datacenter's services after contact with that datacenter is lost,
+   * in milliseconds. Default: 300000.
    */
   readonly expireAfterMs?: number | undefined
   /**
@@ -102,7 +105,7 @@ function wanNodeOptions(wan: WanOptions, settings: FederationSettings): NodeOpti
   }
 }
 
-/** Adds the default port of the WAN pool to a host name, an IPv4 address or a bracketed IPv6 address. */
+/** Appends the WAN pool's default port if the address has no port. An IPv6 address must be in brackets. */
 export function withPort(address: string): string {
   return /^[^:]+$|\]$/.test(address) ? `${address}:8302` : address
 }

@@ -12,14 +12,15 @@ export interface HandlerOptions {
   /** The program and its arguments. They are not interpreted by a shell. */
   readonly run: readonly string[]
   /**
-   * The format of standard input: `serf` (default) for Serf's member lines and raw payloads, or `json` for one object.
+   * The format of the handler's standard input. `serf` (default) writes Serf's member lines and raw payloads. `json`
+   * writes one JSON object.
    */
   readonly format?: 'serf' | 'json' | undefined
   /** The time after which the program is killed, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined
   /**
-   * Whether the handler also runs for the join events at startup. These events cover the agent itself and the existing
-   * members. Default: `false`.
+   * Whether the handler also runs for the join events at startup. At startup, there is one join event for the agent
+   * itself and one for each existing member. Default: `false`.
    */
   readonly onStart?: boolean | undefined
 }
@@ -51,7 +52,8 @@ export function checkHandler(options: HandlerOptions): HandlerSettings {
 }
 
 /**
- * Parses `FILTER=COMMAND`, or a bare command for all events, like `serf agent -event-handler` but without a shell.
+ * Parses a handler in the format of `serf agent -event-handler`: `FILTER=COMMAND`, or just `COMMAND` to handle all
+ * events. Unlike in Serf, the command does not run in a shell.
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
 export function parseHandler(text: string): HandlerOptions {

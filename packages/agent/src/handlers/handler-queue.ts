@@ -31,8 +31,8 @@ export class HandlerQueue {
 
   /**
    * Queues an event.
-   * @param isWanted - Whether the handler wants the event. An unwanted member change is not queued, but still
-   *   cancels the queued change for that member.
+   * @param isWanted - Whether the handler wants the event. If not, a member change is not queued, but it still cancels
+   *   any change already queued for that member.
    */
   push(trigger: HandlerEvent, isWanted: boolean): void {
     const key = this.#coalescingKey(trigger)
@@ -44,8 +44,8 @@ export class HandlerQueue {
   }
 
   /**
-   * Returns the key of the event to drop when the queue is full. User events and queries are dropped first, oldest
-   * first, so that a flood of them cannot hide a member's failure.
+   * Returns the key of the event to drop when the queue is full. Prefers the oldest user event or query, so that a
+   * flood of those cannot hide a member's failure.
    */
   #leastImportant(): string {
     for (const [key, waiting] of this.#waiting) if (!('members' in waiting)) return key

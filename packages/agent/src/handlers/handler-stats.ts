@@ -4,10 +4,10 @@ export interface HandlerStats {
   /** The program, without its arguments. */
   readonly program: string
   readonly runs: number
-  /** Runs that failed for any reason, including a non-zero exit code, a timeout and too much output. */
+  /** The number of runs that failed for any reason, such as a non-zero exit code, a timeout or too much output. */
   readonly failures: number
   readonly timeouts: number
-  /** Runs that were killed for producing too much output. */
+  /** The number of runs that were killed for producing too much output. */
   readonly floods: number
   /** The exit code of the last run. Null if it was killed by a signal or there was no run. */
   readonly lastExitCode: number | null
@@ -17,7 +17,8 @@ export interface HandlerStats {
   /** The number of queued events. */
   readonly waiting: number
   /**
-   * The number of events dropped because the queue was full, or because a query's deadline passed while it was queued.
+   * The number of dropped events. An event is dropped if the queue is full. A query is also dropped if its deadline
+   * passes in the queue.
    */
   readonly dropped: number
 }

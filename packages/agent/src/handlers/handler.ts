@@ -20,7 +20,7 @@ export interface HandlerContext {
   readonly signal: AbortSignal
 }
 
-/** Runs one program for matching events, one run at a time. */
+/** Runs a handler's program when matching events occur. Runs never overlap. */
 export class EventHandlerRunner {
   readonly #options: HandlerSettings
   readonly #context: HandlerContext
@@ -162,17 +162,14 @@ function memberLine({ name, host, tags }: Member): string {
 }
 
 /**
- * Escapes a field of a member line. Unlike Serf, also escapes characters such as carriage return, which some programs
- * treat as a line end.
+ * Escapes one field in a line that describes a member. Some programs treat characters such as carriage return as a line
+ * end, so those are escaped too. Serf does not escape them.
  */
 function escapeField(text: string): string {
   return escapeForTerminal(text.replaceAll('\t', '\\t').replaceAll('\n', '\\n'))
 }
 
-/**
- * Appends a newline if the payload does not end with one, as Serf does. The `read` command of most shells needs the
- * newline.
- */
+/** Adds a final newline if it is missing, as Serf does. Most shells' `read` command needs it. */
 function withFinalNewline(payload: Uint8Array): Uint8Array {
   const lacksNewline = payload.length > 0 && payload.at(-1) !== 10
   return lacksNewline ? Buffer.concat([payload, Buffer.from('\n')]) : payload

@@ -2,13 +2,13 @@ import { escapeForTerminal } from 'hearsay-common'
 import { inheritedEnvironment } from 'hearsay-common/node'
 import type { HandlerEvent } from './handler-event.ts'
 
-/** The information about the agent that a handler receives. */
+/** What a handler is told about the agent. */
 export interface HandlerAgent {
   readonly name: string
   readonly tags: Readonly<Record<string, string>>
   /** The address of the HTTP API, if it is enabled. */
   readonly httpAddress: string | undefined
-  /** The directory with the agent's generated token, if it has written one. */
+  /** The directory that holds the generated token, if the agent has written one. */
   readonly tokenDir: string | undefined
 }
 

@@ -14,7 +14,7 @@ export interface AlertsResponse extends Versioned {
   readonly alerts: readonly AlertNotification[]
 }
 
-/** Adds the routes for the silences and notification log replicated from Alertmanager. */
+/** Adds the routes for the data replicated from Alertmanager: silences and the notification log. */
 export function addAlertmanagerRoutes(http: FastifyInstance, node: AgentNode): void {
   http.get(
     '/v1/hearsay/alertmanager/silences',

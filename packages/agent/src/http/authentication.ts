@@ -19,8 +19,8 @@ export interface IdentityResponse extends Versioned {
 /** `POST session` and `POST read-only-token`. */
 export interface SessionResponse extends Versioned {
   /**
-   * The new session token. It grants the same HTTP access as the token that was used to create the session. It is valid
-   * until the agent stops or the session is deleted.
+   * The new session token. It grants the same HTTP access as the token that created the session. It is valid until the
+   * agent stops or the session is deleted.
    */
   readonly token: string
 }
@@ -56,7 +56,7 @@ const READER_ROUTES: ReadonlySet<string> = new Set([
   ].flatMap((names) => names.map((name) => `GET /v1/hearsay/${name}`)),
 ])
 
-/** Requires `Authorization: Bearer TOKEN` on every route that is not listed as open, and adds the routes for tokens. */
+/** Requires `Authorization: Bearer TOKEN` on all routes except `OPEN_ROUTES`. Also adds the token routes. */
 export function requireToken(http: FastifyInstance, access: AgentAccess): void {
   const roleOf = (headers: IncomingHttpHeaders): Role | undefined =>
     access.roleOf(bearerToken(headers)) ?? (access.isHttpOpen ? 'owner' : undefined)

@@ -7,7 +7,7 @@ import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 const MAX_ADDRESSES = 256
 const MAX_TEXT = 65_536
 /**
- * The maximum length of a payload field: enough for the largest event or query in base64. The node enforces the exact
+ * The maximum length of a payload field. The largest event or query fits, even in base64. The node enforces the exact
  * limit.
  */
 const MAX_PAYLOAD_TEXT = 98_304
@@ -109,7 +109,7 @@ export const respondBody: v.GenericSchema<unknown, PayloadBody & { id: string }>
 
 const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
 
-/** The body size limit of `POST publish`. It fits the largest message in base64, plus the remaining fields. */
+/** The body size limit of `POST publish`. It allows for the largest message in base64, plus the other fields. */
 export const PUBLISH_BODY_BYTES: number = Math.ceil(LIMITS.messageBytes / 3) * 4 + 16_384
 
 /** `POST publish`. */

@@ -8,10 +8,10 @@ import { RequestError } from './request-error.ts'
  * Rejects requests from web pages.
  *
  * Without this check, any page open in a local browser could call the routes that need no token. To prevent DNS
- * rebinding, the `Host` header must be an IP address or localhost. Cross-origin requests are recognized by `Origin`
- * and by `Sec-Fetch-Site`, which browsers also send when they load images.
+ * rebinding, the `Host` header must be an IP address or localhost. Cross-origin requests are detected from the `Origin`
+ * and `Sec-Fetch-Site` headers. Browsers send `Sec-Fetch-Site` even when they load images.
  *
- * @param hosts - Returns further host names that are allowed, such as that of a reverse proxy.
+ * @param hosts - Returns the host names to allow besides localhost, such as the name of a reverse proxy.
  */
 export function rejectBrowserRequests(http: FastifyInstance, hosts: () => readonly string[]): void {
   http.addHook('onRequest', ({ headers, raw }, _reply, done) => {

@@ -37,8 +37,7 @@ const TIMED_OUT = { code: 'ERR_HTTP_REQUEST_TIMEOUT', message: 'Request timeout'
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean
 
 /**
- * One HTTP listener of an agent. Fastify is loaded only when a request needs it, because it takes several MiB of
- * memory.
+ * One of an agent's HTTP listeners. Fastify takes several MiB of memory, so it is loaded only when a request needs it.
  */
 export class HttpServer {
   readonly #setting: ListenSetting
@@ -52,8 +51,9 @@ export class HttpServer {
 
   /**
    * Creates the listener, without binding a port.
-   * @param setting - The setting that holds the address, for error messages.
-   * @param clients - The client policy. Its `warn` is called when a client is refused because of TLS.
+   * @param setting - The name of the address setting. It is used in error messages.
+   * @param clients - The client policy. Its `warn` function is called when a client is refused because of a TLS
+   *   problem.
    */
   constructor(
     setting: ListenSetting,
@@ -161,7 +161,7 @@ function refuseSchemas(): never {
   throw new Error('routes validate their input with valibot')
 }
 
-/** Reports a failure outside of Fastify, and closes the connection. */
+/** Reports a failure that occurred outside Fastify, and closes the connection. */
 export function sendInternalError(response: ServerResponse, error: unknown): void {
   sendAndClose(response, 500, 'ERR_INTERNAL', errorMessage(error))
 }

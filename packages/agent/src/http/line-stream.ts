@@ -35,8 +35,8 @@ export class LineStream {
 }
 
 /**
- * Streams the objects of `source` as JSON lines, until it ends or the connection closes. The next object is read only
- * after the previous line has been sent.
+ * Streams objects as JSON lines, until `source` ends or the connection closes. The next object is read only after the
+ * previous line has been sent.
  */
 export async function sendLines(source: Iterable<object>, reply: FastifyReply): Promise<FastifyReply> {
   const lines = new LineStream(reply)

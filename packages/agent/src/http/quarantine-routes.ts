@@ -7,8 +7,8 @@ import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
 
 /**
- * `GET quarantine` and `POST quarantine`: the members that this agent has quarantined, and the reputation scores that
- * it has given to members.
+ * The response to `GET quarantine` and `POST quarantine`. It lists the members that this agent has quarantined, and the
+ * reputation scores that this agent has assigned.
  */
 export interface ReputationResponse extends Versioned, ReputationReport {}
 

@@ -7,7 +7,8 @@ import { type QueryResponseLine, type RespondResponse, SCHEMA, toQueryResponseLi
 import { validate } from './validate.ts'
 
 /**
- * The maximum number of incoming queries kept for `POST respond` to answer. Above this limit, the oldest are dropped.
+ * The maximum number of incoming queries that can wait for an answer from `POST respond`. Above this limit, the oldest
+ * are dropped.
  */
 const MAX_PENDING = 1024
 

@@ -53,7 +53,7 @@ export interface InfoResponse extends Versioned {
   readonly rpc: RpcInfo | null
   /** The address of the HTTP API over TLS, or "off". */
   readonly https: string
-  /** The address of the separate health and metrics endpoint, or "off". */
+  /** The address of the dedicated endpoint for health and metrics, or "off". */
   readonly monitor: string
   /** The address of the DNS server, or "off". */
   readonly dns: string
@@ -84,7 +84,7 @@ export interface RpcInfo {
   readonly clients: number
   /** The number of connections that were closed to make room for others. */
   readonly rejected: number
-  /** The number of events and log lines dropped for slow clients. */
+  /** The number of events and log lines that were dropped because clients were too slow. */
   readonly lost: number
 }
 
@@ -116,7 +116,7 @@ export interface EventResponse extends Versioned, SendResult {}
 /** The response to `POST publish`. */
 export interface PublishResponse extends Versioned, PublishResult {}
 
-/** `GET trace`. `publisher` and `publishedAt` are null if no member knows the message. */
+/** The response to `GET trace`. `publisher` and `publishedAt` are null if no member knows the message. */
 export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'noRecord' | 'silent'> {
   readonly publisher: string | null
   /** Milliseconds since the Unix epoch. */
@@ -126,9 +126,9 @@ export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'noR
 
 /** The arrival of a message at one member, in JSON form. */
 export interface ArrivalLine extends Omit<MessageArrival, 'hops' | 'via'> {
-  /** Null if the message was recovered by repair. */
+  /** The hop count. Null if the message was recovered by repair. */
   readonly hops: number | null
-  /** The peer that sent the message. Null at the publisher. */
+  /** The peer that sent the message. Null for the publisher itself. */
   readonly via: string | null
 }
 
@@ -237,7 +237,7 @@ export interface TopicGapLine extends Pick<TopicGap, 'reason'> {
    * The publisher of the missed messages. Null if it is unknown, or if the messages may come from several publishers.
    */
   readonly from: string | null
-  /** The number of messages. Null if it is unknown. */
+  /** The number of missed messages. Null if it is unknown. */
   readonly missed: number | null
 }
 

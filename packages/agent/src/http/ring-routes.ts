@@ -13,7 +13,7 @@ interface Surveyed extends Versioned {
   readonly silent: readonly string[]
 }
 
-/** `GET rings`. A ring's `members` count includes members that send requests to the ring but own no keys. */
+/** `GET rings`. In each ring, `members` also counts the members that own no keys and only send requests. */
 export interface RingsResponse extends Surveyed {
   readonly rings: readonly {
     readonly name: string
@@ -27,8 +27,8 @@ export interface RingsResponse extends Surveyed {
 export interface RingResponse extends Surveyed {
   readonly name: string
   /**
-   * The ring's imbalance. For example, 1.2 means that the most overloaded member owns 1.2 times the share that its
-   * weight calls for. Null if the ring has no owners.
+   * The ring's imbalance. For example, 1.2 means that the most overloaded member owns 1.2 times its fair share, given
+   * its weight. Null if the ring has no owners.
    */
   readonly maxOverMean: number | null
   readonly members: readonly {
@@ -46,10 +46,7 @@ export interface RingResponse extends Surveyed {
   }[]
 }
 
-/**
- * `GET ring/owners`. The first member in `owners` owns the key. The other members are the ones that should hold its
- * replicas.
- */
+/** `GET ring/owners`. The first member in `owners` owns the key. The rest should hold the key's replicas. */
 export interface RingOwnersResponse extends Surveyed {
   readonly name: string
   readonly key: string

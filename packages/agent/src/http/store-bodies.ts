@@ -4,7 +4,7 @@ import { hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type Payload
 
 /** The base64 length of the largest value that a store can accept (4 MiB). */
 const MAX_VALUE_TEXT = 5_592_408
-/** The body limit of a request that carries a store value. */
+/** The maximum body size of a request that carries a store value. */
 export const VALUE_BODY_BYTES: number = MAX_VALUE_TEXT + 16_384
 
 const text = v.pipe(v.string(), v.maxLength(4096))

@@ -11,7 +11,7 @@ import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './respons
 
 /** The state of a store in JSON form. */
 export interface StoreLine extends Omit<StoreInfo, 'comparison'> {
-  /** The result of the last comparison of this replica with a peer's replica, or null if there has been none. */
+  /** The result of this replica's last comparison with a peer. Null before the first comparison. */
   readonly comparison: ComparisonInfo | null
 }
 
@@ -39,7 +39,7 @@ export interface EntryResponse extends Versioned, EntryLine {}
 
 /** `PUT store` and `DELETE store`. The write has been committed on this node. */
 export interface WriteResponse extends Versioned {
-  /** The store version after the write. Pass it to `GET store/watch` as `since` to get later changes. */
+  /** The store version after the write. To get later changes, pass it as the `since` parameter of `GET store/watch`. */
   readonly version: number
 }
 

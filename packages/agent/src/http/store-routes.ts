@@ -58,7 +58,7 @@ export function addStoreRoutes(http: FastifyInstance, node: AgentNode, stores: A
   })
 }
 
-/** Rethrows an error from comparing stores. An error about an unknown member becomes HTTP 404. */
+/** Rethrows an error from a store comparison. An error about an unknown member becomes HTTP 404. */
 function rethrowCompareError(error: unknown): never {
   const { code, message } = error as NodeJS.ErrnoException
   throw code === 'ERR_BAD_OPTION' ? new RequestError(404, 'ERR_NO_SUCH_MEMBER', message) : error

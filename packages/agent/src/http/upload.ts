@@ -9,7 +9,8 @@ import { extendRequestDeadline } from './request-deadline.ts'
 
 /**
  * Saves a request's body to a temporary file in `folder`, so that the `use` callback can read the body more than once.
- * The file is unlinked early, so a crash leaves nothing behind. The body may fill at most half of the free disk space.
+ * The file is unlinked as soon as it is open, so a crash leaves nothing behind. The body may fill at most half of the
+ * free disk space.
  *
  * @throws {HearsayError} `ERR_DISK_FULL` or `ERR_FILE`.
  */

@@ -3,7 +3,8 @@ import * as v from 'valibot'
 import { RequestError } from './request-error.ts'
 
 /**
- * At most this many characters of client input are quoted in an error message, or used for a "did you mean" suggestion.
+ * The maximum number of characters of client input to quote in an error message, or to use for a "did you mean"
+ * suggestion.
  */
 const MAX_QUOTED = 64
 
@@ -21,7 +22,7 @@ function isUnknownField({ type, expected }: v.GenericIssue): boolean {
   return type === 'strict_object' && expected === 'never'
 }
 
-/** Returns the error message for a validation issue whose schema has no custom message. */
+/** Returns the default error message for a validation issue. Used if the schema has no custom message. */
 function describe(issue: v.GenericIssue, fields: readonly string[]): string {
   const { type, input, expected, requirement } = issue
   if (isUnknownField(issue)) return describeUnknownField(String(input), fields)

@@ -62,15 +62,15 @@ export class ApiServer {
     return new ApiServer(config, signal)
   }
 
-  /** Returns one page of a resource's objects in all namespaces. */
+  /** Lists the objects of a resource type across all namespaces. Returns one page. */
   async list(resource: Resource, page: string): Promise<unknown> {
     const path = `/${resource}?limit=500&continue=${encodeURIComponent(page)}`
     return JSON.parse(await text(await this.#request('list', resource, path)))
   }
 
   /**
-   * Watches `resource` for changes after `version`. Resolves to the stream of events once the server accepts the watch.
-   * The stream ends without an error when the server ends the watch.
+   * Watches `resource` for changes after `version`. Resolves to a stream of events once the server accepts the request.
+   * If the server closes the watch, the stream ends without an error.
    */
   async watch(resource: Resource, version: string): Promise<AsyncIterable<unknown>> {
     const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${WATCH_SECONDS}&resourceVersion=${version}`

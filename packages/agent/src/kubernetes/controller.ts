@@ -18,7 +18,7 @@ import { Writer } from './writer.ts'
 /** The parts of the agent's node that the controller uses. */
 export type CatalogNodeApi = CatalogApi & FederationApi & Pick<HearsayNode, 'name' | 'member' | 'members'>
 
-/** The name of a catalog service that the agents in a Kubernetes cluster register in order to find each other. */
+/** The agents in a Kubernetes cluster find each other by registering a catalog service with this name. */
 const AGENTS = 'hearsay-kubernetes'
 const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
@@ -63,8 +63,8 @@ export class Controller {
   })
   readonly #rivals: Rivals
   /**
-   * For each import source, the time from which its service list is trusted. An empty list is trusted only after a
-   * delay, because the catalog may still be syncing.
+   * When to start trusting each import source's service list. An empty list is trusted only after a delay, because the
+   * catalog may still be syncing.
    */
   readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
@@ -103,8 +103,8 @@ export class Controller {
   }
 
   /**
-   * Hands the export of this Kubernetes cluster over to another agent, if there is one. Otherwise the exported services
-   * are removed from the catalog when this agent leaves. A restart does not remove them.
+   * Lets another agent take over exporting this Kubernetes cluster. If there is no such agent, the exported services
+   * leave the catalog with this agent. Restarting the agent does not remove them.
    */
   async leave(): Promise<void> {
     this.#node.catalog.deregister(AGENTS)

@@ -3,8 +3,8 @@ import * as v from 'valibot'
 import { DNS_LABEL, type Port } from './objects.ts'
 
 /**
- * A service's definition, as declared by one import source (a Kubernetes cluster or a datacenter's catalog). It is
- * stored as JSON in the catalog and in imported EndpointSlices.
+ * A service's definition, as declared by one import source. A source is a Kubernetes cluster or a datacenter's catalog.
+ * The definition is stored as JSON in the catalog and in imported EndpointSlices.
  */
 export interface Definition {
   readonly namespace: string
@@ -40,8 +40,8 @@ export function parseDefinition(json: unknown): Definition | undefined {
 }
 
 /**
- * Merges the definitions of one service from several sources, as KEP-1645 specifies. The ports are combined, and the
- * oldest export wins a conflict. The order of the sources does not matter.
+ * Merges the definitions of one service from several sources, as KEP-1645 specifies. The ports are combined. In a
+ * conflict, the oldest export wins. The order of the sources does not matter.
  */
 export function mergeDefinitions(bySource: ReadonlyMap<string, Definition>): Definition & { conflict: string | null } {
   const sorted = [...bySource].sort(([a, x], [b, y]) => (`${x.createdAt} ${a}` < `${y.createdAt} ${b}` ? -1 : 1))

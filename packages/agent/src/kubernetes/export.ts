@@ -6,14 +6,14 @@ import { DNS_LABEL, serviceKeyOf, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * The name of a catalog service that serves as an index of a Kubernetes cluster's exported Services. The index has one
- * instance per exported Service, plus a {@link MANIFEST} instance.
+ * The name of the catalog service that indexes the Services exported from a Kubernetes cluster. It has one instance per
+ * exported Service, plus a {@link MANIFEST} instance.
  */
 export const EXPORTS = 'hearsay-kubernetes-exports'
 
 /**
- * The id of the manifest: a catalog instance that holds a hash of a cluster's exports. Importers use it to check that
- * their copy is complete and current.
+ * The id of the manifest. The manifest is a catalog instance that holds a hash of a cluster's exports. Importers use
+ * the hash to check that their copy is complete and current.
  */
 export const MANIFEST = 'manifest'
 
@@ -43,7 +43,7 @@ export function identify(service: KubeService | undefined): Pick<ExternalNode, '
   return { name: `kubernetes-${uid.slice(0, 8)}`, address: service?.spec.clusterIP ?? 'kubernetes.default.svc' }
 }
 
-/** Maps the exported Services to catalog instances: one for each port of each endpoint. */
+/** Converts the exported Services to catalog instances, one for each port of each endpoint. */
 export function exportCluster({ services, slices }: ClusterState): ClusterExport {
   const slicesOf = groupBy(
     slices.filter((slice) => !isManaged('endpointslices', slice)),

@@ -6,12 +6,12 @@ import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * How long an agent that cannot reach the API server waits before withdrawing its exports in favor of another agent's.
- * The delay gives the other agent time to notice if it has lost the server too.
+ * An agent that cannot reach the API server waits this long before it withdraws its exports in favor of another
+ * agent's. The other agent may have lost the server too, and needs time to notice.
  */
 const WITHDRAW_AFTER_MS = 40_000
 
-/** Registers a Kubernetes cluster and its exported Services in the catalog, as an external node. */
+/** Adds a Kubernetes cluster to the catalog as an external node, along with the cluster's exported Services. */
 export class Exporter {
   problems: readonly Finding[] = []
   readonly #catalog: Catalog
@@ -25,7 +25,7 @@ export class Exporter {
     this.#expireAfterMs = expireAfterMs
   }
 
-  /** Whether the catalog listing is up to date with the Kubernetes cluster. */
+  /** Whether the exported catalog entries are up to date with the Kubernetes cluster. */
   get isCurrent(): boolean {
     return this.#listed !== undefined && this.#staleSince === undefined
   }
@@ -51,8 +51,10 @@ export class Exporter {
   }
 
   /**
-   * Keeps the previous exports in the catalog when they cannot be updated. Marks them as stale, and later as expired.
-   * @param isReplaced - Whether another agent is exporting the cluster. If so, this agent withdraws after a delay.
+   * Call this when the exports cannot be updated. It keeps the previous exports in the catalog and marks them as stale,
+   * and later as expired.
+   * @param isReplaced - Whether another agent is exporting the cluster. If so, this agent removes its exports after a
+   *   delay.
    */
   retain(isReplaced: boolean, now: number): void {
     if (this.#listed === undefined) return

@@ -10,8 +10,8 @@ import type { Offer, Source } from './sources.ts'
 const CONFLICT = 'hearsay/conflict'
 
 /**
- * An imported Service without EndpointSlices is not deleted until it is this old, because another importer may still be
- * creating the slices.
+ * The minimum age for deleting an imported Service that has no EndpointSlices. Another importer may still be creating
+ * the slices.
  */
 const NEW_MS = 30_000
 
@@ -41,11 +41,11 @@ export interface ImportInput extends ClusterState {
 export interface ImportPlan {
   readonly writes: Write[]
   readonly problems: Finding[]
-  /** When this importer first noticed that each source was out of sync, by source name. */
+  /** For each source name, when this importer first noticed that the source was out of sync. */
   readonly staleSince: Map<string, number>
 }
 
-/** Plans the writes that import the sources' services into Kubernetes. */
+/** Plans the writes that import services from the sources into Kubernetes. */
 export function planImports(input: ImportInput): ImportPlan {
   const { sources, now, expireAfterMs } = input
   const plan: ImportPlan = { writes: [], problems: [], staleSince: new Map() }
@@ -87,7 +87,7 @@ interface Import {
   readonly key: string
   readonly service: KubeService | undefined
   readonly slices: readonly KubeSlice[]
-  /** The slices from sources that are out of sync but have not expired yet. */
+  /** The slices that are kept although their source is out of sync, because they have not expired yet. */
   readonly stale: readonly KubeSlice[]
   readonly offers: readonly (Offer & { readonly source: string })[]
 }
@@ -157,15 +157,18 @@ function buildService({ namespace, name, headless, ports }: Definition, conflict
 }
 
 /**
- * Turns `wanted` into a patch that fails if the object has changed since it was read. The patch removes the conflict
- * annotation unless `wanted` sets it.
+ * Turns `wanted` into a conditional patch, which fails if the object has changed since it was read. The patch removes
+ * the conflict annotation unless `wanted` sets it.
  */
 function at({ metadata: { resourceVersion } }: KubeObject, wanted: KubeObject): KubeObject {
   const annotations = { [CONFLICT]: null, ...wanted.metadata.annotations }
   return { ...wanted, metadata: { ...wanted.metadata, annotations, resourceVersion } }
 }
 
-/** Returns the fields that decide whether a Service needs an update. Fields that the API server adds are ignored. */
+/**
+ * Returns the fields to compare when checking whether a Service needs an update. Fields added by the API server are
+ * ignored.
+ */
 function serviceContent({ metadata, spec }: KubeService): unknown {
   return [metadata.annotations?.[CONFLICT] ?? '', spec.ports?.map(toPort)]
 }

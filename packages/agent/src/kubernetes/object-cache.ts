@@ -16,8 +16,8 @@ const MIN_RETRY_MS = 200
 const MAX_RETRY_MS = 10_000
 
 /**
- * A local copy of all Kubernetes objects of one resource type, kept current with list and watch requests. If a request
- * fails, the last copy is kept.
+ * A local copy of all Kubernetes objects of one resource type, kept up to date through the API's `list` and `watch`
+ * requests. If a request fails, the last copy is kept.
  */
 export class ObjectCache<T extends KubeObject> {
   objects: Map<string, T> = new Map()
@@ -29,8 +29,8 @@ export class ObjectCache<T extends KubeObject> {
   readonly #onChange: (object?: T) => void
 
   /**
-   * @param onChange - Called twice per change: with the old object, then with the new one. A call without an argument
-   *   means that any object may have changed.
+   * @param onChange - Called twice per change: first with the old object, then with the new one. A call without an
+   *   argument means that any object may have changed.
    */
   constructor(resource: Resource, onChange: (object?: T) => void) {
     this.#resource = resource

@@ -52,8 +52,8 @@ export const MANAGED_BY = {
 } as const
 
 /**
- * The value of the managed-by label on imported objects. It must differ from the values that other tools, such as Helm,
- * put in this label.
+ * The value of the `managed-by` label on imported objects. Other tools, such as Helm, also set this label, so the value
+ * must differ from theirs.
  */
 export const MANAGER = 'hearsay-import'
 

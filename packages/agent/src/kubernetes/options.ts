@@ -14,12 +14,15 @@ export interface KubernetesOptions {
    * has exported, and every catalog service with the tag `kubernetes-import`. Default: `false`.
    */
   readonly import?: boolean | undefined
-  /** The path of a kubeconfig file, whose current context is used. Default: the service account of the pod. */
+  /**
+   * The path of a kubeconfig file. The file's current context is used. By default, the pod's service account is used
+   * instead.
+   */
   readonly kubeconfig?: string | undefined
   /** The namespace for imported services that run outside Kubernetes. Default: `'default'`. */
   readonly namespace?: string | undefined
   /**
-   * How long imported endpoints stay in use after the agent loses sync with their source, in milliseconds. Default:
+   * How long the agent keeps using imported endpoints after it loses sync with their source, in milliseconds. Default:
    * 300,000.
    */
   readonly expireAfterMs?: number | undefined

@@ -5,7 +5,7 @@ import { SYNCED_AT } from './slices.ts'
 
 /**
  * The annotation that identifies a slice's last writer, as `COUNT NAME`. `NAME` is the importing agent, and `COUNT` is
- * the number of live members that it saw.
+ * that agent's count of live members.
  */
 const IMPORTER = 'hearsay/importer'
 
@@ -13,23 +13,25 @@ const IMPORTER = 'hearsay/importer'
 export interface Rival {
   readonly name: string
   /**
-   * Whether the rival takes precedence over this agent. The importer that sees more live members wins; in a tie, the
-   * lower name wins.
+   * Whether the rival takes precedence over this agent. Of two importers, the one with more live members in its view
+   * wins. In a tie, the lower name wins.
    */
   readonly isPreferred: boolean
 }
 
-/** Detects importers on the other side of a network partition by watching the EndpointSlices that they write. */
+/** Detects other importers that run behind a network partition. It finds them by watching their EndpointSlices. */
 export class Rivals {
   readonly #node: Pick<HearsayNode, 'name' | 'member' | 'members'>
   readonly #silenceMs: number
-  /** The latest sync time that each importer has written to a slice. Undefined before the first `observe()`. */
+  /**
+   * For each importer, the latest sync time that it has written to an EndpointSlice. Undefined before the first
+   * `observe()`.
+   */
   #latest: ReadonlyMap<string, string> | undefined
   readonly #active = new Map<string, { readonly members: number; readonly until: number }>()
 
   /**
-   * Creates the detector. A rival is forgotten after `silenceMs` without a write, so `silenceMs` must exceed the
-   * interval at which importers renew their slices.
+   * Creates the detector.
    * @param silenceMs - A rival that writes nothing for this long is forgotten. The value must exceed the interval at
    *   which importers renew their slices.
    */
@@ -63,7 +65,7 @@ export class Rivals {
     return this.#node.members().filter(({ status }) => status === 'alive' || status === 'suspect').length
   }
 
-  /** Adds this agent's name, as an annotation, to each write that sets a slice's sync time. */
+  /** Annotates writes with this agent's name. Only writes that set a slice's sync time are annotated. */
   sign(writes: readonly Write[]): Write[] {
     const importer = `${this.liveCount} ${this.#node.name}`
     return writes.map(({ object: { metadata, ...rest }, ...write }) => {

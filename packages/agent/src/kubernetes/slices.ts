@@ -5,9 +5,9 @@ import { groupBy, keyOf, type KubeSlice, MANAGED_BY, MANAGER, type Port, SERVICE
 import { problem } from './problems.ts'
 import type { Endpoint, Offer } from './sources.ts'
 
-/** The annotation with the name of a slice's source. */
+/** The annotation that records where a slice came from. */
 export const SOURCE = 'hearsay/source'
-/** The annotation with the source's definition of the Service. */
+/** The annotation that holds the Service's definition, as given by its source. */
 export const DEFINITION = 'hearsay/definition'
 /** The annotation that records when an importer last checked the slice against its source. */
 export const SYNCED_AT = 'hearsay/synced-at'
@@ -16,8 +16,8 @@ export const SYNCED_AT = 'hearsay/synced-at'
 const MAX_ENDPOINTS = 100
 
 /**
- * Builds a Service's EndpointSlices for one import source. Each slice has a single port. Otherwise traffic to a port
- * could reach endpoints that do not declare that port.
+ * Builds a Service's EndpointSlices for one import source. Each slice has a single port, so that traffic reaches only
+ * the endpoints that declare that port.
  *
  * @param declared - The ports of the merged Service, as `describePort` returns them.
  * @param existing - The Service's current slices.
@@ -68,8 +68,8 @@ export function buildSlices(
 }
 
 /**
- * Packs endpoints into slices. An existing endpoint stays in its slice, because during a move it could briefly be
- * missing from both slices.
+ * Packs endpoints into slices. Existing endpoints never move, because a moving endpoint could briefly be missing from
+ * both slices.
  */
 function pack(endpoints: readonly Endpoint[], prefix: string, existing: readonly KubeSlice[]): Map<string, Endpoint[]> {
   const order = (a: Endpoint, b: Endpoint): number => Number(a.ready) - Number(b.ready)

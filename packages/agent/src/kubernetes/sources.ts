@@ -10,7 +10,7 @@ const IMPORT_TAG = 'kubernetes-import'
 
 const SUFFIX = '-clusterset'
 
-/** A backend of one port of a Service. */
+/** A backend that serves one port of a Kubernetes Service. */
 export interface Endpoint {
   readonly portName: string
   readonly address: string
@@ -19,8 +19,8 @@ export interface Endpoint {
 }
 
 /**
- * The definition and endpoints that one source contributes to an imported Service. The name in the definition is
- * already the imported Service's name.
+ * The definition and endpoints that one source contributes to an imported Service. The definition already uses the
+ * imported Service's name.
  */
 export interface Offer {
   readonly definition: Definition
@@ -29,8 +29,8 @@ export interface Offer {
 
 /**
  * A source of endpoints to import. It is either a Kubernetes cluster (named `DATACENTER/NODE`) or a datacenter's tagged
- * services (named `DATACENTER/catalog`). A source that is missing from a list may still exist, because incomplete and
- * outdated sources are left out.
+ * services (named `DATACENTER/catalog`). Lists of sources omit incomplete and outdated ones, so an unlisted source may
+ * still exist.
  */
 export interface Source {
   readonly name: string
@@ -82,7 +82,7 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
   return { sources: [...clusters, { name: `${datacenter}/catalog`, offers }], problems }
 }
 
-/** Returns the name for an imported Service. A suffix keeps it from colliding with a local Service. */
+/** Returns the name for an imported Service. The name has a suffix, to avoid colliding with a local Service. */
 function importedName(name: string): string {
   return (name.length + SUFFIX.length <= 63 ? name : `${name.slice(0, 39)}-${shortHash(name)}`) + SUFFIX
 }

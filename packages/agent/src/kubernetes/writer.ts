@@ -5,7 +5,10 @@ import type { Write } from './import.ts'
 import { keyOf } from './objects.ts'
 import { problem } from './problems.ts'
 
-/** How long a standby importer waits for the active importer to make a write, before making the write itself. */
+/**
+ * How long a standby importer waits for the active importer to make a write. After this time, the standby makes the
+ * write.
+ */
 const STANDBY_MS = 5000
 const MAX_CONCURRENT_WRITES = 32
 const MAX_RETRY_MS = 30_000
@@ -36,7 +39,7 @@ export class Writer {
     return this.#pending.size > 0
   }
 
-  /** One finding for each write that has failed and is still needed. */
+  /** One finding for each failed write that still has to be made. */
   get problems(): Finding[] {
     return [...this.#pending.values()].flatMap((pending) => pending.problem ?? [])
   }

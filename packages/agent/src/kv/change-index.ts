@@ -3,12 +3,14 @@ import type { StrongRange } from 'hearsay/plugins'
 
 const MAX_REMEMBERED_KEYS = 16_384
 
-/** Remembers when keys last changed, including keys that no longer exist, and wakes the queries that wait for them. */
+/**
+ * Remembers when each key last changed, even if the key was deleted. Wakes the queries that are waiting for a change.
+ */
 export class ChangeIndex {
   /** The index of each key's last change, oldest change first. */
   readonly #changes = new Map<string, number>()
   readonly #listeners = new KeyedListeners<string>()
-  /** The change index assumed for untracked keys. No untracked key has changed after this index. */
+  /** The assumed change index of every untracked key. None of those keys has changed since this index. */
   #floor = 0
   #newest = 0
 
@@ -20,7 +22,10 @@ export class ChangeIndex {
     return this.#listeners.size > 0
   }
 
-  /** Returns the index of the last change in `range`. The result may be too high if old changes have been forgotten. */
+  /**
+   * Returns the index of the last change in `range`. If old changes have been forgotten, the result may be higher than
+   * the true index.
+   */
   indexOf(range: StrongRange): number {
     if ('key' in range) return Math.max(this.#changes.get(range.key) ?? this.#floor, 1)
     let index = this.#floor
@@ -69,8 +74,8 @@ export class ChangeIndex {
   }
 
   /**
-   * Forgets the older half of the recorded changes. Forgetting can make blocking queries return early, so it is done in
-   * rare, large batches.
+   * Forgets the older half of the recorded changes. This can make blocking queries return too soon, so it is done
+   * rarely and in bulk.
    */
   #forgetOlderHalf(): void {
     for (const [key, index] of this.#changes) {

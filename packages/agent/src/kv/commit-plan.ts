@@ -16,8 +16,9 @@ export function toKvEntry({ key, value, modRevision }: StrongEntry): KvEntry {
 }
 
 /**
- * Returns the store operations that turn `before` into `after`. If a transaction deletes a prefix and also writes under
- * it, a guard is returned too. The guard fails the commit if a key under that prefix was modified after `revision`.
+ * Returns the store operations that turn `before` into `after`. Also returns a guard if the transaction both deletes a
+ * prefix and writes under that prefix. The guard fails the commit if a key under that prefix was modified after
+ * `revision`.
  * @param revision - The revision at which `before` was read.
  */
 export function planCommit(
@@ -59,8 +60,8 @@ function moveLock(key: string, from: string, to: string): StrongOperation[] {
 }
 
 /**
- * Returns operations that delete the keys in `deleted`, by prefix where possible. No prefix matches a key in `kept`,
- * because etcd cannot delete and write the same key in one transaction.
+ * Returns operations that delete the keys in `deleted`, by prefix where possible. The prefixes must not match any key
+ * in `kept`, because etcd cannot delete and write the same key in one transaction.
  */
 function deleteAround(deleted: readonly string[], kept: readonly string[]): StrongOperation[] {
   const operations = new Map<string, StrongOperation>()

@@ -9,7 +9,7 @@ import { shareReads } from '../shared-reads.ts'
 /** The name of the replicated store that holds the KV data when no strong store is configured. */
 export const KV_STORE = 'consul-kv'
 
-/** How long a request waits for the store's first sync, after the store has been opened. */
+/** How long a request waits for a newly opened store to finish its first sync. */
 const SYNC_TIMEOUT_MS = 1000
 
 /**
@@ -27,7 +27,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Reads a key or a prefix. Waits for the store's first sync, unless the read is for a single key that already exists.
+   * Reads a key or a prefix. It waits for the store's first sync, except when it reads a single key that already
+   * exists.
    */
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
     const store = await this.#open()
@@ -45,8 +46,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Writes a key, even if its value is unchanged. If the write were skipped, an older write from another agent could
-   * arrive later and replace the value.
+   * Writes a key, even if its value is unchanged. Otherwise, an older write from another agent could arrive late and
+   * replace the value.
    */
   async put(key: string, value: Buffer, flags: bigint): Promise<void> {
     const store = await this.#open()

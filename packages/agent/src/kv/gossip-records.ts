@@ -9,8 +9,8 @@ const MAX_STORED_KEY_BYTES = 512
 const HEAD = /^[^]{116}/u
 
 /**
- * Returns the key under which `key` is saved in the gossip store. A key that is too long or contains NUL is shortened,
- * and gets a hash appended.
+ * Returns the gossip store's key for `key`. If `key` is too long or contains NUL, it is shortened and a hash is
+ * appended.
  */
 export function storedKey(key: string): string {
   if (Buffer.byteLength(key) <= MAX_STORED_KEY_BYTES && !key.includes('\0')) return key

@@ -12,8 +12,8 @@ const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Warns when agents keep their KV data in different stores. Each agent with a strong store compares its store id with
- * two other agents: the previous and the next by name.
+ * Warns when agents keep their KV data in different stores. Each agent with a strong store compares store ids with its
+ * two neighbors in name order.
  */
 class KvPeers {
   readonly #context: PluginContext
@@ -57,8 +57,8 @@ class KvPeers {
   }
 
   /**
-   * Returns the identity of this agent's KV store: {@link GOSSIP} or the strong store's id. Returns `''` if the strong
-   * store is unreachable.
+   * Returns the identity of this agent's KV store, which is either {@link GOSSIP} or the strong store's id. Returns
+   * `''` if the strong store is unreachable.
    */
   async #identify(): Promise<string> {
     return this.#store === undefined ? GOSSIP : identify(this.#store).catch(() => '')

@@ -7,7 +7,7 @@ import { type KvTarget, requireStrong } from './kv-target.ts'
 import type { KvOperation } from './operations.ts'
 import { checkSessionId } from './session-routes.ts'
 
-/** The response headers for a raw value. They keep a browser from running the value as a web page (CVE-2020-25864). */
+/** The response headers for a raw value. They stop browsers from treating the value as a web page (CVE-2020-25864). */
 const RAW_HEADERS = { 'X-Content-Type-Options': 'nosniff', 'Content-Security-Policy': 'sandbox' }
 
 /** `/v1/kv`. */
@@ -90,8 +90,8 @@ async function apply(target: KvTarget, operation: KvOperation): Promise<ConsulRe
 }
 
 /**
- * Reads a numeric parameter. An empty value is an error. If it were ignored, `?cas=` would turn a conditional write
- * into an unconditional one.
+ * Reads a numeric parameter. An empty value is an error, because ignoring `?cas=` would make a conditional write
+ * unconditional.
  */
 function numberParam(request: ConsulRequest, name: string): bigint | undefined {
   const message = `Invalid ${name}: it must be a whole number from 0 to 18446744073709551615`

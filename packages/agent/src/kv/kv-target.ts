@@ -20,7 +20,7 @@ export interface KvTarget {
   readonly blocking: BlockingQueries
   readonly gossip: GossipKv
   readonly strong: StrongParts | undefined
-  /** Resolves once the first copy of the catalog has arrived. */
+  /** Returns the catalog, once its first copy has arrived. */
   catalog(): Promise<CatalogView>
 }
 

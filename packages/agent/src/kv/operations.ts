@@ -46,7 +46,10 @@ export function isReadVerb(verb: string): boolean {
   return !['set', 'cas', 'lock', 'unlock', 'delete', 'delete-cas', 'delete-tree'].includes(verb)
 }
 
-/** Computes the effect of a transaction, with Consul's rules and messages. Written entries get the index `revision`. */
+/**
+ * Computes the effect of a transaction. Follows Consul's rules, and uses its error messages. Each written entry gets
+ * `revision` as its index.
+ */
 export function evaluate(operations: readonly KvOperation[], state: KvState, revision: number): Outcome {
   const entries = new Map(state.entries)
   const results: (readonly KvEntry[])[] = []

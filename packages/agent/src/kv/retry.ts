@@ -5,7 +5,7 @@ const CONFLICT_TIMEOUT_MS = 10_000
 
 /**
  * Repeats an optimistic transaction, with a random backoff, until it returns a result.
- * @param startedAt - When the request arrived, by `performance.now()`.
+ * @param startedAt - The request's arrival time, from `performance.now()`.
  * @throws {ConsulError} 503 after 10 seconds.
  */
 export async function retryConflicts<T>(

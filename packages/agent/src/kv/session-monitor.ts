@@ -36,8 +36,8 @@ export function bindingProblem(
  * sessions.
  *
  * Each agent monitors its own sessions. It monitors another agent's sessions only after that agent's lease in the
- * strong store has expired. Without this rule, a partitioned agent would see all other nodes as failed and end their
- * sessions.
+ * strong store has expired. Otherwise a partitioned agent would end the sessions of all other nodes, because they all
+ * appear to have failed.
  *
  * If this agent has never seen a session's node, it asks the strong store whether that node is gone.
  */
@@ -51,9 +51,11 @@ export class SessionMonitor {
   readonly #known = new Map<string, Session>()
   readonly #keys = new Set<string>()
   readonly #ending = new Set<string>()
-  /** The sessions whose node this agent has seen in the catalog. */
+  /** A session is added once this agent has seen the session's node in the catalog. */
   readonly #seen = new WeakSet<Session>()
-  /** How long each node has been absent from the strong store, in milliseconds. Negative if the node is present. */
+  /**
+   * For each node, how long it has been absent from the strong store, in milliseconds. Negative if the node is present.
+   */
   readonly #absences = new Map<string, number>()
   #lease: string | undefined
   #announcing: Promise<void> | undefined
@@ -153,8 +155,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Polls the strong store to measure how long a node has been missing from it. A failed read resets the time, so a
-   * store outage does not count.
+   * Polls the strong store to measure how long a node's entry has been missing. A failed read restarts the measurement,
+   * so a store outage does not count.
    */
   async #measureAbsence(node: string): Promise<void> {
     const ranges = [KEYS.presence, KEYS.external].map((folder) => ({ key: folder + node }))
@@ -172,8 +174,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Ends a session. If another agent created the session, waits a random time first, so that several agents do not end
-   * it at once.
+   * Ends a session. If another agent created it, this agent first waits for a random delay, so that several agents do
+   * not end it at once.
    */
   async #end(session: Session): Promise<void> {
     const isOwn = session.agent === this.#agent

@@ -32,7 +32,7 @@ export function sessionRoutes(target: KvTarget): ConsulRoute[] {
   ]
 }
 
-/** @throws ConsulError 500, as Consul does, unless the text has the form of a session id. */
+/** @throws ConsulError 500 if `id` is not a well-formed session id. Consul uses the same status. */
 export function checkSessionId(id: string): void {
   if (/^[\da-f-]{36}$/i.test(id)) return // Consul ignores where the dashes are
   throw new ConsulError(500, 'failed session lookup: index error: UUID must be 36 characters')
@@ -88,8 +88,8 @@ function readTtl(text: string): number {
 }
 
 /**
- * Looks up a session, and verifies that the client may change it. A client with no write access to any session is
- * rejected first, so it cannot learn which ids exist.
+ * Looks up a session, and verifies that the client may change it. If the client may not write any session at all, it is
+ * rejected before the lookup, so that it cannot learn which ids exist.
  */
 async function findWritable(target: KvTarget, request: ConsulRequest): Promise<Session | undefined> {
   const id = idOf(request)

@@ -14,7 +14,7 @@ export interface SessionSettings {
   readonly node: string
   /** The agent that created the session. That agent monitors the session's node and health checks. */
   readonly agent: string
-  /** How long the agent that created the session may be down for a restart. */
+  /** How long the session's agent may be down for a restart. */
   readonly graceMs: number
   readonly behavior: 'release' | 'delete'
   readonly lockDelayNs: number
@@ -44,7 +44,7 @@ const LOCKS_PER_TRANSACTION = 16
  * The sessions in a strong store.
  *
  * A session ends in two steps. First its `valid` key is deleted, so it can take no more locks. Then its locks are
- * released. Any agent that finds a lock of an invalid session performs the second step.
+ * released. If an agent finds that an invalid session still holds a lock, that agent performs the second step.
  */
 export class Sessions implements Watchable<Session> {
   readonly #store: StrongStore
@@ -71,7 +71,7 @@ export class Sessions implements Watchable<Session> {
     return this.#reader.subscribe(range, listener)
   }
 
-  /** Returns a session, even one that is invalid but has not released its locks yet. */
+  /** Returns a session. An invalidated session is still returned until it has released its locks. */
   async get(id: string): Promise<Session | undefined> {
     const { entries } = await this.#store.read({ key: FOLDERS.session + id })
     return entries.map(toSession)[0]
@@ -103,8 +103,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases each lock in `entries` whose session is invalid. Returns true if it found such a lock. The caller must
-   * then read the entries again.
+   * Releases the locks in `entries` that belong to invalid sessions. Returns true if there were any, in which case the
+   * caller must read the entries again.
    */
   async releaseInvalid(entries: readonly { readonly key: string; readonly session: string }[]): Promise<boolean> {
     const ids = [...new Set(entries.flatMap(({ session }) => (session === '' ? [] : session)))]
@@ -124,8 +124,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases the locks of all invalid sessions. A keys-only read needs this, because its result does not name the lock
-   * holders.
+   * Releases the locks of all invalid sessions. Used for keys-only reads, which do not show which sessions hold the
+   * locks.
    */
   async releaseAllInvalid(): Promise<void> {
     const { entries } = await readKeys(this.#store, { prefix: FOLDERS.session })
@@ -136,7 +136,8 @@ export class Sessions implements Watchable<Session> {
 
   /**
    * Releases a session's locks.
-   * @param seenKeys - Extra keys to unlock, in case the session's records were removed from the store by hand.
+   * @param seenKeys - Keys to unlock even if the session's records do not list them. Someone may have removed those
+   *   records from the store by hand.
    */
   #release(id: string, seenKeys: readonly string[]): Promise<void> {
     const running = this.#releasing.get(id) ?? this.#releaseAll(id, seenKeys).finally(() => this.#releasing.delete(id))
@@ -170,8 +171,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Tries to release a session's locks on `keys`. One transaction releases each lock and starts its lock delay, so no
-   * client can take the lock in between.
+   * Tries to release a session's locks on `keys`. A lock is released and its lock delay is started in the same
+   * transaction, so no client can take the lock in between.
    */
   async #tryRelease({ id, behavior, delayMs }: ReleaseRules, keys: readonly string[]): Promise<true | undefined> {
     const { entries } = await readAll(
@@ -205,7 +206,7 @@ export function validKey(id: string): string {
   return `${FOLDERS.session}${id}/valid`
 }
 
-/** Converts a session's entry in the strong store. */
+/** Converts an entry of the strong store to a session. */
 export function toSession({ key, value, createRevision }: StrongEntry): Session {
   const stored = JSON.parse(Buffer.from(value).toString()) as SessionSettings
   return { ...stored, id: key.slice(FOLDERS.session.length), index: createRevision }

@@ -61,8 +61,8 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #reader: StrongReader
   readonly #limit = new ConcurrencyLimit()
   /**
-   * The last queued transaction for each key. To avoid conflicts, transactions whose first steps use the same key run
-   * one at a time.
+   * The last queued transaction for each key. To avoid conflicts, transactions that start with the same key run one at
+   * a time.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 
@@ -98,7 +98,7 @@ export class StrongKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Applies all steps, or none if the outcome has errors.
+   * Applies all steps atomically. If the outcome has errors, no step was applied.
    * @throws {HearsayError} The errors of the strong store.
    */
   transact(steps: readonly KvOperation[]): Promise<Outcome> {

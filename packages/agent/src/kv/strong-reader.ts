@@ -6,31 +6,32 @@ import type { Listing } from './entry.ts'
 
 /** The folders of the strong store that the KV API uses. */
 export const FOLDERS = {
-  /** The folder of the KV entries. It maps `KEY` to the encoded value. */
+  /** The prefix of the KV entries. `consul/kv/KEY` holds the encoded value of `KEY`. */
   kv: 'consul/kv/',
   /**
-   * The folder of the sessions. The key `ID` holds a session. The key `ID/valid` exists until that session is
-   * invalidated. The keys `@AGENT` are described at {@link judgeKey}.
+   * The key prefix for sessions. Under it, `ID` holds a session, and `ID/valid` exists until that session is
+   * invalidated. For `@AGENT`, see {@link judgeKey}.
    */
   session: 'consul/session/',
   /**
    * The folder that lists each session's locks. `ID/KEY` means that session `ID` might be holding the lock on `KEY`.
    */
   held: 'consul/held/',
-  /** The folder of the lock delays. `KEY` exists while that key's lock delay lasts. */
+  /** The key prefix for lock delays. Under it, `KEY` exists until the lock delay of that key ends. */
   delay: 'consul/delay/',
 } as const
 
-/** A strong store transaction may have at most this many guards and this many operations. */
+/** The limit on guards per strong store transaction. The same limit applies to operations. */
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
 const KEYS_PER_PAGE = 20_000
-/** A smaller page size, at which even the longest keys fit into one response of the embedded store. */
+/** The page size to retry with if a response is too large. It is small enough even for the longest keys. */
 const LONG_KEYS_PER_PAGE = 3000
 
 /**
- * Reads one folder of the strong store for blocking queries. All queries share one watch, which the first read starts.
+ * Reads one folder of the strong store for blocking queries. All queries share one watch. The watch starts on the first
+ * read.
  */
 export class StrongReader {
   readonly changes: ChangeIndex = new ChangeIndex()
@@ -60,15 +61,15 @@ export class StrongReader {
     return { entries, index: Math.min(changedAt, revision) } // the watch may have seen a deletion that the read has not
   }
 
-  /** Calls a listener when the range may have changed, or the store is unreachable. */
+  /** Calls `listener` when the range may have changed, and when the store is unreachable. */
   subscribe(range: StrongRange, listener: () => void): () => void {
     if (!this.#isProbing) void this.#probe()
     return this.changes.subscribe(range, listener)
   }
 
   /**
-   * Periodically checks that the store is reachable, and wakes the blocking queries if it is not. A watch does not
-   * report outages. Without this check, a client could lose its lock and keep waiting without noticing.
+   * Periodically checks that the store is reachable, because a watch does not report outages. During an outage, wakes
+   * the blocking queries. Otherwise, a waiting client could lose its lock without noticing.
    */
   async #probe(): Promise<void> {
     this.#isProbing = true
@@ -99,7 +100,7 @@ function within(folder: string, range: StrongRange): StrongRange {
   return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
 }
 
-/** Reads the keys in a range, page by page, without their values. Reports the revision of the first page. */
+/** Reads the keys in a range page by page, omitting their values. The result has the revision of the first page. */
 export function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
   return readPages(store, range, KEYS_PER_PAGE).catch((error: unknown) => {
     if (!(error instanceof HearsayError) || error.code !== 'ERR_TOO_LARGE') throw error
@@ -121,8 +122,8 @@ async function readPages(store: StrongStore, range: StrongRange, limit: number):
 }
 
 /**
- * Returns the key that exists while `agent` is running or restarting. While the key exists, other agents do not monitor
- * that agent's sessions.
+ * Returns the key that marks `agent` as running or restarting. While the key exists, other agents do not monitor that
+ * agent's sessions.
  */
 export function judgeKey(agent: string): string {
   return `${FOLDERS.session}@${agent}`

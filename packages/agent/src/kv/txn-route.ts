@@ -7,7 +7,7 @@ import { type KvTarget, requireStrong } from './kv-target.ts'
 import { isReadVerb, isTreeVerb, type KvOperation } from './operations.ts'
 import { MAX_OPERATIONS } from './strong-reader.ts'
 
-/** Consul adds these fields to the response of a transaction that only reads. */
+/** The fields that Consul adds to the response of a read-only transaction. */
 const QUERY_META = { Index: 0, LastContact: 0, KnownLeader: true, ConsistencyLevel: '' }
 const QUERY_HEADERS = { 'X-Consul-KnownLeader': 'true', 'X-Consul-LastContact': '0' }
 

@@ -7,8 +7,8 @@ const RETRY_MS = 50
 const EXIT_TIMEOUT_MS = 1000
 
 /**
- * Writes lines to standard error without blocking, even if the reader has stalled or exited, or the disk is full. It
- * avoids Node.js streams, which can block, can buffer without limit, and stop working after an error.
+ * Writes lines to standard error. It never blocks, even if the reader has stalled or exited, or the disk is full.
+ * Node.js streams are avoided because they can block, buffer without limit, and stop working after an error.
  */
 export class LogOutput {
   /** The number of lines that were dropped. */

@@ -14,7 +14,7 @@ export interface AgentParts {
 
 type Read = Extract<Metric, { type: 'gauge' | 'counter' }>['read']
 
-/** Returns the metrics that an agent has in addition to those of its node. */
+/** Returns the agent's own metrics. They do not include the metrics of its node. */
 export function ownMetrics(agent: AgentParts): Metric[] {
   const { dns, requests } = agent
   return [
@@ -54,7 +54,10 @@ export function ownMetrics(agent: AgentParts): Metric[] {
   ]
 }
 
-/** Returns metrics under the names used by dskit's memberlist (Mimir, Loki), so that their alerts and dashboards work. */
+/**
+ * Returns metrics with the same names as in dskit's memberlist, which Mimir and Loki use. Existing alerts and
+ * dashboards therefore work.
+ */
 export function memberlistMetrics(node: HearsayNode): Metric[] {
   return [
     gauge('memberlist_client_cluster_members_count', 'Live members of the cluster.', () => [

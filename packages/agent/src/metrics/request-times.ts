@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { DurationHistogram, type DurationStats } from 'hearsay-common'
 
-/** The request durations for one route, method and status. */
+/** The request durations for one combination of route, method and status. */
 export interface RequestTimes {
   readonly route: string
   readonly method: string

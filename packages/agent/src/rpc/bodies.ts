@@ -13,14 +13,14 @@ import {
   u8,
 } from 'hearsay-common/msgpack'
 
-/** The messages of Serf's RPC protocol. Each has a header, followed for most commands by one body. */
+/** The messages of Serf's RPC protocol. Each message starts with a header. For most commands, one body follows. */
 
 /** The header of a request. */
 export interface RequestHeader {
   Command: string
   /**
-   * The request's sequence number. The client chooses it, and every response and stream record for the request repeats
-   * it.
+   * The request's sequence number, chosen by the client. Every response and stream record for the request carries the
+   * same number.
    */
   Seq: number
 }
@@ -145,7 +145,7 @@ export const QUERY_RECORD: Struct<QueryRecord> = struct<QueryRecord>([
 
 /** A query response, sent to the client that made the query. */
 export interface ResponseRecord {
-  /** `ack`, `response`, or `done` for the last record. */
+  /** The record's type: `ack`, `response` or `done`. `done` marks the last record. */
   Type: string
   From: string
   Payload: Uint8Array

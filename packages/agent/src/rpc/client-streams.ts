@@ -3,13 +3,13 @@ const MAX_OPEN = 256
 
 /** The connection that a client's streams write to. */
 export interface StreamOutput {
-  /** Resolves when the socket can take more or has closed. Never rejects. */
+  /** Resolves when the socket can accept more data, or when it has closed. Never rejects. */
   send(bytes: Uint8Array): Promise<void>
   /** Called with the number of records dropped because the client was too slow. */
   onLost(records: number): void
 }
 
-/** Opens a stream of items that ends when the signal aborts. */
+/** Opens a stream of items. The stream ends when the signal aborts. */
 type Source<T> = (signal: AbortSignal) => AsyncIterable<T>
 
 /** A client's open streams. The key is the sequence number of the request that opened the stream. */
@@ -43,7 +43,7 @@ export class ClientStreams {
    * Opens a stream that sends one record for each item of `source`, with backpressure. The source must drop items if
    * the client is too slow.
    * @param toRecord - Returns undefined to skip an item.
-   * @param last - Sent if the source ends without being stopped.
+   * @param last - The final record. It is sent only if the source ends by itself.
    */
   follow<T>(seq: number, source: Source<T>, toRecord: (item: T) => Uint8Array | undefined, last?: Uint8Array): void {
     this.stop(seq)
@@ -55,7 +55,7 @@ export class ClientStreams {
     })
   }
 
-  /** Opens the client's log stream, as {@link follow} does for other streams. A client can have only one log stream. */
+  /** Like {@link follow}, but for the log stream. A client can have only one log stream. */
   monitor<T>(seq: number, source: Source<T>, toRecord: (item: T) => Uint8Array): void {
     this.follow(seq, source, toRecord)
     this.#monitor = seq
@@ -74,7 +74,7 @@ export class ClientStreams {
     this.#output.onLost(records)
   }
 
-  /** Returns whether the source ended without being stopped. */
+  /** Forwards the items to the client. Returns true if they ended normally, and false if the signal aborted. */
   async #forward<T>(
     items: AsyncIterable<T>,
     toRecord: (item: T) => Uint8Array | undefined,

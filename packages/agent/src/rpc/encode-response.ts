@@ -16,8 +16,8 @@ export function orNil(payload: Uint8Array): Uint8Array {
 }
 
 /**
- * A writer for the current MessagePack specification, which Serf's RPC uses. The current specification adds the str8
- * type (strings of 32 to 255 bytes) and the bin types (binary data).
+ * A writer for the current MessagePack specification, which Serf's RPC uses. Compared with the old specification, it
+ * adds the str8 type (strings of 32 to 255 bytes) and the bin types (binary data).
  */
 export class NewSpecWriter extends MsgpackWriter {
   override text(text: string): void {

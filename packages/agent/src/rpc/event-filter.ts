@@ -1,6 +1,6 @@
 import type { CoalescedEvent, NodeEvent } from 'hearsay'
 
-/** The node's event types, by Serf event name. */
+/** Maps Serf's event names to the node's event types. */
 const TYPES = {
   'member-join': 'join',
   'member-leave': 'leave',

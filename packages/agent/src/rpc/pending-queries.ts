@@ -8,7 +8,7 @@ export class PendingRpcQueries {
   readonly #open = new Map<number, ReceivedQuery>()
   #lastId = 0
 
-  /** Returns the id with which the client can respond. */
+  /** Adds a query, and returns the id that the client uses to respond to it. */
   add(query: ReceivedQuery): number {
     for (const [id, { remainingMs }] of this.#open)
       if (remainingMs === 0 || this.#open.size >= MAX_OPEN) this.#open.delete(id)

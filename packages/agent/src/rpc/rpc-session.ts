@@ -91,13 +91,13 @@ export class RpcSession implements RpcClient {
     return true
   }
 
-  /** Logs a request that is not Serf RPC, such as an HTTP request. No response can be sent to it. */
+  /** Logs a request that is not Serf RPC, such as an HTTP request. Such a request cannot be answered. */
   #logInvalidRequest({ message }: WireError): void {
     const client = formatHostPort(this.#socket.remoteAddress ?? '', this.#socket.remotePort ?? 0)
     this.agent.log.warn({ client }, `invalid Serf RPC request: ${message}`)
   }
 
-  /** Sends an error, after which the connection is closed. */
+  /** Sends an error. The connection is closed afterward. */
   async #reject(seq: number, error: string): Promise<false> {
     await this.#send(encodeResponse(seq, error))
     return false

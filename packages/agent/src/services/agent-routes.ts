@@ -176,8 +176,8 @@ export class ServiceRoutes {
   }
 
   /**
-   * Verifies that the client may read the target of an alias check, and returns the check. If the client may read only
-   * some services, its ACL rules are added to the check. The check can then enforce them if its target changes.
+   * Authorizes an alias check: the client must have read access to the target. If the client cannot read all services,
+   * its ACL rules are stored in the returned check. They then still apply if the target changes.
    */
   #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
     const { aliasService, aliasNode } = check

@@ -9,10 +9,10 @@ import { type Change, Registry, type RegistryContext } from './registry.ts'
 /**
  * `agent.services`: the services and health checks of this agent, which it publishes to the catalog.
  *
- * A change takes effect as soon as its method returns. The promise resolves once the change is saved in the `dataDir`
- * and the `strongStore`, if they are configured. If saving fails, the promise rejects with `ERR_FILE`, `ERR_DISK_FULL`
- * or `ERR_UNAVAILABLE`, but the change stays in effect and the agent keeps trying. A change that is rejected with
- * `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED` has no effect.
+ * A change takes effect as soon as you call the method. The returned promise resolves once the change is saved in the
+ * `dataDir` and the `strongStore`, if they are configured. If saving fails, the promise rejects with `ERR_FILE`,
+ * `ERR_DISK_FULL` or `ERR_UNAVAILABLE`, but the change stays in effect and the agent keeps trying. A change that is
+ * rejected with `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED` has no effect.
  *
  * @example
  * await agent.services.register({ name: 'web', port: 80, checks: [{ tcp: '127.0.0.1:80', intervalMs: 5000 }] })
@@ -28,7 +28,7 @@ export class AgentServices {
     this.#registry = new Registry(context)
   }
 
-  /** @internal Publishes the node's metadata, and the configured and saved services. */
+  /** @internal Publishes the node's metadata and its services, both configured and saved. */
   restore(): void {
     const { options } = this.#context
     this.#registry.restore(toDefinitions(options), options.nodeMeta ?? {})
@@ -61,8 +61,8 @@ export class AgentServices {
   }
 
   /**
-   * Returns the agent's checks, sorted by id. Pass `serviceId` for only that service's checks, or `''` for only the
-   * node's checks.
+   * Returns the agent's checks, sorted by id. Pass a `serviceId` to get only the checks of that service. Pass `''` to
+   * get only the node-level checks.
    *
    * @example
    * const failing = agent.services.checks('web').filter(({ status }) => status !== 'passing')
@@ -114,9 +114,10 @@ export class AgentServices {
   }
 
   /**
-   * Adds a check to the node or to a registered service, or replaces the one with the same id.
+   * Adds a check to the node or to a registered service. It replaces any check with the same id.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`; `ERR_UNSUPPORTED` for a script check, unless `scriptChecks` is `'all'`.
+   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`; `ERR_UNSUPPORTED` if the check runs a script and `scriptChecks` is
+   *   not `'all'`.
    * @example
    * await agent.services.registerCheck({ name: 'ssh', tcp: '127.0.0.1:22', intervalMs: 10_000 })
    */

@@ -6,7 +6,7 @@ import type { CheckResult } from './probes/probe.ts'
 const READY_POLL_MS = 250
 
 /**
- * Reports the health of an alias check's target whenever it may have changed.
+ * Watches the target of an alias check, and reports its health after every possible change.
  * @returns A function that stops the reports.
  */
 export function followAlias(

@@ -38,17 +38,17 @@ export interface CheckDefinition {
   readonly tlsSkipVerify?: boolean | undefined
   readonly tlsServerName?: string | undefined
   /**
-   * A program and its arguments, run without a shell. Exit code 0 is passing, and exit code 1 is a warning. Needs the
-   * agent option `scriptChecks`.
+   * A program and its arguments. The program runs without a shell. Exit code 0 means passing, and exit code 1 means
+   * warning. Needs the agent option `scriptChecks`.
    */
   readonly args?: readonly string[] | undefined
-  /** The check turns critical unless it is updated within this time, in milliseconds. */
+  /** The time to live, in milliseconds. The check turns critical if it is not updated within this time. */
   readonly ttlMs?: number | undefined
-  /** The id of a service whose health the check mirrors. */
+  /** The id of a service. The check mirrors that service's health. */
   readonly aliasService?: string | undefined
   /**
-   * The node whose health the check mirrors. If `aliasService` is set, the check mirrors that service on the named node
-   * instead. Default: the local node.
+   * The node whose health the check mirrors. If `aliasService` is set, the check mirrors the health of that service on
+   * the node. Default: the local node.
    */
   readonly aliasNode?: string | undefined
   /**
@@ -58,7 +58,7 @@ export interface CheckDefinition {
   readonly aliasRules?: readonly string[] | undefined
   /** The pause between runs, in milliseconds. Required for `http`, `tcp`, `grpc` and `args`. Minimum: 100. */
   readonly intervalMs?: number | undefined
-  /** The time limit of a run, in milliseconds. Default: 10000, or 30000 for a program. */
+  /** The timeout for one run of the check, in milliseconds. Default: 10000, or 30000 if the check runs a program. */
   readonly timeoutMs?: number | undefined
   /** How much output is kept, in bytes. Default and maximum: 4096. */
   readonly outputMaxSize?: number | undefined
@@ -105,8 +105,8 @@ export interface ServiceOptions {
    */
   readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
   /**
-   * How often a check publishes changes to its output, in milliseconds. A change of status is always published
-   * immediately. Default: 300000.
+   * How often a check's output is published when only the output has changed, in milliseconds. A change of status is
+   * always published immediately. Default: 300000.
    */
   readonly checkUpdateIntervalMs?: number | undefined
   /** This node's metadata in the catalog: at most 64 pairs. */

@@ -6,11 +6,11 @@ import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
 import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 
-/** The catalog space that a service, or the node, needs. */
+/** The space that a service or the node needs in the catalog. */
 export interface Reservation {
   /**
-   * The worst-case size in bytes, with all checks critical and maintenance mode on. Check outputs and notes are not
-   * counted.
+   * The size in bytes in the worst case: all checks are critical, and maintenance mode is on. Check outputs and notes
+   * are not counted.
    */
   readonly bytes: number
   readonly services: number
@@ -28,8 +28,8 @@ const MAX_TEXT_BYTES = LIMITS.catalogBytes / 2
 const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
 
 /**
- * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so it still fits
- * after any check result. The id `''` stands for the node itself.
+ * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so that it fits
+ * whatever its health checks report. The id `''` stands for the node itself.
  */
 export class CatalogBudget {
   readonly #reservations = new Map<string, Reservation>()
@@ -118,7 +118,7 @@ export function measure(
 }
 
 /**
- * Validates the agent's services and checks, including that they fit in the catalog.
+ * Validates the agent's services and checks. They must also fit in the catalog.
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`
  */
 export function checkServiceOptions(options: ServiceOptions): void {

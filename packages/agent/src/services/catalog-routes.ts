@@ -49,7 +49,7 @@ export function externalNodeRoutes(
   return [route('register', register), route('deregister', deregister)]
 }
 
-/** Throws an error with status 500, which Consul uses for these invalid requests. */
+/** Throws an error with status 500. Consul uses that status for invalid requests to these routes. */
 function fail(message: string): never {
   throw new ConsulError(500, message)
 }

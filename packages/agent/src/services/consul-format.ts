@@ -4,13 +4,13 @@ import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 
 /**
- * Where a service or check definition came from. Unknown fields are rejected in a file, but allowed in a request,
- * because the client may be newer than the agent.
+ * Where a service or check definition came from. A file must not contain unknown fields. A request may, because the
+ * client may be newer than the agent.
  */
 export type Source = 'request' | 'file'
 
 const { aliasRules: _internal, ...PUBLIC_CHECK_FIELDS } = CHECK_FIELDS
-/** Maps Consul's field names, in lowercase and without underscores, to hearsay's field names. */
+/** Maps Consul's field names to hearsay's. The keys are in lowercase and have no underscores. */
 const CHECK_NAMES = namesOf(PUBLIC_CHECK_FIELDS, { checkid: 'id', scriptargs: 'args', header: 'headers' })
 const SERVICE_NAMES = namesOf(SERVICE_FIELDS, { service: 'name', check: 'check' })
 const UNSUPPORTED = /^(?:udp|h2ping|dockercontainerid|osservice|script|kind|proxy|connect|socketpath)$/

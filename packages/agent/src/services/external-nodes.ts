@@ -13,8 +13,8 @@ import type { LocalService } from './api.ts'
 export type ExternalCheck = HealthCheck & { readonly serviceId: string }
 
 /**
- * An external node in three parts: the node itself, its services and its checks. Each service and check is a separate
- * store record, so agents can change them concurrently.
+ * An external node, split into its description, its services and its checks. Each service and check is a separate store
+ * record, so agents can change them concurrently.
  */
 export interface ExternalParts {
   node: Omit<NodeDescription, 'checks'> | undefined
@@ -30,8 +30,8 @@ const RETRY_MS = 2000
 const PEER_TIMEOUT_MS = 2000
 
 /**
- * The external nodes, which clients register through `/v1/catalog/register`. They are kept in a replicated store. Every
- * agent copies them from that store to its own catalog. The store is opened only once some agent needs it.
+ * Manages external nodes. Clients register them through `/v1/catalog/register`. They are kept in a replicated store,
+ * and every agent copies them to its own catalog. The store stays closed until some agent needs it.
  */
 export class ExternalNodes {
   readonly #node: AgentNode
@@ -53,7 +53,7 @@ export class ExternalNodes {
     )
   }
 
-  /** Adds the external nodes that are saved in the data directory to the catalog. */
+  /** Loads the saved external nodes from the data directory, and adds them to the catalog. */
   async start(): Promise<void> {
     if (this.#folder !== undefined && existsSync(this.#folder)) await this.#open()
   }
@@ -83,8 +83,8 @@ export class ExternalNodes {
   }
 
   /**
-   * Yields each external node with its name. Each node is read at the time it is yielded. @throws {HearsayError} The
-   * errors of `store.ready()`.
+   * Yields each external node with its name. Nodes are read lazily, one at a time. @throws {HearsayError} The errors of
+   * `store.ready()`.
    */
   async *all(): AsyncGenerator<[string, ExternalParts]> {
     const store = await this.#opening
@@ -162,7 +162,7 @@ export class ExternalNodes {
   }
 }
 
-/** Returns a node as the catalog lists it, or undefined if it has been removed. */
+/** Converts an external node to its catalog form. Returns undefined if the node has been removed. */
 export function toExternalNode({ node, services, checks }: ExternalParts): ExternalNode | undefined {
   const checksOf = (id: string): HealthCheck[] =>
     [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
@@ -187,7 +187,7 @@ function nameOf(key: string): string {
   return key.slice(0, key.indexOf('\n'))
 }
 
-/** Reads an external node with its services and checks. Skips the leftover records of a removed node or service. */
+/** Reads an external node with its services and checks. Skips records left behind by a removed node or service. */
 function readParts(store: ReplicatedStore<unknown>, name: string): ExternalParts {
   const prefix = prefixOf(name)
   const node = store.get(`${prefix}node`)?.value as ExternalParts['node']

@@ -10,12 +10,12 @@ import type { Faults } from '../faults.ts'
  */
 const FORMAT = 1
 const RETRY_MS = 2000
-/** The journal is compacted when it exceeds twice its last compacted size plus this many bytes. */
+/** The journal is compacted when it grows beyond `2 × size after the last compaction + SLACK_BYTES`. */
 const SLACK_BYTES = 1 << 20
 
 /**
  * A durable map, stored as an append-only file. Each line is a JSON object of changes, in which `null` deletes a key. A
- * crash can damage only the last line, whose changes were not yet reported as durable.
+ * crash can damage only the last line. That is safe, because those changes have not been reported as durable.
  */
 export class Journal {
   readonly #path: string
@@ -24,8 +24,8 @@ export class Journal {
   readonly #faults: Faults | undefined
   #changes = new Map<string, unknown>()
   /**
-   * How many more bytes may be appended before the whole file is rewritten. At startup and after a failed write, the
-   * file's last line may be damaged. The value is then 0, which forces a rewrite.
+   * The number of bytes that may still be appended before the file is rewritten. It is 0 at startup and after a failed
+   * write, because the last line may then be damaged.
    */
   #spareBytes = 0
   #latest: Promise<void> = Promise.resolve()
@@ -42,7 +42,7 @@ export class Journal {
   }
 
   /**
-   * Sets a record, or deletes it if `value` is undefined. Changes that are made in the same synchronous run are written
+   * Sets a record, or deletes it if `value` is undefined. Changes with no `await` between them are written together,
    * atomically.
    */
   set(key: string, value: unknown): void {
@@ -131,7 +131,7 @@ function toLine(changes: Iterable<readonly [string, unknown]>): string {
 }
 
 /**
- * Returns the records in a {@link Journal}'s file, which need not exist.
+ * Returns the records in a {@link Journal}'s file. A missing file is not an error.
  * @throws {HearsayError} `ERR_CORRUPT`, `ERR_FILE` or `ERR_UNSUPPORTED`.
  */
 export async function readJournal(path: string): Promise<Map<string, unknown>> {
@@ -154,7 +154,7 @@ export async function readJournal(path: string): Promise<Map<string, unknown>> {
   return records
 }
 
-/** @throws {HearsayError} `ERR_UNSUPPORTED` unless a file has the supported format. */
+/** @throws {HearsayError} `ERR_UNSUPPORTED` if the file's format is not supported. */
 export function assertFormat(format: unknown, path: string, supported: number): void {
   if (format === supported) return
   const versions = `format ${JSON.stringify(format)}, supported format ${supported}`

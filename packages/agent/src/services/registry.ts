@@ -24,11 +24,14 @@ export interface RegistryContext {
   readonly faults?: Faults
   /** Resolves when the strong store, if there is one, has all changes. */
   readonly confirmed?: () => Promise<void> | undefined
-  /** The file that holds the saved registrations: its path, and its records at startup. */
+  /** The path of the file of saved registrations, and the records that the file held at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
 }
 
-/** Services and checks to add or replace, and the ids of those to remove. Removing a service removes its checks. */
+/**
+ * A change to the registry. It adds, replaces or removes services and checks. Removing a service also removes its
+ * checks.
+ */
 export interface Change extends Partial<Definitions> {
   readonly removedServices?: readonly string[]
   readonly removedChecks?: readonly string[]
@@ -45,27 +48,27 @@ interface ServiceEntry {
   readonly isConfigured: boolean
 }
 
-/** The new value for each id, or undefined to remove it. */
+/** The new services and checks, by id. An undefined value removes the entry. */
 interface Entries {
   readonly services: Map<string, ServiceEntry | undefined>
   readonly checks: Map<string, RunningCheck | undefined>
 }
 
-/** Above this many checks, results are published to the catalog in batches, to save CPU time. */
+/** With more checks than this, results are published to the catalog in batches, to save CPU time. */
 const MAX_UNBATCHED_CHECKS = 100
 const MAX_BATCH_MS = 250
 
-/** The agent's services and checks. It keeps the catalog and the journal up to date with them. */
+/** Holds the agent's services and checks, and keeps the catalog and the journal up to date. */
 export class Registry {
   readonly #services = new Map<string, ServiceEntry>()
   readonly #checks = new Map<string, RunningCheck>()
   /** The checks of each service. The node's own checks are under `''`. */
   readonly #checksByService = new Map<string, Set<RunningCheck>>()
-  /** The services with check results that have not been published yet. */
+  /** The services that have unpublished check results. */
   readonly #unpublished = new Set<string>()
   readonly #budget = new CatalogBudget()
   #nodeMeta: NodeMeta = {}
-  /** The journal keys of saved records that failed to load at startup, by service id. These records are not deleted. */
+  /** The saved records that failed to load at startup, as journal keys by service id. These records are not deleted. */
   readonly #unrestored = new Map<string, readonly string[]>()
   #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
@@ -103,8 +106,8 @@ export class Registry {
   }
 
   /**
-   * Returns the agent's checks, sorted by id. Pass `serviceId` for only that service's checks, or `''` for only the
-   * node's checks.
+   * Returns the agent's checks, sorted by id. With a `serviceId`, returns only that service's checks. With `''`,
+   * returns only the node's checks.
    */
   checks(serviceId?: string): RunningCheck[] {
     const checks = serviceId === undefined ? this.#checks.values() : (this.#checksByService.get(serviceId) ?? [])
@@ -116,8 +119,8 @@ export class Registry {
   }
 
   /**
-   * Registers the configured services, then as many saved services as fit in the catalog. Restores the saved status of
-   * each check.
+   * Registers the configured services. Then registers the saved services, as far as the catalog has room. Restores each
+   * check's saved status.
    */
   restore(configured: Definitions, nodeMeta: NodeMeta): void {
     const records = this.#context.saved?.records ?? new Map<string, unknown>()
@@ -172,7 +175,10 @@ export class Registry {
     for (const id of this.#checks.keys()) this.saveCheck(id)
   }
 
-  /** Replaces the configured services and checks, and the node's metadata. @throws {HearsayError} As {@link apply}. */
+  /**
+   * Replaces the configured services and checks, and the node's metadata. @throws {HearsayError} The same errors as
+   * {@link apply}.
+   */
   configure(definitions: Definitions, nodeMeta: NodeMeta, onAccepted: Change['onAccepted']): void {
     const removedServices = [...this.#services].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
     const removedChecks = [...this.#checks].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
@@ -284,7 +290,7 @@ export class Registry {
     return id === '' ? measure({ meta }, checks) : service && measure({ service }, checks)
   }
 
-  /** Publishes a service to the catalog. The id `''` publishes the node's own checks and `meta` instead. */
+  /** Publishes a service to the catalog. If `id` is `''`, publishes the node's own checks and `meta` instead. */
   #publish(id: string, meta?: NodeMeta): void {
     const { catalog } = this.#context
     const service = this.service(id)
@@ -317,7 +323,7 @@ export class Registry {
     this.#unpublished.clear()
   }
 
-  /** Brings a record of the journal up to date. */
+  /** Saves the current state of a service or check to the journal. */
   #save(key: string): void {
     const id = key.slice(key.indexOf('/') + 1)
     if (key.startsWith('service/')) this.#saveService(id)

@@ -11,7 +11,9 @@ import type { ProbeScheduler } from './probes/scheduler.ts'
 export interface SavedState extends CheckResult {
   readonly bootId?: string | undefined
   readonly ttlEndsAt?: number | undefined
-  /** The time at which other members will stop listing the check's service. Set only if this agent left the cluster. */
+  /**
+   * When the check's service will disappear from the other members' catalogs. Set only if this agent left the cluster.
+   */
   readonly listedUntil?: number | undefined
 }
 
@@ -28,14 +30,11 @@ export interface CheckHost {
 }
 
 const MIN_DEREGISTER_MS = 60_000
-/**
- * The longest delay before the first run of a check after a restart. It is short, because the check's saved status may
- * be outdated.
- */
+/** After a restart, a check first runs within this time. The time is short because the saved status may be outdated. */
 const MAX_RESTORED_STAGGER_MS = 10_000
 const UNVERIFIED: CheckResult = { status: 'critical', output: 'No result since the host or the agent was down' }
 
-/** The status of one check, and the timers that maintain it. */
+/** Holds the status of one check, and runs the timers that update the status. */
 export class RunningCheck {
   readonly definition: Check
   /** Whether the check comes from the configuration, and not from a client. */
@@ -46,7 +45,10 @@ export class RunningCheck {
   #published: CheckResult
   #publishedAt = performance.now()
   #ttlEndsAt: number | undefined
-  /** True if the status was saved before an agent crash, and no heartbeat or successful probe has replaced it. */
+  /**
+   * True while the status is the one that was saved before the agent crashed. A heartbeat or a successful probe
+   * replaces that status.
+   */
   #isFromCrash: boolean
   /** The number of consecutive successes. */
   #successes: number
@@ -98,8 +100,8 @@ export class RunningCheck {
   }
 
   /**
-   * If the check's status was saved before an agent crash, marks the check as critical and restarts it. The service may
-   * have crashed too.
+   * Discards a status that was saved before an agent crash, because the service may have crashed too. The check becomes
+   * critical and restarts.
    */
   discardCrashedStatus(): void {
     if (!this.#isFromCrash || this.#latest.status === 'critical') return
@@ -133,8 +135,8 @@ export class RunningCheck {
   }
 
   /**
-   * Restarts the TTL timer, but keeps the saved deadline `#ttlEndsAt` if there is one. If each agent restart moved that
-   * deadline, a check could stay passing without any heartbeat.
+   * Restarts the TTL timer. An existing `#ttlEndsAt` stays unchanged. Otherwise, repeated agent restarts could keep a
+   * check passing without any heartbeat.
    */
   #restartTtl(): void {
     const { ttlMs } = this.definition
@@ -159,7 +161,7 @@ export class RunningCheck {
     )
   }
 
-  /** Applies the thresholds to the result of a probe. */
+  /** Applies the check's thresholds to a probe result. */
   #count(result: CheckResult): void {
     const { successBeforePassing = 1, failuresBeforeCritical = 1, failuresBeforeWarning } = this.definition
     const hasFailed = result.status === 'critical'

@@ -14,7 +14,7 @@ import { ExternalNodes } from './external-nodes.ts'
 import { readJournal } from './journal.ts'
 import type { RegistryContext } from './registry.ts'
 
-/** The registrations in the data directory, if there is one. */
+/** The registrations saved in the data directory. Undefined if there is no data directory. */
 export type SavedServices = RegistryContext['saved']
 
 /**

@@ -6,20 +6,19 @@ export const CONFIRM_TIMEOUT_MS = 5000
 
 /** The keys of the catalog in the strong store. */
 export const KEYS = {
-  /** The prefix of all keys that a consistent catalog read covers. */
+  /** A consistent catalog read covers all keys with this prefix. */
   all: 'catalog/',
   /**
-   * Every catalog transaction writes this key. An agent reads it to learn whether the agent's copy of the catalog is
-   * current.
+   * Every catalog transaction writes this key. Agents read it to check that their copies of the catalog are current.
    */
   version: 'catalog/version',
   /** `agent/NAME` is `alive` or `failed`. */
   agent: 'catalog/agent/',
-  /** `entry/AGENT\nKEY` is a copy of one of the entries that an agent gossips. */
+  /** `entry/AGENT\nKEY` holds a copy of one entry that the agent gossips. */
   entry: 'catalog/entry/',
   /** `external/NODE` holds a node of `/v1/catalog/register`. */
   external: 'catalog/external/',
-  /** A marker key. It exists once the existing external nodes have been copied into this strong store. */
+  /** A marker key. It is written after the external nodes have been copied into this strong store. */
   externalCopied: 'consul/external-copied',
   /**
    * The prefix of the keys that show which agents are running. `presence/AGENT` expires with the agent's lease. Its
@@ -49,8 +48,8 @@ export function removal(agent: string): StrongOperation[] {
 }
 
 /**
- * Returns how long this agent may be down for a restart (`graceMs`), and whether it has announced a restart
- * (`isAnnounced`). An announced restart keeps its services listed after it leaves.
+ * Returns this agent's restart policy. `graceMs` is how long the agent may be down. `isAnnounced` is true if the agent
+ * has announced a restart. Its services then stay listed after it leaves.
  */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
   const value = catalogHooks(catalog).ownEntries().entries.get('')?.value

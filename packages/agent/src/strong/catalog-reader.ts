@@ -9,18 +9,18 @@ import { CONFIRM_TIMEOUT_MS, KEYS, textOf } from './catalog-keys.ts'
 import { decodeParts } from './external-writer.ts'
 
 const RETRY_MS = 200
-/** The placeholder owner of external nodes, which clients register through `/v1/catalog/register`. */
+/** The placeholder owner of all external nodes. Clients register such nodes through `/v1/catalog/register`. */
 const EXTERNAL = ''
 
-/** A node and its services, as registered by one owner. The owner is an agent or {@link EXTERNAL}. */
+/** One owner's registration of a node and its services. The owner is an agent or {@link EXTERNAL}. */
 interface Claim {
   node: NodeDescription | undefined
   readonly services: Map<string, Service>
 }
 
 /**
- * A local copy of the catalog that the strong store holds. The first consistent read starts a watch, which keeps the
- * copy up to date.
+ * A local copy of the strong store's catalog. The first consistent read starts a watch, which keeps the copy up to
+ * date.
  */
 export class CatalogReader {
   readonly #store: StrongStore
@@ -136,7 +136,7 @@ export class CatalogReader {
     stale.add(name)
   }
 
-  /** Updates the node `name` in the local catalog. If several owners registered the node, `rank` picks one of them. */
+  /** Updates one node in the local catalog. If several owners registered the node, `rank` picks one of them. */
   #list(name: string): void {
     const rank = (owner: string): number =>
       owner === name ? 0 : owner === EXTERNAL ? 1 : this.#alive.has(owner) ? 2 : 3

@@ -19,7 +19,7 @@ const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432
 const RETRY_MS = 500
 
-/** The last known copy of this agent's data in the strong store. It is discarded after a failed write. */
+/** This agent's data as it was last seen in the strong store. This copy is discarded after a failed write. */
 interface Stored {
   readonly entries: Map<string, string>
   /**
@@ -30,7 +30,7 @@ interface Stored {
   isAnnounced: boolean
 }
 
-/** Copies this agent's catalog entries to the strong store, and keeps renewing the agent's lease there. */
+/** Copies this agent's catalog entries to the strong store, and periodically renews the agent's lease. */
 export class CatalogWriter {
   readonly #node: AgentNode
   readonly #store: StrongStore
@@ -84,7 +84,9 @@ export class CatalogWriter {
     this.#waiters.notify()
   }
 
-  /** Resolves when the store has all changes so far. @throws {HearsayError} `ERR_UNAVAILABLE` or `ERR_CLOSED` */
+  /**
+   * Resolves when all changes made so far are in the store. @throws {HearsayError} `ERR_UNAVAILABLE` or `ERR_CLOSED`
+   */
   async confirmed(): Promise<void> {
     const version = this.#version
     this.#waiters.notify()

@@ -6,7 +6,7 @@ import { KEYS, put, textOf } from './catalog-keys.ts'
 
 type Encoded = { node?: ExternalParts['node']; services?: LocalService[]; checks?: ExternalCheck[] }
 
-/** Parses the value of an external node's key. */
+/** Parses the value that is stored for an external node. */
 export function decodeParts(text: string): ExternalParts {
   const { node, services = [], checks = [] } = JSON.parse(text) as Encoded
   const byId = <T extends { readonly id: string }>(items: T[]): Map<string, T> =>
@@ -35,7 +35,7 @@ export async function copyExternalNodes(
 }
 
 /**
- * Applies `edit` to an external node's copy in the strong store. Uses compare-and-swap, because several agents can
+ * Applies `edit` to the strong store's entry for an external node. Uses compare-and-swap, because several agents can
  * change the node concurrently.
  *
  * @throws {HearsayError} `ERR_UNAVAILABLE`; the errors of `edit`.

@@ -8,14 +8,15 @@ import { embeddedStore } from 'hearsay/plugins'
 const FOLDER = '.strong-store'
 
 /**
- * Selects the agent's strong store. Set `embedded` to the name of the agent that hosts the store. Or set `etcd` to use
- * an etcd cluster, where the default key prefix is `hearsay/DATACENTER/`. All agents of a datacenter need the same
- * setting.
+ * Selects the agent's strong store. To host the store on an agent, set `embedded` to that agent's name. To use an etcd
+ * cluster, set `etcd`. In etcd, the default key prefix is `hearsay/DATACENTER/`. All agents of a datacenter need the
+ * same setting.
  */
 export type StrongStoreOptions = { readonly embedded: string } | { readonly etcd: EtcdOptions }
 
 /**
- * Returns an array with the plugin that adds `node.strongStore`, or an empty array if no strong store is configured.
+ * Returns the plugin that adds `node.strongStore`, as a one-element array. The array is empty if no strong store is
+ * configured.
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`.
  */
 export function strongStorePlugins(agent: {

@@ -43,8 +43,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Connects the strong store to the Consul-compatible API. After this call, a registration waits until the store has
-   * it. The store also answers `?consistent` reads and `/v1/status`.
+   * Connects the strong store to the Consul-compatible API. From then on, a service registration completes only when it
+   * is in the store. The store also answers `?consistent` reads and `/v1/status`.
    */
   attach(consul: ConsulApi, services: ServiceFeature): void {
     this.#services = services
@@ -92,8 +92,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Marks agents with expired leases as failed, and removes them once they are no longer cluster members. If the strong
-   * store is new, also copies the external nodes into it.
+   * Marks an agent as failed if its lease has expired. Removes the agent once it is no longer a cluster member. Also
+   * copies the external nodes into a new strong store.
    */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return

@@ -11,19 +11,20 @@ export interface LatestDoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
-  /** True if a member's status, or the state of a network partition, has changed since this `doctor` run started. */
+  /** True if a member's status or a network partition has changed since this `doctor` run started. */
   readonly isOutdated: boolean
   readonly isRunning: boolean
 }
 
 const MAX_AGE_MS = 60_000
 /**
- * How long to cache a `doctor` result that reports a problem. The time is short, because many problems resolve by
- * themselves.
+ * How long to cache a `doctor` result that reports a problem. The time is short, because many problems are temporary.
  */
 const MAX_AGE_OF_PROBLEM_MS = 15_000
 const MAX_AGE_AFTER_CHANGE_MS = 5000
-/** Above this many members, `doctor` results are cached longer, because each run queries every member. */
+/**
+ * `doctor` results are cached longer if the cluster has more members than this, because each run queries every member.
+ */
 const SMALL_CLUSTER = 50
 
 /**

@@ -4,8 +4,8 @@ import type { HearsayNode, Member, MemberStatus } from 'hearsay'
 /** A change of a member, as this node saw it. */
 export interface MemberTransition {
   /**
-   * The number of this transition, counted since the agent started. A gap in the numbers means that transitions were
-   * skipped.
+   * The sequence number of this transition, counted from the agent's start. A gap in the numbers means that transitions
+   * were skipped.
    */
   readonly sequence: number
   /** Milliseconds since the Unix epoch. */
@@ -23,7 +23,7 @@ export interface MemberChanges {
    * transitions.
    */
   readonly isReset: boolean
-  /** Whether further changes did not fit into this response. */
+  /** Whether there are more changes than fit in this response. */
   readonly hasMore: boolean
   /** The number of members with each status. It covers the whole member list, even if `hasMore` is true. */
   readonly counts: Readonly<Record<MemberStatus, number>>
@@ -49,8 +49,7 @@ const MAX_PAGE_BYTES = 524_288
 export class MemberFeed {
   readonly #node: HearsayNode
   /**
-   * The last seen state of each member, by name. Cursors hold positions in this map, so the order of its entries must
-   * not change.
+   * Each member's last seen state, by name. The entries must stay in order, because cursors refer to them by position.
    */
   readonly #entries = new Map<string, Entry>()
   readonly #transitions: MemberTransition[] = []
@@ -67,7 +66,7 @@ export class MemberFeed {
       })
   }
 
-  /** Returns the changes since a cursor, or the first page of the whole list. */
+  /** Returns the changes since `cursor`. Without a valid cursor, returns the first page of the whole list. */
   read(cursor = ''): MemberChanges {
     const counts = this.#refresh()
     const [epoch, ...numbers] = cursor.split('.')

@@ -26,7 +26,7 @@ const HEADERS = {
   'cache-control': 'no-cache', // the names stay the same after an upgrade, so a browser revalidates its copy
 }
 
-/** A page whose files are published in a package. */
+/** A web page whose files come from an npm package. */
 export interface Page {
   /** The page's name, for error messages. */
   readonly name: string

@@ -8,7 +8,7 @@ const READ_BYTES = 262_144
  * temporary file is removed and any existing file is unchanged.
  *
  * @param id - Makes the temporary name unique.
- * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`, or the error of `produce`.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`, or any error that `produce` throws.
  */
 export async function writeFileAtomically<R>(
   files: FileSystem,

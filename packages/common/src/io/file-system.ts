@@ -1,6 +1,6 @@
 import { HearsayError, type HearsayErrorCode } from '../error-classes.ts'
 
-/** The mode of every file that a node creates: only its owner can read and write it. */
+/** The mode of every file that a node creates. Only the file's owner can read and write it. */
 export const PRIVATE_FILE_MODE = 0o600
 
 /**
@@ -17,7 +17,7 @@ export interface FileSystem {
   remove(path: string): Promise<void>
   /** Makes the creation or renaming of a file durable, by flushing the folder that contains it. */
   syncFolderOf(path: string): Promise<void>
-  /** Returns the free bytes on the disk that would hold `path`, or `undefined` if that is unknown. */
+  /** Returns the number of free bytes on the disk for `path`, or `undefined` if unknown. The path need not exist. */
   freeBytes(path: string): Promise<number | undefined>
   /** Like {@link stat}, but blocking. For use while a node starts. */
   statSync(path: string): FileStatus | undefined
@@ -30,13 +30,13 @@ export interface FileSystem {
 /** An open file. */
 export interface FileHandle {
   /**
-   * Reads into `buffer`, starting at `position` in the file. Returns the number of bytes read, which is less than the
-   * buffer's length only at the end of the file.
+   * Reads into `buffer`, starting at `position` in the file. Returns the number of bytes read. The buffer is filled
+   * completely unless the file ends first.
    */
   read(buffer: Uint8Array, position: number): Promise<number>
   /**
-   * Writes all of `bytes` at `position`. By default, writing continues where the previous write ended, or at the end of
-   * the file if it was opened with `'a'`.
+   * Writes all of `bytes` at `position`. Without `position`, writing continues where the previous write ended. If the
+   * file was opened with `'a'`, the default position is the end of the file.
    */
   write(bytes: Uint8Array, position?: number): Promise<void>
   truncate(size: number): Promise<void>

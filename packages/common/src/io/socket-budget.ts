@@ -2,17 +2,17 @@ import { BoundedMap } from '../bounded-map.ts'
 
 /** The combined limits of a group of sockets. */
 export interface SocketLimits {
-  /** The name of the group, for warnings: `'unauthenticated connections'`. */
+  /** The group's name in warnings, for example `'unauthenticated connections'`. */
   readonly name: string
   readonly maxSockets: number
-  /** The limit on the sockets of one IP address. */
+  /** The maximum number of sockets per IP address. */
   readonly maxSocketsPerHost: number
   readonly maxBytes: number
 }
 
 /**
- * The limits on inbound sockets whose peers have not authenticated yet. The limits allow a thousand members to connect
- * at once. They also allow the largest valid request (40 MiB).
+ * The limits on inbound sockets whose peers have not authenticated yet. They leave room for a thousand members to
+ * connect at once, and for the largest valid request (40 MiB).
  */
 export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   name: 'unauthenticated connections',
@@ -21,10 +21,7 @@ export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   maxBytes: 48 * 2 ** 20,
 }
 
-/**
- * When choosing a socket to evict, the memory use of a trusted host is divided by this factor. A host is trusted if it
- * has authenticated before.
- */
+/** Eviction divides a host's memory use by this factor if the host has authenticated before. */
 const KNOWN_HOST_DISCOUNT = 1024
 const MAX_KNOWN_HOSTS = 4096
 
@@ -38,8 +35,8 @@ export interface Slot {
 
 /**
  * Limits how many sockets clients can hold open, and how much memory those sockets use. When a limit is reached, the
- * host with the highest usage has one socket closed. New sockets are never refused, so an attacker cannot lock members
- * out by using up the budget.
+ * budget closes one socket of the host that uses the most. New sockets are never refused, so an attacker cannot lock
+ * members out by using up the budget.
  */
 export class SocketBudget {
   readonly #limits: SocketLimits
@@ -76,8 +73,8 @@ export class SocketBudget {
   }
 
   /**
-   * Records how much memory a socket holds. If that exceeds the budget, evicts sockets, possibly including this one.
-   * Large, old sockets are evicted first.
+   * Records how much memory a socket holds. If the budget is exceeded, sockets are evicted, and this socket may be one
+   * of them. Large, old sockets are evicted first.
    */
   charge(slot: Slot, bytes: number): void {
     if (!this.has(slot)) return

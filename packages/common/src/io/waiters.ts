@@ -11,7 +11,7 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** The rules for the options of `ready()`, whose timeout may be infinite. */
+/** The validation rules for the options of `ready()`. The timeout may be infinite. */
 export const READY_RULES: Rules<WaitOptions> = { signal: SIGNAL, timeoutMs: [TIMEOUT, choices(Infinity)] }
 
 /** A source of timers, in real or virtual time. */
@@ -39,8 +39,8 @@ export class Waiters {
   #cancelPoll: (() => void) | undefined
 
   /**
-   * @param options - Conditions are always checked on `notify()`. `pollMs` also checks them at that interval. `isFifo`
-   * skips a condition until all earlier waits have ended.
+   * @param options - Conditions are always checked on `notify()`. With `pollMs`, they are also checked periodically.
+   *   With `isFifo`, a condition is not checked until all earlier waits have ended.
    */
   constructor(host: Scheduler, options: { readonly pollMs?: number; readonly isFifo?: boolean } = {}) {
     this.#host = host
@@ -55,8 +55,8 @@ export class Waiters {
   /**
    * Waits until `condition` returns something other than `false` or `undefined`, and resolves with that value. Resolves
    * with `undefined` on timeout. The condition is checked immediately, and again at each {@link notify}.
-   * @throws {HearsayError} `ERR_ABORTED`, the error passed to {@link rejectAll} or {@link close}, or any error that
-   *   `condition` throws.
+   * @throws {HearsayError} `ERR_ABORTED`. Also rejects with any error that `condition` throws, or that is passed to
+   *   {@link rejectAll} or {@link close}.
    */
   wait<T>(condition: () => T | false | undefined, options: WaitOptions = {}): Promise<T | undefined> {
     return this.#add(condition, options, (waiter) => {
@@ -65,8 +65,8 @@ export class Waiters {
   }
 
   /**
-   * Calls `start`, and settles with its result, or resolves with `undefined` on timeout. Rejects without calling
-   * `start` if the signal has aborted or this object is closed.
+   * Calls `start` and settles with its result. Resolves with `undefined` on timeout. If the signal has aborted or this
+   * object is closed, rejects without calling `start`.
    */
   race<T>(start: () => Promise<T>, options: WaitOptions): Promise<T | undefined> {
     return this.#add<T>(
@@ -80,12 +80,15 @@ export class Waiters {
     )
   }
 
-  /** Calls `start`, and settles with its result. Rejects early if `signal` aborts or this object is closed. */
+  /** Calls `start`, and settles with its result. Rejects at once if `signal` aborts or this object is closed. */
   run<T>(start: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     return this.race(start, { signal }) as Promise<T>
   }
 
-  /** Resolves after a delay, which {@link notify} does not shorten. @throws {HearsayError} As {@link wait}. */
+  /**
+   * Resolves after a delay. {@link notify} does not shorten the delay. @throws {HearsayError} In the same cases as
+   * {@link wait}.
+   */
   async sleep(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     await this.wait(() => false, { timeoutMs, signal })
   }
@@ -180,8 +183,8 @@ export class Waiters {
 /** The condition that one call of `ready()` waits for. */
 export interface ReadyCheck {
   /**
-   * Resolves when the object that offers `ready()` has caught up, so that its reads are reliable. The signal aborts
-   * when the caller stops waiting.
+   * Resolves when the object has caught up, so that its reads are reliable. The signal aborts when the caller of
+   * `ready()` stops waiting.
    */
   catchUp(signal: AbortSignal): Promise<unknown>
   /** Describes what is still being waited for, and what the user can do about it. */
@@ -218,7 +221,7 @@ export async function awaitReady(
 /**
  * Runs `action` with a signal that aborts after `timeoutMs`, or when the caller's `signal` aborts.
  *
- * @param call - Names the call in the error, such as `publish()`.
+ * @param call - The call's name for the error message, such as `publish()`.
  * @throws {HearsayError} `ERR_TIMEOUT` if the timeout aborts the action.
  */
 export function withWaitLimits<T>(

@@ -9,8 +9,8 @@ import { isMap, type MsgpackReader, truncated } from './reader.ts'
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**
- * Represents Go's nil map. This map is encoded as nil, unlike other empty maps. It is also the decoded value of an
- * absent or nil field.
+ * Represents Go's nil map. Only this map is encoded as nil; other empty maps are not. An absent or nil field decodes to
+ * this map.
  */
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 

@@ -27,7 +27,7 @@ export const int: GoCodec<number> = {
   isEmpty: (value) => value === 0,
 }
 
-/** A Lamport time: Go's uint64, up to 2^53 − 1. */
+/** The codec for a Lamport time. It is a uint64 in Go, but is limited here to 2^53 − 1. */
 export const lamport: GoCodec<number> = {
   zero: 0,
   read: (reader) => reader.lamport(),

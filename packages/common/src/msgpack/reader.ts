@@ -3,8 +3,8 @@ import { decodeUtf8 } from '../utf8.ts'
 import { BytesCache, TextCache } from './text-cache.ts'
 
 /**
- * Represents Go's nil byte slice. This array is encoded as nil, whereas other empty arrays are encoded as an empty
- * string. It is also the decoded value of an absent or nil field.
+ * Represents Go's nil byte slice. This array is encoded as nil, and an absent or nil field decodes to it. Any other
+ * empty array is encoded as an empty string.
  */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 
@@ -20,7 +20,7 @@ const sharedBlobs = new BytesCache()
  * any type, and integers may be wider than necessary. Methods throw `WireError` with `ERR_TRUNCATED` if the input ends
  * early, or `ERR_BAD_VALUE` if a value has the wrong type.
  *
- * The reader never recurses and never allocates based on an unchecked length, so it needs no depth or size limits.
+ * The reader never recurses and checks each length before allocating, so it needs no depth or size limits.
  */
 export class MsgpackReader {
   bytes: Uint8Array = NO_BYTES
@@ -57,7 +57,7 @@ export class MsgpackReader {
     return this.bytes[this.at] as number
   }
 
-  /** Reads an integer in [0, max]. nil is 0. */
+  /** Reads an integer in [0, max]. Reads nil as 0. */
   uint(max: number): number {
     const lead = this.peek()
     if (lead < 0x80) {
@@ -82,7 +82,7 @@ export class MsgpackReader {
     return high * TWO_32 + this.#u32(this.at - 4)
   }
 
-  /** Reads a Lamport time. nil is 0. Throws `ERR_OUT_OF_RANGE` above 2^53 − 1. */
+  /** Reads a Lamport time. Reads nil as 0. Throws `ERR_OUT_OF_RANGE` if the value exceeds 2^53 − 1. */
   lamport(): number {
     const value = this.uint(Number.POSITIVE_INFINITY)
     if (value > Number.MAX_SAFE_INTEGER) throw new WireError('ERR_OUT_OF_RANGE', 'Lamport time exceeds 2^53 - 1')
@@ -97,7 +97,7 @@ export class MsgpackReader {
     return lead === 0xc3 || lead === 1
   }
 
-  /** Reads a float32, a float64 or any integer. nil is 0. */
+  /** Reads a float32, a float64 or any integer. Returns 0 for nil. */
   float(): number {
     const lead = this.peek()
     if (lead !== 0xca && lead !== 0xcb) return this.#integer(lead)
@@ -109,7 +109,7 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a string from any raw, str or bin form, or from an array of byte values. nil is ''. Invalid UTF-8 is
+   * Reads a string from any raw, str or bin form, or from an array of byte values. Reads nil as `''`. Invalid UTF-8 is
    * preserved (see base/utf8.ts).
    */
   text(): string {
@@ -123,8 +123,8 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a byte string and returns a copy. Accepts raw, str, bin, and an array or map of byte values. nil yields
-   * {@link NO_BYTES}.
+   * Reads a byte string and returns a copy. Accepts raw, str, bin, and an array or map of byte values. For nil, it
+   * returns {@link NO_BYTES}.
    * @param isShared - Allows returning a cached array, which the caller must not modify.
    */
   blob(isShared = false): Uint8Array {

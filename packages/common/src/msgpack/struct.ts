@@ -4,7 +4,8 @@ import { MsgpackWriter } from './writer.ts'
 
 /**
  * One field of a Go struct: its name, its codec, and whether it is omitted when empty. `'extension'` marks a field that
- * hearsay adds to the Go struct. Such a field is omitted when empty, and is not read if the struct arrives as an array.
+ * hearsay adds to the Go struct. An extension field is omitted when empty. It is not read from a struct that is encoded
+ * as an array.
  */
 export type StructField<T> = {
   [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty' | 'extension']
@@ -132,7 +133,7 @@ function findKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[], 
   return findNonCanonicalKey(reader, sorted)
 }
 
-/** The slow path for a key that is unknown or has a wider header than necessary. */
+/** Looks up a key on the slow path. Used if the key is unknown, or if its header is longer than necessary. */
 function findNonCanonicalKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[]): number {
   if (reader.peek() === NIL) throw badValue('map key is nil')
   const name = reader.text()

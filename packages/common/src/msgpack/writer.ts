@@ -82,7 +82,7 @@ export class MsgpackWriter implements Sink {
   /**
    * Writes an integer in [−2^63, 2^64) in its shortest form. Non-negative values are written as unsigned, which Go
    * peers accept even for a signed field.
-   * @throws RangeError if the value is not an integer, so that a bug does not produce corrupt output
+   * @throws RangeError if the value is not an integer. This keeps a bug from producing corrupt output.
    */
   int(value: number): void {
     if (value >= 0 && value < 0x80 && Number.isInteger(value)) this.byte(value)

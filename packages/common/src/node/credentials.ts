@@ -21,8 +21,8 @@ export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
   readonly context: SecureContext
   readonly certFile: string
   /**
-   * When the certificate's renewal becomes overdue. This is 14 days before expiry, or later for a short-lived
-   * certificate.
+   * When the certificate's renewal becomes overdue. This is 14 days before expiry, or closer to expiry for a
+   * short-lived certificate.
    */
   readonly overdueAt: number
   /** When the certificate expires, in milliseconds since the Unix epoch. */
@@ -64,8 +64,8 @@ export function readAuthorities(file: string): string {
 }
 
 /**
- * Returns findings if the certificate has expired or expires soon, or if the TLS files have changed and cannot be
- * reloaded.
+ * Returns diagnostic findings for these problems: an expired certificate, one that expires soon, and changed TLS files
+ * that cannot be reloaded.
  */
 export function certificateFindings(files: WatchedFiles<Credentials>): (NodeWarning & { readonly advice: string })[] {
   const [{ certFile, expiresAt, overdueAt }, now] = [files.current, Date.now()]

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 type Group = 'gossip' | 'handshakes' | 'anonymous' | 'authenticated' | 'checks'
 
 /**
- * The fraction of the process's open-file limit that each group of sockets may use. The groups must leave a quarter of
- * the limit free for member connections and files. This must hold even if the process listens on two gossip ports.
+ * The fraction of the process's open-file limit that each group of sockets may use. A quarter of the limit must stay
+ * free for files and for connections to members, even if the process listens on two gossip ports.
  */
 const SHARES: Record<Group, number> = {
   gossip: 1 / 24,
@@ -16,7 +16,7 @@ const SHARES: Record<Group, number> = {
 
 let fileLimit: number | undefined
 
-/** Returns how many sockets of a group may be open. */
+/** Returns the maximum number of open sockets for a group. */
 export function socketShare(group: Group): number {
   fileLimit ??= readFileLimit()
   return Math.ceil(fileLimit * SHARES[group])

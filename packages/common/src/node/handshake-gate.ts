@@ -8,15 +8,15 @@ const MAX_FAILURES_PER_WINDOW = 100
 const WINDOW_MS = 1000
 
 /**
- * Limits the number and the CPU cost of inbound TLS handshakes. If too many handshakes fail, the hosts that caused the
- * failures are refused for a while. Other hosts are still served.
+ * Limits how many inbound TLS handshakes run, and how much CPU time they use. If too many handshakes fail, the hosts
+ * that caused the failures are refused for a while. Other hosts are still served.
  */
 export class HandshakeGate {
   readonly #budget: SocketBudget
   readonly #onRejected: (reason: string, host: string) => void
   /**
-   * The running handshakes. The key is the socket's address, because a TCP socket and the TLS socket that wraps it are
-   * different objects.
+   * The handshakes in progress, by socket address. The socket itself cannot be the key, because a TCP socket and its
+   * TLS wrapper are different objects.
    */
   readonly #slots = new Map<string, Slot>()
   readonly #failedHosts = new Set<string>()
@@ -29,7 +29,7 @@ export class HandshakeGate {
     this.#onRejected = onRejected
   }
 
-  /** Returns whether to start a handshake on a new TCP socket. Destroys the socket if it is refused. */
+  /** Returns whether to start a handshake on a new TCP socket. If not, destroys the socket. */
   admit(socket: Socket): boolean {
     const { remoteAddress: host = 'unknown', localAddress } = socket
     const reject = (reason: string): void => {

@@ -1,6 +1,6 @@
 import type { Scheduler } from '../io/waiters.ts'
 
-/** The clock and timers of Node.js, for code that runs without a node. */
+/** Node.js's clock and timers, for code that runs outside a hearsay node. */
 export const NODE_CLOCK: Scheduler & { elapsed(): number } = {
   elapsed: () => performance.now(),
   schedule(delayMs, action) {

@@ -18,7 +18,7 @@ export class WatchedFiles<T> {
   readonly #warn: (warning: NodeWarning) => void
   #timer: NodeJS.Timeout | undefined
 
-  /** @param warn - Called once for each new problem. @throws The error of `load`. */
+  /** @param warn - Called once for each new problem. @throws Any error that `load` throws. */
   constructor(paths: readonly (string | undefined)[], load: () => T, warn: (warning: NodeWarning) => void) {
     this.current = load()
     this.#paths = new Set(paths.filter((path) => path !== undefined))
@@ -27,7 +27,7 @@ export class WatchedFiles<T> {
     for (const path of this.#paths) watchFile(path, { persistent: false, interval: POLL_INTERVAL_MS }, this.#schedule)
   }
 
-  /** Loads the files now. @throws The error of `load`. */
+  /** Loads the files now. @throws Any error that `load` throws. */
   reload(): void {
     try {
       this.current = this.#load()

@@ -16,7 +16,10 @@ export function refuseNewPipes(): void {
   isRunning = true
 }
 
-/** Reads a file that the configuration names. It may be a pipe, as in `--key-file <(command)`. @throws {Error} */
+/**
+ * Reads a file whose path comes from the configuration. The file may be a pipe, as in `--key-file <(command)`. @throws
+ * {Error}
+ */
 export function readConfiguredFile(path: string): string {
   const stats = statSync(path)
   if (stats.isFile() || stats.isDirectory()) return readFileSync(path, 'utf8')

@@ -5,7 +5,7 @@ import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type Settings
 /** Matches a private key or a base64 cluster key. It must not match a path such as `run/secrets/key`. */
 const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
 
-/** The allowed values and the defaults of the node's options, for parsing settings. */
+/** The allowed and default values of the node's options. They are used to parse settings. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
   Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
 
@@ -83,7 +83,7 @@ export function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): read
 }
 
 /**
- * Reads a secret from the file that `setting` names. Secrets come from files because the command line is visible in the
+ * Reads a secret from the file given by `setting`. Secrets come from files because the command line is visible in the
  * process list.
  */
 export function readSecret(settings: SettingsMap, setting: string): string | undefined {
@@ -129,7 +129,7 @@ function parseJsonKeys(text: string, origin: string): readonly string[] {
   throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
 }
 
-/** Reads the settings of strict mode, and the files that they name. @throws {ConfigError} */
+/** Reads the strict mode settings, and loads the files that they refer to. @throws {ConfigError} */
 function readStrict(settings: SettingsMap): object | undefined {
   const [, given] = [...settings].find(([key]) => key.startsWith('strict')) ?? []
   if (given === undefined) return undefined
@@ -147,8 +147,8 @@ function readStrict(settings: SettingsMap): object | undefined {
 }
 
 /**
- * Reads the file that a setting names. Error messages never reveal secrets, even if the user passed a private key
- * instead of a path.
+ * Reads the file whose path is given in a setting. Error messages never reveal secrets, even if the user passed a
+ * private key instead of a path.
  */
 function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
   const { value, origin = '' } = settings.get(key) ?? {}

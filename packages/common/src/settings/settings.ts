@@ -26,7 +26,7 @@ export interface Setting {
   readonly alias?: string
 }
 
-/** The settings of the node itself, which `hearsay agent` and `optionsFromEnv()` share. */
+/** The node's own settings. Both `hearsay agent` and `optionsFromEnv()` use them. */
 export const NODE_SETTINGS: readonly Setting[] = [
   {
     key: 'name',

@@ -31,7 +31,7 @@ export type SettingValue =
 /** The value of a `sections` setting: sections by name. */
 export type Sections = Readonly<Record<string, Section>>
 
-/** The settings in one named section of a `sections` setting. */
+/** The contents of one named section within a setting of the kind `sections`. */
 export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
 
 /**
@@ -134,8 +134,8 @@ export function readNumber(settings: SettingsMap, key: string): unknown {
 }
 
 /**
- * Converts each string in a map setting to the type of its default: number, boolean or string. A key that ends in
- * `Ms` also accepts a duration such as `2s`.
+ * Converts the string values of a map setting. Each value gets the same type as its entry in `defaults`: number,
+ * boolean or string. Keys that end in `Ms` also accept a duration such as `2s`.
  */
 export function coerceSettings(
   setting: SourcedValue | undefined,

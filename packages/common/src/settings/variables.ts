@@ -15,7 +15,7 @@ export function variableName({ key }: Setting): string {
   return `HEARSAY_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`
 }
 
-/** Parses the variables of the given settings. An empty variable counts as unset. @throws {ConfigError} */
+/** Parses the environment variables for the given settings. An empty variable counts as unset. @throws {ConfigError} */
 export function readVariables(settings: readonly Setting[], environment: Environment): [string, SourcedValue][] {
   return settings.flatMap((setting): [string, SourcedValue][] => {
     const origin = variableName(setting)

@@ -6,11 +6,9 @@ import { betterReading, type ClockReading, errorAt, MAX_DRIFT, medianReading } f
 
 /** Options for the `clock` plugin. All members should use the same `references`. */
 export interface ClockOptions {
-  /** The interval between time requests, each sent to a random member, in milliseconds. Default: 1000. */
+  /** How often this node asks a random member for the time, in milliseconds. Default: 1000. */
   readonly intervalMs: number
-  /**
-   * The number of reference members, from 1 to 31. The cluster time is the median of their wall clocks. Default: 15.
-   */
+  /** The cluster time is the median of the wall clocks of this many reference members. From 1 to 31. Default: 15. */
   readonly references: number
   /**
    * The number of live members, including this node, needed to update the cluster time. With fewer, the node keeps its
@@ -19,9 +17,7 @@ export interface ClockOptions {
   readonly minMembers: number
 }
 
-/**
- * While a reference member's clock has not been read yet, the interval between time requests is divided by this factor.
- */
+/** Time requests are sent this many times more often while some reference member's clock is still unread. */
 const SPEEDUP = 5
 const MAX_FAST_ROUNDS = 50
 /** The resolution of `Date.now()`, which counts whole milliseconds. */
@@ -45,7 +41,7 @@ export class ClockLayer implements Layer<ClockMessage> {
   readonly #options: ClockOptions
   readonly #name: string
   readonly #isStrict: boolean
-  /** The name hash of each live member, by name. */
+  /** Maps each live member's name to the hash of that name. */
   readonly #keys = new Map<string, number>()
   readonly #readings = new Map<number, ClockReading>()
   #own: ClockReading | undefined

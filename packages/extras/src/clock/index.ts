@@ -19,8 +19,8 @@ import { betterReading, type ClockReading, errorAt } from './reading.ts'
 export type { ClockOptions }
 
 /**
- * If this node's wall clock is off by more than this, a diagnostic finding is reported. This is also the largest
- * backward correction that pauses the cluster time instead of making it jump back.
+ * The tolerated clock error. If this node's wall clock is off by more, a diagnostic finding is reported. A backward
+ * correction up to this size pauses the cluster time. A larger one makes it jump back.
  */
 const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -35,13 +35,15 @@ export interface ClockOffset {
   readonly errorMs: number
 }
 
-/** The cluster time. Before the first synchronization it is this node's wall clock, and `errorMs` is `Infinity`. */
+/**
+ * The cluster time. Before the first synchronization, the time is this node's wall clock, and `errorMs` is `Infinity`.
+ */
 export interface ClusterTime extends ClockOffset {
-  /** Milliseconds since the Unix epoch, with a fraction. */
+  /** Milliseconds since the Unix epoch. The value may be fractional. */
   readonly timeMs: number
   /**
-   * Whether the estimate is up to date. If false, the time is extrapolated from the last synchronization. The cluster
-   * time may have been corrected since then, and `errorMs` does not include such corrections.
+   * Whether the estimate is up to date. If false, the time is extrapolated from the last synchronization. `errorMs`
+   * then ignores any later corrections to the cluster time.
    */
   readonly isSynchronized: boolean
   /** The names of the members whose wall clocks define the cluster time. */
@@ -54,8 +56,8 @@ export interface ClockApi {
 }
 
 /**
- * Adds `node.clock`: a common time for the members that have this plugin, and the offsets between their wall clocks. It
- * uses NTP's exchange (RFC 5905), and never sets the machine's clock.
+ * Adds `node.clock`, which gives the members with this plugin a common time. It also reports the offsets between their
+ * wall clocks. The plugin uses NTP's exchange (RFC 5905), and never sets the machine's clock.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
@@ -119,8 +121,8 @@ export class ClusterClock {
 
   /**
    * Returns the cluster time in milliseconds since the Unix epoch. Until {@link ready} resolves, it returns this node's
-   * wall clock. After that, the result decreases only if the cluster time is corrected backward by more than a second.
-   * After a smaller correction, the result stays constant until the cluster time catches up.
+   * wall clock. From then on, the result goes backward only if the cluster time is set back by more than a second. If
+   * it is set back by less, the result stays constant until the cluster time catches up.
    *
    * @example
    * const deadline = node.clock.now() + 5000
@@ -152,8 +154,8 @@ export class ClusterClock {
   }
 
   /**
-   * Resolves once this node first knows the cluster time. For that, it must have joined, seen `minMembers` members and
-   * read the reference clocks.
+   * Resolves once this node knows the cluster time. The node must first join, see `minMembers` members, and read the
+   * reference clocks.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
@@ -185,13 +187,13 @@ export class ClusterClock {
   }
 
   /**
-   * Measures the offset of a member's wall clock. It makes eight round trips and uses the fastest one: `errorMs` is
-   * half of that round-trip time plus 2 ms. If the call times out, the result is based on the round trips completed so
+   * Measures the offset of a member's wall clock. It makes eight round trips and uses the fastest one. `errorMs` is 2
+   * ms plus half of that round-trip time. If the call times out, the result is based on the round trips completed so
    * far.
    *
    * @param member - The name of another live member that has the plugin.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if there is no such member, or it fails or restarts meanwhile; `ERR_TIMEOUT`
-   *   without any response; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if the member does not exist, or fails or restarts during the call;
+   *   `ERR_TIMEOUT` if the call times out before any response arrives; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const { offsetMs, errorMs } = await node.clock.measure('db-1')
    */

@@ -1,15 +1,15 @@
 import { FLOAT, list, type Protocol, record, UINT } from 'hearsay/core'
 import type { ClockReading } from './reading.ts'
 
-/** The maximum number of reference members: as many clock readings as fit in one datagram. */
+/** The maximum number of reference members. One datagram can hold this many clock readings. */
 export const MAX_REFERENCES = 31
 
 /** The message types of the clock protocol. */
 export const CLOCK_TAGS = { request: 0, response: 1 } as const
 
 /**
- * A reading of a reference member's wall clock, relayed in a response. It refers to the moment when the response is
- * sent.
+ * A reading of a reference member's wall clock, relayed in a response. The reading is valid for the moment at which the
+ * response is sent.
  */
 export interface RelayedReading {
   /** The hash of the reference's name. */

@@ -1,16 +1,14 @@
 /** The fastest rate at which two clocks are assumed to diverge: 500 ppm, which is NTP's limit for slewing a clock. */
 export const MAX_DRIFT = 0.0005
 
-/** An estimate of how far another clock is from this node's monotonic clock, with an error bound. */
+/** The estimated offset between another clock and this node's monotonic clock, with an error bound. */
 export interface ClockReading {
   readonly offsetMs: number
   /** The error bound of the offset, as of `takenAt`. */
   readonly errorMs: number
   /** The monotonic time at which this node took or received the reading. */
   readonly takenAt: number
-  /**
-   * When the other clock was read, on this node's monotonic clock. The exact time is unknown, so this is a lower bound.
-   */
+  /** The earliest time at which the other clock can have been read, measured on this node's monotonic clock. */
   readonly readAt: number
 }
 
@@ -31,7 +29,8 @@ export function betterReading(held: ClockReading | undefined, received: ClockRea
 }
 
 /**
- * Returns the median of `count` clocks, with an error bound. If some clocks have no reading, the bound may be infinite.
+ * Returns the median reading of `count` clocks, with an error bound. If `readings` has fewer than `count` entries, the
+ * bound may be infinite.
  */
 export function medianReading(readings: readonly ClockReading[], count: number, now: number): ClockReading {
   const ends = (sign: number): number[] => [

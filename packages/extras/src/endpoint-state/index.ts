@@ -28,8 +28,8 @@ import { ENDPOINT_PROTOCOL, ENDPOINT_WIRE_LIMITS } from './protocol/protocol.ts'
 import { MAX_KEY_LENGTH } from './protocol/validate.ts'
 
 /**
- * Options for {@link endpointState}. All members must use the same limits, and `maxValues` times `maxValueBytes` can be
- * at most 1.5 MiB.
+ * Options for {@link endpointState}. All members must use the same limits. `maxValues * maxValueBytes` can be at most
+ * 1.5 MiB.
  */
 export type EndpointStateOptions = Partial<
   Pick<EndpointGossipOptions, 'periodMs' | 'maxEndpoints' | 'maxValues' | 'maxValueBytes'>
@@ -47,12 +47,15 @@ export interface VersionedValue {
 
 /** A copy of everything that one member has published. */
 export interface MemberState {
-  /** The member's `instance`. It changes each time the member restarts, which also clears its values. */
+  /** The member's `instance`. It changes each time the member restarts. A restart also clears the member's values. */
   readonly generation: string
   readonly values: ReadonlyMap<string, VersionedValue>
 }
 
-/** A change to one of a member's keys. If a key changes in quick succession, intermediate values may be skipped. */
+/**
+ * A change to one of a member's keys. If a key changes several times in quick succession, intermediate values may be
+ * skipped.
+ */
 export interface EndpointChange extends VersionedValue {
   /** The name of the member, which may be this node. */
   readonly member: string
@@ -64,8 +67,8 @@ export interface EndpointChange extends VersionedValue {
 export interface EndpointStateEvents {
   change: [change: EndpointChange]
   /**
-   * A member has failed, left or restarted, and its values were discarded. If the member returns, each value is emitted
-   * as a `change` again.
+   * A member has failed, left or restarted, and its values were discarded. If the member returns, a `change` event is
+   * emitted again for each value.
    */
   remove: [member: string]
 }
@@ -73,9 +76,9 @@ export interface EndpointStateEvents {
 /** The fields that {@link endpointState} adds to `node.stats()`. */
 export interface EndpointStateStats {
   readonly endpointState: {
-    /** The number of members whose state this node has, including itself. */
+    /** The number of members whose state this node has. This node is included. */
     readonly members: number
-    /** Messages discarded because they exceeded this node's limits. */
+    /** The number of messages that were discarded because they exceeded this node's limits. */
     readonly rejected: number
   }
 }
@@ -88,7 +91,7 @@ export interface EndpointStateApi {
 /** A detector that does nothing, because the node's own failure detector decides which members are live. */
 const NO_DETECTOR: EndpointDetector = { heartbeat() {}, isAvailable: () => true, resume() {} }
 /**
- * The size limit for all of a member's values together. Values plus keys must fit in
+ * The limit on the total size of a member's values. Together with their keys, they must fit in
  * `ENDPOINT_WIRE_LIMITS.maxEndpointBytes`.
  */
 const MAX_STATE_BYTES = 1_572_864
@@ -181,8 +184,8 @@ export class EndpointState extends ContextEmitter<EndpointStateEvents> {
   }
 
   /**
-   * Sets one of this node's keys. The value reaches the other members in about log2(members) times `periodMs`. A key
-   * cannot be deleted, but its value can be empty. Setting an unchanged value sends nothing.
+   * Sets one of this node's keys. The value reaches the other members in about log2(members) × `periodMs`. A key cannot
+   * be deleted, but its value can be empty. Setting an unchanged value sends nothing.
    *
    * @param key - 1 to 128 characters. A node has at most `maxValues` keys (default: 64).
    * @param value - A string (sent as UTF-8) or bytes, at most `maxValueBytes` (default: 16 KiB).
@@ -216,7 +219,10 @@ export class EndpointState extends ContextEmitter<EndpointStateEvents> {
     return value && new Uint8Array(value)
   }
 
-  /** Returns the state of a live member, or `undefined` if it has not arrived or the member lacks the plugin. */
+  /**
+   * Returns the state of a live member. Returns `undefined` if the state has not arrived or the member lacks the
+   * plugin.
+   */
   stateOf(member: string): MemberState | undefined {
     const { layer } = this.#mounted
     const peer = this.#peerOf(member)
@@ -228,7 +234,7 @@ export class EndpointState extends ContextEmitter<EndpointStateEvents> {
     return { generation: formatInstance(generation), values }
   }
 
-  /** Returns the sorted names of the members whose state this node has, including its own. */
+  /** Returns the sorted names of the members whose state is known to this node. The list includes this node. */
   members(): string[] {
     return this.#mounted.layer.endpoints.map((peer) => nameOf(this.#context, peer)).sort()
   }

@@ -10,25 +10,28 @@ import {
 } from './protocol/score-options.ts'
 
 /**
- * Options for `gossipsub()`. The defaults are the specification's, except that `refreshTicks` is 60. `maxMessageBytes`
+ * Options for `gossipsub()`. The defaults follow the specification, except that `refreshTicks` is 60. `maxMessageBytes`
  * can be at most 2 MiB, and should be the same on all members.
  */
 export interface GossipsubPluginOptions
   extends Partial<GossipSubOptions>,
     Partial<Pick<GossipSubModes, 'floodPublish' | 'lazyMesh'>> {
-  /** How long an asynchronous validator may take before the message is ignored, in milliseconds. Default: 5000. */
+  /**
+   * The time limit for an asynchronous validator, in milliseconds. If the validator takes longer, the message is
+   * ignored. Default: 5000.
+   */
   readonly validationTimeoutMs?: number
   /** The score thresholds, and the score parameters that apply across topics. */
   readonly score?: Partial<PeerScoreOptions>
   /**
    * Score parameters, by topic name. The defaults differ from libp2p's in three ways. A quiet mesh peer is not
-   * penalized (`meshDeliveriesWeight` and `meshFailureWeight` are 0). Time in the mesh earns at most 1 point. Rejected
-   * messages get a larger and longer penalty (`invalidWeight` is -10 and `invalidDecay` is 0.99).
+   * penalized (`meshDeliveriesWeight` and `meshFailureWeight` are 0). Time in the mesh earns at most 1 point. The
+   * penalty for a rejected message is larger and lasts longer (`invalidWeight` is -10 and `invalidDecay` is 0.99).
    */
   readonly topicScores?: Readonly<Record<string, Partial<TopicScoreOptions>>>
   /**
-   * Returns the application's own score for a member, which is multiplied by `score.applicationWeight`. It is called
-   * about once a second per member. An exception counts as 0 and emits an `ERR_CALLBACK` warning.
+   * Returns the application's own score for a member. The score is multiplied by `score.applicationWeight`. The
+   * function is called about once a second per member. An exception counts as 0 and emits an `ERR_CALLBACK` warning.
    */
   readonly memberScore?: (member: Member) => number
 }

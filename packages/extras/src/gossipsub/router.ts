@@ -39,7 +39,10 @@ import { topicQueue } from './protocol/protocol.ts'
 import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
 
 const MAX_PUBLISHERS = 4096
-/** Received sequence numbers are stored as ranges. If a publisher has more ranges than this, its ranges are cleared. */
+/**
+ * The maximum number of ranges of received sequence numbers per publisher. Above this limit, the publisher's ranges are
+ * cleared.
+ */
 const MAX_RUNS = 256
 /**
  * The size of the counter at the end of a message id, in bytes. The bytes before it identify the publisher's instance.
@@ -124,8 +127,8 @@ export class Gossipsub {
    * topic, which can have many listeners and iterators.
    *
    * @param topic - 1 to 256 characters.
-   * @throws {HearsayError} `ERR_BUSY` if the topic has an open subscription; `ERR_TOO_LARGE` beyond `maxTopicsPerPeer`
-   *   subscriptions; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if the topic has an open subscription; `ERR_TOO_LARGE` if this node already has
+   *   `maxTopicsPerPeer` subscriptions; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * for await (const { from } of node.gossipsub.subscribe('prices')) console.log(from)
    */
@@ -149,13 +152,13 @@ export class Gossipsub {
   }
 
   /**
-   * Publishes a message to the subscribers of a topic. This node need not be one of them.
+   * Publishes a message to the subscribers of a topic. This node need not subscribe to the topic.
    *
-   * Resolves once the message has been handed to the network and the topic's send queues have room, not when it has
-   * been delivered.
+   * Resolves once the message has been handed to the network and the topic's send queues have room. It does not wait
+   * for delivery.
    *
-   * @param value - A value for the `codec` option, at most `maxMessageBytes` (default: 1 MiB) when encoded. By default, a
-   *   string (sent as UTF-8) or bytes.
+   * @param value - A string (sent as UTF-8) or bytes. With the `codec` option, any value that the codec accepts. The
+   *   encoded size must not exceed `maxMessageBytes` (default: 1 MiB).
    * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const { sentTo } = await node.gossipsub.publish('prices', '42.5')
@@ -194,7 +197,7 @@ export class Gossipsub {
 
   /**
    * Returns this node's scores for the other members, keyed by member name. Only members with the plugin are included.
-   * Scores start at 0. A member with a negative score is removed from the meshes. A member below
+   * Scores start at 0. A member with a negative score is removed from the meshes. A member whose score is below
    * `score.graylistThreshold` (default: -80) is ignored.
    *
    * @example

@@ -44,9 +44,9 @@ export interface GossipsubSubscribeOptions<T = Uint8Array> {
    */
   readonly codec?: CodecOption<T> | undefined
   /**
-   * Checks each message from another member before it is delivered or forwarded. If the function throws, returns an
-   * invalid verdict or exceeds `validationTimeoutMs`, the message is ignored and an `ERR_CALLBACK` warning is emitted.
-   * Default: accept all.
+   * Checks each message from another member before it is delivered or forwarded. The function fails if it throws,
+   * returns something other than a verdict, or exceeds `validationTimeoutMs`. The message is then ignored, and an
+   * `ERR_CALLBACK` warning is emitted. Default: accept all.
    */
   readonly validate?: (message: GossipsubMessage<T>) => GossipsubVerdict | Promise<GossipsubVerdict>
   /** Closes the subscription when aborted. */
@@ -61,7 +61,8 @@ export interface GossipsubEvents<T = Uint8Array> extends HandleEvents {
 /**
  * A subscription to a topic. Every `message` listener and every async iterator receives each message once.
  *
- * `ready()` resolves when the node has joined. `close()` unsubscribes, and iterators end after their buffered messages.
+ * `ready()` resolves when the node has joined. `close()` unsubscribes. Iterators then yield their buffered messages and
+ * end.
  *
  * @example
  * node.gossipsub.subscribe('prices').on('message', ({ from }) => console.log(from))

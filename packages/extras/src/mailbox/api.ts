@@ -1,26 +1,29 @@
 import type { CodecOption, OpenStoreOptions, StoreOptions } from 'hearsay'
 import type { Overrides } from 'hearsay-common'
 
-/** Options for `node.mailbox()`. Use the same options on all nodes, apart from `durable`. */
+/** Options for `node.mailbox()`. Use the same options on all nodes. Only `durable` may differ. */
 export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'signal'> {
-  /** Converts the values that you send to payloads, and payloads to `message.value`. Default: `'bytes'`. */
+  /** Encodes the values that you send, and decodes received payloads into `message.value`. Default: `'bytes'`. */
   readonly codec?: CodecOption | undefined
   /**
    * How many nodes must store a write before `send()` or `ack()` resolves. The count includes this node. Default: 2, so
    * a cluster of one node needs `replicas: 1`.
    */
   readonly replicas?: number | undefined
-  /** The default and maximum time to live of a message, in milliseconds. Default: 7 days. */
+  /**
+   * The maximum time to live of a message, in milliseconds. It also applies to messages that do not set their own.
+   * Default: 7 days.
+   */
   readonly ttlMs?: number | undefined
   /**
-   * How long the mailbox remembers a message's id after its expiry time, in milliseconds. During this time, a retried
-   * `send()` is recognized as a duplicate, even if the message was acknowledged or discarded. Set it higher than the
-   * senders' retry period plus the clock skew between nodes. Default: 1 day.
+   * How long the mailbox remembers a message's id after the message expires, in milliseconds. During this time, a
+   * retried `send()` is recognized as a duplicate, even if the message was acknowledged or discarded. Set this option
+   * higher than the senders' retry period plus the clock skew between nodes. Default: 1 day.
    */
   readonly dedupeMs?: number | undefined
   /** The maximum payload size in bytes, up to 1 MiB. Default: 64 KiB. */
   readonly maxMessageBytes?: number | undefined
-  /** The maximum number of messages per recipient, including expired ones that are not yet discarded. Default: 10,000. */
+  /** The maximum number of messages per recipient. Expired messages count until they are discarded. Default: 10,000. */
   readonly maxMessages?: number | undefined
   /** Settings of the underlying replicated store, such as `maxKeys` or `periodMs`. */
   readonly store?: Overrides<Omit<StoreOptions, 'maxValueBytes'>> | undefined
@@ -76,7 +79,7 @@ export interface MailboxMessage<T = Uint8Array> {
   readonly expiresAt: number
 }
 
-/** A message that will not be delivered any more. Its `value` is undefined if the codec rejects the payload. */
+/** A message that will no longer be delivered. Its `value` is undefined if the codec rejects the payload. */
 export interface ExpiredMessage<T = Uint8Array> extends MailboxMessage<T | undefined> {
   /**
    * Why the message expired. `'ttl'`: its time to live has passed. `'quarantine'`: this node was offline for so long

@@ -29,7 +29,7 @@ export interface MailboxApi {
    * `mailbox:NAME`.
    *
    * @param name - 1 to 100 bytes of UTF-8.
-   * @throws {HearsayError} As `node.store()`.
+   * @throws {HearsayError} The same errors as `node.store()`.
    * @throws {HearsayError} `ERR_BAD_OPTION` if a numeric option is out of range.
    */
   mailbox(name: string, options?: MailboxOptions): Promise<Mailbox>
@@ -54,8 +54,8 @@ const RULES: Rules<MailboxOptions> = {
 const { maxValueBytes: _maxValueBytes, ...STORE_RULES } = typesOf(STORE_DEFAULTS)
 
 /**
- * Store-and-forward messaging for recipients that are often offline. Messages are replicated, deduplicated by id, and kept
- * until they are acknowledged or reported as expired. It adds `node.mailbox()`.
+ * Store-and-forward messaging for recipients that are often offline. Messages are replicated, deduplicated by id, and
+ * kept until they are acknowledged or reported as expired. The plugin adds `node.mailbox()`.
  *
  * @example
  * const node = await createNode({ plugins: [mailbox()] })

@@ -50,15 +50,15 @@ type Abortable = { readonly signal?: AbortSignal | undefined }
  */
 const EXPIRY_POLL_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
-/** The mailbox reports a problem if a message is still not discarded this long after it expired. */
+/** The mailbox reports a problem if an expired message has not been discarded after this long. */
 const OVERDUE_MS = 600_000
 
 /**
  * Holds messages for recipients that are often offline, until each message is acknowledged. Every node that opens the
  * mailbox has all messages, so a recipient can use any node.
  *
- * `close()` waits until a peer confirms that it has all messages. If no peer confirms, `close()` reports the mailbox's
- * store as unconfirmed.
+ * `close()` waits for a peer to confirm that the peer has all messages. If no peer confirms, `close()` reports the
+ * mailbox's store as unconfirmed.
  *
  * @example
  * const node = await createNode({ plugins: [mailbox()] })
@@ -72,7 +72,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
   readonly #settings: MailboxSettings
   readonly #codec: Codec<T>
   readonly #index = new PendingIndex()
-  /** Holds a function for each open iterator. Calling the function ends the iterator. */
+  /** One function per open iterator. Calling the function ends that iterator. */
   readonly #streams = new Set<() => void>()
 
   private constructor(
@@ -121,14 +121,17 @@ export class Mailbox<T = Uint8Array> extends Handle {
     return this.#store.isClosed
   }
 
-  /** The number of messages on this node that are neither acknowledged nor discarded, for all recipients. */
+  /**
+   * The number of messages that this node holds for all recipients. Acknowledged and discarded messages do not count.
+   */
   get size(): number {
     return this.#index.size
   }
 
   /**
-   * Stores a message for a recipient. Resolves when `replicas` nodes hold it. After `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE`
-   * or `ERR_CLOSED`, the message may still be delivered: retry with the same `id`, on any node.
+   * Stores a message for a recipient. Resolves when `replicas` nodes hold the message. After `ERR_TIMEOUT`,
+   * `ERR_ABORTED`, `ERR_FILE` or `ERR_CLOSED`, the message may still be delivered. In that case, retry with the same
+   * `id`. The retry may use any node.
    *
    * @param to - Any name of 1 to 128 bytes of UTF-8. Recipients need not be registered.
    * @param value - A value for the mailbox's codec; by default, a string (stored as UTF-8) or bytes. At most
@@ -205,8 +208,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 
   /**
    * Marks a message as delivered, and deletes its payload. Resolves when `replicas` nodes hold the acknowledgment. You
-   * can call it more than once, and on any node. If the message has not reached this node yet, the call waits for it. A
-   * wrong id therefore causes a timeout.
+   * can call it more than once, and on any node. If the message has not reached this node yet, the call waits for it.
+   * An unknown id therefore causes a timeout.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE` or `ERR_CLOSED`: the acknowledgment may or may not
    *   take effect. Also throws `ERR_CORRUPT` and `ERR_BAD_OPTION`.
@@ -236,9 +239,9 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Iterates over the messages that expired without an acknowledgment, for all recipients. Each is yielded within a
-   * second of its expiry. Every `expired()` iterator on every node yields the message until you {@link discard} it.
-   * Iteration starts and ends as in {@link receive}.
+   * Iterates over the messages that expired without an acknowledgment, for all recipients. Each message is yielded
+   * within a second of its expiry. Until you {@link discard} a message, every `expired()` iterator on every node will
+   * yield it. Iteration starts and ends as in {@link receive}.
    *
    * @example
    * const mail = await node.mailbox('chat')
@@ -262,7 +265,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Deletes a message that {@link expired} has yielded on this node. The message's status stays `expired`. The call
+   * Deletes an expired message that this node got from {@link expired}. The message's status stays `expired`. The call
    * does nothing if the id is unknown or the message was acknowledged. Resolves and throws like {@link ack}.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` if the message has not expired by this node's clock.
@@ -291,8 +294,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 
   /**
    * Resolves when this node has joined the cluster and caught up with the mailbox. The node has caught up once it has
-   * synced with one complete replica. If it finds no complete replica, it must hear from every member that may have a
-   * replica.
+   * synced with one complete replica. If the node finds no complete replica, it waits until it has heard from every
+   * member that may have a replica.
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */
@@ -433,8 +436,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 }
 
 /**
- * Returns whether a key holds both a pending message and the receipt that should have replaced it. A retried `send()`
- * can cause this.
+ * Returns whether a key holds both a pending message and its receipt. The receipt normally replaces the message, but a
+ * retried `send()` can leave both.
  */
 function hasStaleCopy(entry: StoredEntry<MailboxRecord> | undefined): boolean {
   const copies = entry?.values.filter(({ state }) => state === 'pending').length ?? 0

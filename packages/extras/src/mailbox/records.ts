@@ -3,15 +3,16 @@ import { checkName, isUint8Array } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from 'hearsay/plugin-api'
 
 /**
- * A stored message. The record has no TTL in the store. With a TTL, the store could delete the message before the
- * application learns that it expired.
+ * A stored message. It has no store TTL, because the store could then delete the message before the application learns
+ * of its expiry.
  */
 export interface MessageRecord {
   readonly state: 'pending'
   readonly expiresAt: number
   readonly sentAt: number
   /**
-   * The sort key. It equals `sentAt`, unless a higher value is needed to sort after the recipient's earlier messages.
+   * The sort key. It normally equals `sentAt`, but is raised if necessary so that the message sorts after earlier
+   * messages to the same recipient.
    */
   readonly position: number
   readonly to: string
@@ -19,7 +20,9 @@ export interface MessageRecord {
   readonly payload: Uint8Array
 }
 
-/** The record that replaces an acknowledged or discarded message. It is used to recognize retries of `send()`. */
+/**
+ * A receipt replaces a message that was acknowledged or discarded. It lets the mailbox recognize a retried `send()`.
+ */
 interface Receipt {
   readonly state: 'acknowledged' | 'expired'
   readonly expiresAt: number
@@ -28,7 +31,7 @@ interface Receipt {
 /** The value stored under a message's key: the message itself, or the receipt that replaced it. */
 export type MailboxRecord = MessageRecord | Receipt
 
-/** An upper bound of the encoded size of a record without its payload. */
+/** An upper bound on a record's encoded size, excluding the payload. */
 export const RECORD_OVERHEAD_BYTES = 512
 
 const STATES = ['acknowledged', 'expired', 'pending'] as const

@@ -11,7 +11,7 @@ export interface Initiator {
   /** Returns the first request. */
   first(): Uint8Array
   /**
-   * Processes a reply and returns the next request, or undefined when the difference is complete.
+   * Processes a reply and returns the next request. Returns undefined once all differences have been found.
    * @throws {DecodeError | ReconcileError} If the reply is invalid.
    */
   next(reply: Uint8Array): Uint8Array | undefined

@@ -61,7 +61,7 @@ export class Reconciler {
 
   /**
    * Processes a reply.
-   * @returns The next request, or undefined when the difference is complete.
+   * @returns The next request, or undefined once the whole set difference has been found.
    * @throws {DecodeError} If the reply is malformed.
    * @throws {ReconcileError} If the replies are inconsistent or a limit is exceeded.
    */

@@ -37,11 +37,11 @@ export interface RelayApi {
 }
 
 /**
- * The protocol of the relay's overlay network. The relay cannot use the node's shared overlay, which includes members
+ * The protocol of the relay's overlay network. The relay needs its own overlay, because the shared one includes members
  * that do not relay items.
  */
 const OVERLAY_PROTOCOL = { ...HYPARVIEW_PROTOCOL, id: 24, name: 'relay-overlay' }
-/** The overlay options. Eight neighbors match Bitcoin Core's eight outbound connections. */
+/** The overlay options. A node has eight neighbors, just as Bitcoin Core has eight outbound connections. */
 const OVERLAY = { activeSize: 8, maxShuffleIntervalMs: 600_000 }
 
 /**
@@ -107,8 +107,8 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
 }
 
 /**
- * Runs an application's validator, and returns whether it returned exactly `true`. A truthiness test would let an async
- * validator accept everything, because a promise is truthy.
+ * Returns whether an application's validator returns exactly `true`. Truthy is not enough: an async validator returns a
+ * promise, which would accept everything.
  */
 function passes(context: Context, option: string, validate: () => unknown): boolean {
   return guarded(context, option, false, () => {

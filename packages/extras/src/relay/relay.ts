@@ -25,8 +25,8 @@ const MAX_LINGER_MS = 4000
 /** An item that has reached this node. */
 export interface RelayItem {
   /**
-   * The item's id. It is derived from a hash of the payload and a random salt, so that no member can substitute another
-   * payload.
+   * The item's id, derived from a hash of the payload and a random salt. The hash keeps members from substituting
+   * another payload.
    */
   readonly id: string
   /** The payload. Do not modify it: the bytes are shared with other listeners and with pending sends. */
@@ -52,8 +52,8 @@ export interface RelayEvents {
 }
 
 /**
- * The type of `node.relay`. Every listener and every async iterator receives each item or batch once, including those
- * that this node publishes.
+ * The type of `node.relay`. Each item or batch is delivered once to every listener and async iterator. This node also
+ * receives what it publishes itself.
  *
  * @example
  * node.relay.on('item', ({ id }) => console.log(id))
@@ -112,9 +112,9 @@ export class Relay extends ContextEmitter<RelayEvents> {
   /**
    * Announces an item, and resolves with its id. Publishing the same payload again creates another item.
    *
-   * Publishing is rate limited, because an item must stay in memory until members have fetched it. Per second, a node
-   * may publish 4 MiB (a quarter of `maxRetainedBytes`) and 2500 items (half of `maxAnnounced`). Further calls wait.
-   * The rate is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100.
+   * Publishing is rate limited, because an item must stay in memory until members have fetched it. Each second, a node
+   * may publish up to 4 MiB (a quarter of `maxRetainedBytes`) and up to 2500 items (half of `maxAnnounced`). Calls over
+   * the limit wait. The limit is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100 ms.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 1 MiB).
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_ABORTED` or `ERR_CLOSED`.
@@ -135,7 +135,8 @@ export class Relay extends ContextEmitter<RelayEvents> {
    * publish 5 batches per second (half of `batch.maxRetained`). Further calls wait.
    *
    * @param header - At most `batch.maxHeaderBytes` (default: 256).
-   * @param items - At most `batch.maxItems` (65,536), of `batch.maxBatchBytes` (4 MiB) in total.
+   * @param items - At most `batch.maxItems` items (65,536). Their total size is limited to `batch.maxBatchBytes` (4
+   *   MiB).
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
    * await node.relay.publishBatch('block 1', ['transfer 1', 'transfer 2'])
@@ -191,7 +192,7 @@ export class Relay extends ContextEmitter<RelayEvents> {
   }
 }
 
-/** Rate limits publishing, so that items and batches are not evicted before the neighbors request them. */
+/** Limits the publishing rate, so that items and batches are not evicted before the neighbors request them. */
 class Pacer {
   readonly #context: Context
   readonly #drain: BestEffortDrain
@@ -206,7 +207,7 @@ class Pacer {
     this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
   }
 
-  /** @param share - How much of the rate limit this call uses. 1 is the allowance for a whole time window. */
+  /** @param share - The fraction of the rate limit that this call uses. A share of 1 uses up one time window. */
   run(
     protocol: Parameters<PublishQueue['publish']>[0],
     share: number,

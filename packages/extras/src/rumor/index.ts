@@ -20,7 +20,7 @@ import { MAX_RUMOR_BYTES, RUMOR_PROTOCOL } from './protocol/protocol.ts'
 import { Rumor, type RumorCounters } from './protocol/rumor.ts'
 import { WeightedSampler } from './protocol/weighted-sampler.ts'
 
-/** How many cycles a leaving node keeps spreading its last rumor, so that several members receive it. */
+/** A leaving node keeps spreading its last rumor for this many cycles, so that several members receive the rumor. */
 const LINGER_CYCLES = 4
 
 /** Options for {@link rumor}. All members should use the same `mode`, `stop` and `maxPayloadBytes` (at most 1 MiB). */
@@ -31,7 +31,10 @@ export interface RumorPluginOptions extends Partial<RumorOptions> {
    * throws, the weight is 0 and the node emits an `ERR_CALLBACK` warning. Default: equal weights.
    */
   readonly weight?: (member: Member) => number
-  /** The fraction of partners chosen regardless of `weight`, so that every member is reached. Default: 0.2. */
+  /**
+   * The fraction of partners that are chosen without using `weight`. These choices ensure that every member is reached.
+   * Default: 0.2.
+   */
   readonly uniformShare?: number
   /**
    * Decides whether this node passes a received rumor on to other members. Local listeners get the rumor in either
@@ -46,7 +49,7 @@ export interface ReceivedRumor {
   readonly id: string
   /** The payload. Do not modify it: the bytes are shared with other listeners and with pending sends. */
   readonly payload: Uint8Array
-  /** The name of the member that passed the rumor on. A rumor does not identify its publisher. */
+  /** The name of the member that forwarded the rumor to this node. A rumor does not identify its original publisher. */
   readonly via: string
   /** The number of hops from the publisher: 0 for this node's own rumors. */
   readonly hops: number
@@ -69,8 +72,8 @@ export interface RumorApi {
 }
 
 /**
- * Adds `node.rumor`: best-effort broadcast by rumor mongering (Demers et al., PODC 1987) to the members that have this
- * plugin.
+ * Adds `node.rumor`, a best-effort broadcast to the members that have this plugin. It uses rumor mongering (Demers et
+ * al., PODC 1987).
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
@@ -169,8 +172,9 @@ export class Rumors extends ContextEmitter<RumorEvents> implements AsyncIterable
   }
 
   /**
-   * Returns an async iterator of future rumors. It ends when the node closes or the signal is aborted. If its buffer
-   * overflows, the oldest rumor is dropped and counted as `ERR_SLOW_CONSUMER` in `stats().dropped`.
+   * Returns an async iterator over the rumors that arrive from now on. The iterator ends when the node closes or the
+   * signal is aborted. If its buffer overflows, the oldest rumor is dropped and counted as `ERR_SLOW_CONSUMER` in
+   * `stats().dropped`.
    *
    * @example
    * for await (const { via, hops } of node.rumor.messages({ limit: 100 })) console.log(via, hops)

@@ -19,7 +19,7 @@ export const MAX_DATAGRAM_BYTES = 1400
 /** The fixed overhead of a compound message, in bytes. */
 const COMPOUND_OVERHEAD = 2
 /**
- * The minimum size of a body to compress. Compression adds 13 bytes of overhead, and short messages rarely contain
+ * Smaller bodies are not compressed. Compression adds 13 bytes of overhead, and short messages rarely contain
  * repetition.
  */
 const MIN_COMPRESSED = 40
@@ -71,24 +71,24 @@ export class PacketCodec {
     this.packetBudget = (options.maxDatagramBytes ?? MAX_DATAGRAM_BYTES) - COMPOUND_OVERHEAD - this.overhead
   }
 
-  /** The number of compound parts lost because their datagram was truncated. */
+  /** The number of compound-message parts that were lost because their datagram was truncated. */
   get truncatedParts(): number {
     return this.#reader.truncatedParts
   }
 
-  /** The number of malformed compound parts dropped from otherwise valid datagrams. */
+  /** How many parts of compound messages were dropped as malformed, although the rest of the datagram was valid. */
   get rejectedParts(): number {
     return this.#reader.rejectedParts
   }
 
-  /** The error that caused a part of the last compound datagram to be dropped, if any. */
+  /** If part of the last compound datagram was dropped, the error that caused the drop. */
   get partError(): WireError | undefined {
     return this.#reader.partError
   }
 
   /**
    * Returns the encoded size of a message or packet, without compression, label or encryption. The size includes the
-   * type byte, and a user message's extra prefix byte.
+   * type byte. For a user message, it also includes the prefix byte.
    * @throws RangeError if the message cannot be sent in a datagram
    */
   sizeOf(message: Message): number {
@@ -116,8 +116,8 @@ export class PacketCodec {
   }
 
   /**
-   * Like `encode`, but pads the datagram to a length of `bytes`. The message is wrapped in a compound message, because
-   * receivers ignore any bytes after a compound.
+   * Like `encode`, but pads the datagram to a length of `bytes`. It wraps the message in a compound message, because
+   * receivers ignore padding that follows a compound message.
    */
   encodePadded(message: Message, bytes: number, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
     const writer = this.#writer
@@ -141,10 +141,10 @@ export class PacketCodec {
   }
 
   /**
-   * Decodes a datagram into a message. For a compound datagram, the result is a packet of the valid parts. A compound
-   * without parts gives an empty packet.
-   * @param readNative - Decodes what follows the type byte of a native datagram. If omitted, native datagrams are
-   *   rejected.
+   * Decodes a datagram into a message. For a compound datagram, the result is a packet of the valid parts. If it has no
+   * parts, the packet is empty.
+   * @param readNative - Decodes the body of a native datagram (the bytes after the type byte). If omitted, native
+   *   datagrams are rejected.
    * @throws WireError if no message can be decoded
    */
   decode<T = never>(bytes: Uint8Array, readNative?: (body: Uint8Array) => T): Message | NoInfer<T> {

@@ -9,9 +9,12 @@ import { WIRE_IDS } from './memberlist/message-ids.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
-/** The maximum nesting depth of compound and compressed messages. Legitimate senders need 2. */
+/** The maximum nesting depth of compound and compressed messages. Legitimate senders need a depth of only 2. */
 const MAX_DEPTH = 8
-/** The maximum number of messages in a datagram, across nested compound messages. A single compound holds up to 255. */
+/**
+ * The maximum number of messages in a datagram, including those in nested compound messages. One compound message holds
+ * up to 255.
+ */
 const MAX_MESSAGES = 1024
 /** The size of an encrypted empty message. */
 const MIN_ENCRYPTED_BYTES = 29
@@ -20,7 +23,7 @@ const MIN_ENCRYPTED_BYTES = 29
 export class PacketReader {
   truncatedParts = 0
   rejectedParts = 0
-  /** The first error that caused a part of the last compound datagram to be dropped, if any. */
+  /** If parts of the last compound datagram were dropped, the error for the first of them. */
   partError: WireError | undefined
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
@@ -28,7 +31,7 @@ export class PacketReader {
   readonly #verifies: boolean
   readonly #messages: MessageReader
   readonly #reader = new MsgpackReader()
-  /** The number of decompressed bytes that the current datagram may still produce. */
+  /** How many more bytes may be decompressed from the current datagram. */
   #inflateBudget = 0
   /** The messages decoded so far from the current compound. */
   #parts: Message[] = []

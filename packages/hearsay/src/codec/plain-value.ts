@@ -20,8 +20,8 @@ export type PlainValue =
   | { readonly [name: string]: PlainValue }
 
 /**
- * Thrown for a value that cannot be replicated, such as a function, undefined, NaN, a class instance, a string
- * with a lone surrogate or excessive nesting.
+ * Thrown if a value cannot be replicated. Examples are functions, undefined, NaN, class instances, too deeply nested
+ * values, and strings with a lone surrogate.
  *
  * @example
  * try {

@@ -8,8 +8,8 @@ type SizeOf = (message: Message) => number
 const counter = new ByteCounter()
 
 /**
- * Wraps `sizeOf` with a fast path for pings and acks. The fast path assumes that every peer's address has the same IP
- * version as the peer `source`.
+ * Wraps `sizeOf` with a fast path for pings and acks. The fast path assumes that all peers use the same IP version as
+ * `source`.
  */
 export function withProbeSizes(sizeOf: SizeOf, source: PeerId): SizeOf {
   const ping: Ping = { tag: SWIM_TAGS.ping, sequence: 0, node: 'a', source, sourceNode: 'b' }

@@ -25,8 +25,8 @@ export function virtualAddress(index: number): Uint8Array {
 }
 
 /**
- * Returns simulator options that give messages their real sizes. Each node's peer id must equal its index. With the
- * simulator's `wire` option, every message is also encoded and decoded.
+ * Returns simulator options that give messages their real sizes. Each node's peer id must equal its index. If the
+ * simulator's `wire` option is set, every message is also encoded and decoded.
  * @param compressesStreams - Whether to compress push/pull streams, as real nodes do. This is slow and only affects
  *   byte counts.
  */
@@ -97,7 +97,7 @@ const KINDS = { packet: 0, request: 1, response: 2, envelope: 3 } as const
 /** Placeholder bytes for an envelope's checksum and type byte. The transport's own headers are not simulated. */
 const ENVELOPE_HEADER = new Uint8Array(CHECKSUM_SIZE + 1)
 
-/** Encodes and decodes envelopes. It learns protocols in `encode`, so it can only decode those that it has encoded. */
+/** Encodes and decodes envelopes. It can decode a protocol only after `encode` has seen that protocol. */
 class EnvelopeCodec {
   readonly #addresses: Addresses
   readonly #protocols = new Map<number, Protocol>()

@@ -37,11 +37,11 @@ export class StreamCodec {
   }
 
   /**
-   * Encodes everything that one side of a stream sends. The dialer's data starts with the label header. As in
-   * memberlist, enabled compression is applied even when it saves no bytes.
+   * Encodes everything that one side of a stream sends. The dialer's data starts with the label header. If compression
+   * is enabled, it is applied even when it saves no bytes, as in memberlist.
    * @param cipher - Overrides the default cipher. For a response, pass the request's `responseCipher`.
-   * @throws RangeError for a version list that does not have six entries, more than 20 MiB of encrypted data, or a
-   *   datagram-only message
+   * @throws RangeError if a version list does not have six entries, the encrypted data exceeds 20 MiB, or the message
+   *   is datagram-only
    */
   encode(message: Message, role: StreamRole, cipher?: WireCipher): Uint8Array {
     const writer = new MsgpackWriter() // not reused, so that a large member table does not pin memory

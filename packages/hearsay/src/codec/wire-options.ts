@@ -24,8 +24,8 @@ export interface WireCipher {
   /** Returns the plaintext, or `undefined` if no key matches. */
   decrypt(encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
   /**
-   * A cipher for replying to the most recently decrypted message. It uses that message's key, because the sender may
-   * lack this node's primary key. Default: responses use the primary key.
+   * The cipher for responses. It uses the key of the most recently decrypted message, because the sender may lack this
+   * node's primary key. Default: responses use the primary key.
    */
   readonly responseCipher?: WireCipher
 }
@@ -34,10 +34,7 @@ export interface WireCipher {
 export interface WireOptions {
   /** Maps wire addresses to peer ids and back. */
   readonly book: AddressBook
-  /**
-   * Returns the port that this node listens on. As in memberlist, a received address with port 0 gets this port
-   * instead.
-   */
+  /** Returns the port that this node listens on. It replaces port 0 in received addresses, as in memberlist. */
   readonly bindPort: () => number
   /** The cluster name sent in the label header, at most 255 bytes. Empty or `undefined` for no label. */
   readonly label?: string | undefined
@@ -48,7 +45,7 @@ export interface WireOptions {
   readonly verifyOutgoing?: boolean | undefined
   /** Whether to compress outgoing data. Default `true`. Compressed incoming data is always accepted. */
   readonly compress?: boolean | undefined
-  /** The size of a full datagram, in bytes. Default 1400. */
+  /** The maximum size of a datagram, in bytes. Default 1400. */
   readonly maxDatagramBytes?: number | undefined
   /**
    * How user messages and user state are decoded: as Serf's (`'serf'`, the default), or as opaque bytes

@@ -4,7 +4,7 @@ import type { PeerId } from './peer-id.ts'
 
 export type { PeerId }
 
-/** A timer handle, never 0. Passing the handle of a timer that has fired or been cleared has no effect. */
+/** A timer handle, which is never 0. Clearing a timer that has already fired or been cleared has no effect. */
 export type TimerId = number
 
 /**
@@ -15,8 +15,8 @@ export type TimerId = number
  * - `'connection'`: as a packet over a persistent TCP connection, for when UDP is blocked or the packet is too large.
  *   Only hearsay nodes support connections. Sending to any other peer is reported as a failure.
  *
- * Only memberlist's own messages open streams. If a {@link Protocol} asks for `'stream'`, a real node uses the
- * persistent connection instead.
+ * Only memberlist's own messages open streams. If a {@link Protocol} asks for `'stream'`, a node on a real network uses
+ * the persistent connection instead.
  */
 export type Channel = 'datagram' | 'stream' | 'connection'
 
@@ -35,7 +35,10 @@ export type Channel = 'datagram' | 'stream' | 'connection'
 export interface Env<M extends Message = Message, E extends LayerEvent = LayerEvent> {
   /** This node's own peer id. */
   readonly self: PeerId
-  /** The bytes available for messages in one datagram, after encryption and label overhead. */
+  /**
+   * The number of bytes available for messages in one datagram. The overhead of encryption and the label is already
+   * subtracted.
+   */
   readonly packetBudget: number
   /**
    * True while the node is overloaded with traffic. Layers should then reduce their optional traffic. Failure detectors
@@ -60,8 +63,8 @@ export interface Env<M extends Message = Message, E extends LayerEvent = LayerEv
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
   /**
-   * Emits an event. The layers that listen to this layer receive the event first. Then the plugin that mounted this
-   * layer receives it.
+   * Emits an event. The event goes first to the layers that listen to this layer, and then to the plugin that mounted
+   * this layer.
    */
   emit(event: E): void
 }

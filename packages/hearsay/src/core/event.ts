@@ -2,7 +2,7 @@ import type { Message } from './message.ts'
 import type { PeerId } from './peer-id.ts'
 
 /**
- * A notification that a layer emits, such as a member joining or a message being delivered. For frequent communication,
+ * A notification from a layer, for example that a member joined or a message was delivered. For frequent communication,
  * layers use messages and direct calls instead of events.
  */
 export interface LayerEvent {
@@ -16,7 +16,7 @@ export interface LagEvent extends LayerEvent {
   readonly ms: number
 }
 
-/** Emitted by the runtime when a message could not be delivered over a stream or connection, or got no response. */
+/** Emitted by the runtime when a message on a stream or connection was not delivered or got no response. */
 export interface UndeliverableEvent<M extends Message = Message> extends LayerEvent {
   readonly type: 'undeliverable'
   readonly to: PeerId
@@ -24,7 +24,7 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
   readonly reason: string
   /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
   readonly refused: boolean
-  /** Whether the peer is reachable but does not support persistent connections, so another channel must be used. */
+  /** True if the peer is reachable but does not support persistent connections. Use another channel for that peer. */
   readonly connectionsUnsupported?: boolean
   /**
    * Whether the message was rejected locally, before it reached the network. This happens if the queue is full, the
@@ -34,8 +34,8 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
 }
 
 /**
- * Emitted by the runtime when a peer opens or closes a connection to this node. While the connection is open, this node
- * should use it for packets to that peer, until UDP is known to work.
+ * Emitted by the runtime when a peer opens or closes a connection to this node. Until UDP is known to work, this node
+ * should send its packets to that peer over the open connection.
  */
 export interface ConnectionEvent extends LayerEvent {
   readonly type: 'connection'
@@ -50,7 +50,7 @@ export interface ConnectionLostEvent extends LayerEvent {
 }
 
 /**
- * Tells a layer that a peer seems unreachable. Emitted when another protocol has failed to deliver a message to that
+ * Tells a layer that a peer seems unreachable. Emitted when a different protocol fails to deliver a message to the
  * peer.
  */
 export interface UnreachableEvent extends LayerEvent {

@@ -70,7 +70,7 @@ export const PEER: Field<PeerId> = {
 /** A length-prefixed byte string. Reading returns a view, which is safe because packet buffers are never reused. */
 export const BYTES: Field<Uint8Array> = { write: writeBytes, read: readBytes }
 
-/** A 32-byte hash without a length prefix. Reading returns a view. */
+/** A 32-byte hash without a length prefix. The decoded hash is a view of the input, not a copy. */
 export const HASH: Field<Uint8Array> = {
   write(sink, hash) {
     if (hash.length !== HASH_BYTES) throw new RangeError(`a hash must be ${HASH_BYTES} bytes long, got ${hash.length}`)
@@ -148,8 +148,8 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
 }
 
 /**
- * A record, encoded as its fields in order without names. Fields that decode as `undefined` are omitted from the
- * result.
+ * A record. Its fields are encoded in order, without their names. Fields that decode as `undefined` are omitted from
+ * the result.
  *
  * @example
  * const vote = record<{ term: number; isGranted: boolean }>({ term: UINT, isGranted: FLAG })

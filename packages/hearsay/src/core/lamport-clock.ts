@@ -1,6 +1,6 @@
 /** The highest time that a Lamport clock accepts from a peer: 2^52, half of the safe integer range. */
 export const MAX_WITNESSED_TIME = 0x10000000000000
-/** How far a Lamport clock may jump because of a message that this node did not request: 2^20. */
+/** The largest jump that an unsolicited message may cause in a Lamport clock: 2^20. */
 export const MAX_TIME_STEP = 0x100000
 
 /**

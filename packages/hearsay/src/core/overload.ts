@@ -2,14 +2,14 @@
 import type { Env } from './env.ts'
 
 /**
- * Returns the number of gossip targets. It is halved while the node is overloaded, but not below two, so that gossip
- * still spreads.
+ * Returns the number of gossip targets. While the node is overloaded, the number is halved. It is never reduced below
+ * two, so that gossip still spreads.
  */
 export function reducedFanout({ isOverloaded }: Pick<Env, 'isOverloaded'>, fanout: number): number {
   return isOverloaded === true && fanout > 2 ? Math.ceil(fanout / 2) : fanout
 }
 
-/** Returns the delay until the next round of periodic repair. It is doubled while the node is overloaded. */
+/** Returns the delay until the next round of periodic repair. The delay is doubled while the node is overloaded. */
 export function backedOff({ isOverloaded }: Pick<Env, 'isOverloaded'>, delayMs: number): number {
   return isOverloaded === true ? 2 * delayMs : delayMs
 }

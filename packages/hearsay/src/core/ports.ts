@@ -20,7 +20,7 @@ export interface MemberView {
   readonly state: 'alive' | 'suspect' | 'dead' | 'left'
 }
 
-/** The member list, and a way to piggyback other messages on membership gossip. */
+/** Provides the member list, and lets other messages piggyback on membership gossip. */
 export interface Membership {
   /** This node's name. */
   readonly node: string
@@ -39,11 +39,11 @@ export interface Membership {
    * merge their tables.
    */
   pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void
-  /** Sends one ping to whichever node is at an address. `onAck` is called if that node answers. */
+  /** Sends one ping to an address, whichever node is there. Calls `onAck` if the ping is answered. */
   ping(peer: PeerId, onAck: () => void): void
   /**
-   * Reports that a member is responding. If this node considers the member suspect or dead, the member is notified so
-   * that it can refute.
+   * Reports that a member is responding. If this node considers the member suspect or dead, it notifies the member,
+   * which can then refute that status.
    */
   reportActive(peer: PeerId): void
   /** Sets a listener for probes from unknown nodes, meaning nodes that are not in the local member list. */
@@ -65,14 +65,14 @@ export interface Membership {
   /** The Lifeguard local health score. 0 is healthy; at higher scores the node trusts its own probe results less. */
   readonly health: number
   /**
-   * Piggybacks a message on membership gossip, repeating the message up to the retransmit limit. A message larger than
-   * a packet is not sent.
+   * Piggybacks a message on membership gossip until the retransmit limit is reached. A message larger than a packet is
+   * not sent.
    * @param onSent - Called once, after the last transmission.
    */
   broadcast(message: Message, lane: Lane, onSent?: () => void): void
   /**
    * Sends a message to every other live member, immediately and only once. If there are more than `maxPeers` members,
-   * it picks `maxPeers` of them at random.
+   * only `maxPeers` random members get the message.
    */
   sendToAll(message: Message, maxPeers: number): void
   /** Immediately sends a message once to one peer, over whichever transport currently works. */
@@ -85,11 +85,11 @@ export interface Membership {
 
 /** Accepts evidence from other failure detectors. */
 export interface SuspicionSink {
-  /** Suspects a live member as if a probe had failed. This does not declare it dead, and the member may refute it. */
+  /** Suspects a live member as if a probe had failed. The member is not declared dead, and may refute the suspicion. */
   suspect(peer: PeerId): void
   /**
-   * Reports that a member is responding again. If this node considers the member suspect or dead, the member is
-   * notified so that it can refute.
+   * Reports that a member is responding again. If this node has marked the member as suspect or dead, it tells the
+   * member, so that the member can refute that status.
    */
   reportActive(peer: PeerId): void
 }
@@ -109,7 +109,7 @@ export interface PeerSampler {
   readonly neighbors: readonly PeerId[]
   /** Returns up to `count` distinct random peers from the view. */
   sample(count: number): PeerId[]
-  /** Returns whether `sample` may return this peer. A sampler that cannot tell omits this method. */
+  /** Returns whether `sample` may return this peer. Omit this method if the sampler cannot determine that. */
   includes?(peer: PeerId): boolean
   /**
    * Reports that a peer treats this node as a neighbor. If the peer is not in `neighbors`, the sampler tells the peer
@@ -123,11 +123,14 @@ export interface Peers extends PeerSampler {
   /** The number of live members that support the protocol, including this node. */
   readonly liveCount: number
   includes(peer: PeerId): boolean
-  /** Returns a uniformly random live member that supports the protocol, never this node. */
+  /** Returns a live member that supports the protocol, chosen uniformly at random. Never returns this node. */
   randomLive(): PeerId | undefined
-  /** Returns the name of another live member that supports the protocol. Returns `undefined` for any other peer. */
+  /** Returns a peer's name. Returns `undefined` unless the peer is another live member and supports the protocol. */
   nameOf(peer: PeerId): string | undefined
-  /** Returns the peer id of another live member that supports the protocol. Returns `undefined` for any other name. */
+  /**
+   * Returns the peer id of the named member. Returns `undefined` if the member is this node, is not live, or does not
+   * support the protocol.
+   */
   peerOf(name: string): PeerId | undefined
 }
 
@@ -140,11 +143,11 @@ export interface QuorumLease {
    * The lease's term number. It is 0 while this node has no lease, and changes each time the node regains the lease.
    */
   readonly term: number
-  /** Whether this node has a lease, and all other nodes that might have one are live in its member list. */
+  /** Whether this node has a lease and knows every other possible lease holder as a live member. */
   readonly knowsAllHolders: boolean
 }
 
-/** Where a member runs, from its `region` and `zone` options. A field that is not set is the empty string. */
+/** A member's location, as set by its `region` and `zone` options. An unset field is the empty string. */
 export interface MemberLocation {
   readonly region: string
   readonly zone: string
@@ -163,7 +166,10 @@ export interface PeerDiscovery {
   register(interest: Uint8Array, hasState?: () => boolean): void
   /** Unregisters an interest. */
   leave(interest: Uint8Array): void
-  /** Looks up the members with an interest, without registering it. Results arrive as {@link PeersFoundEvent}s. */
+  /**
+   * Finds the members that have registered an interest. This node does not register the interest itself. Results arrive
+   * as {@link PeersFoundEvent}s.
+   */
   lookup(interest: Uint8Array): void
   /**
    * Starts a search for the members that share a registered interest. Progress and results are reported as {@link
@@ -178,16 +184,16 @@ export interface PeerDiscovery {
 export interface PeerSearch {
   /** Whether every live member has answered. */
   readonly isOver: boolean
-  /** The members that have reported holding state for the interest. */
+  /** The members that have reported that they hold state for this interest. */
   readonly holders: readonly PeerId[]
   /**
-   * The names of the unreachable members that may hold state for the interest. Members known to be gone are not
-   * included.
+   * The names of the unreachable members that may hold state for the interest being searched. The list omits members
+   * that are known to be gone.
    */
   readonly missing: readonly string[]
   /**
-   * Sends the search's next queries. While you need more peers, call it a few times a second, and also after each
-   * {@link PeersFoundEvent}.
+   * Sends the search's next queries. As long as you need more peers, call this method a few times a second and after
+   * each {@link PeersFoundEvent}.
    */
   poll(): void
 }
@@ -246,9 +252,12 @@ export interface PubSub {
 
 /** The immediate result of publishing a message. */
 export interface PublishReceipt {
-  /** The message id, as in the subscribers' {@link TopicMessageEvent}s: a binary string with one character per byte. */
+  /**
+   * The message id, a binary string with one character per byte. Subscribers see the same id in their {@link
+   * TopicMessageEvent}.
+   */
   readonly id: string
-  /** The number of peers the message was sent to immediately. */
+  /** The number of peers to which the message was sent immediately. */
   readonly sentTo: number
   /** Whether the message is queued until a subscriber is known. */
   readonly isQueued: boolean
@@ -261,7 +270,7 @@ export interface TopicMessageEvent extends LayerEvent {
   /** The message id: a binary string with one character per byte. */
   readonly id: string
   readonly data: Uint8Array
-  /** The peer that forwarded the message, or this node for its own messages. */
+  /** The peer that forwarded the message. If this node published the message, its own peer id. */
   readonly via: PeerId
   /** The publisher's identity, if the message includes it. */
   readonly publisher?: Uint8Array
@@ -271,7 +280,7 @@ export interface TopicMessageEvent extends LayerEvent {
   readonly hops?: number
 }
 
-/** A member that was unknown or gone is now alive. */
+/** Emitted when a new member joins, or a member that was gone returns. */
 export interface MemberJoinedEvent extends LayerEvent {
   readonly type: 'member-joined'
   readonly member: MemberView
@@ -340,7 +349,7 @@ export interface HealthEvent extends LayerEvent {
   readonly score: number
 }
 
-/** A requested push/pull succeeded and merged the two member tables. */
+/** Emitted when a requested push/pull has succeeded and the two member tables are merged. */
 export interface JoinedEvent extends LayerEvent {
   readonly type: 'joined'
   readonly peer: PeerId
@@ -362,12 +371,12 @@ export interface IncompatibleEvent extends LayerEvent {
   readonly reason: string
 }
 
-/** This node finished announcing that it is leaving, or timed out doing so. */
+/** This node's leave announcement has completed or timed out. */
 export interface LeftEvent extends LayerEvent {
   readonly type: 'left'
 }
 
-/** The peer in a push/pull sent application state. */
+/** Emitted when a peer sends application state in a push/pull. */
 export interface StateEvent extends LayerEvent {
   readonly type: 'state'
   readonly from: PeerId
@@ -375,8 +384,8 @@ export interface StateEvent extends LayerEvent {
   /** Whether this node, rather than the peer, started the state exchange. */
   readonly isSolicited: boolean
   /**
-   * Whether an attacker may have replayed the message. True if the peer started the exchange and the message lacks this
-   * node's current instance id.
+   * Whether an attacker may have replayed the message. It is true when the peer started the exchange, and the message
+   * does not contain this node's current instance id.
    */
   readonly mayBeReplay?: boolean
   readonly state: Message
@@ -412,21 +421,21 @@ export interface InputRejectedEvent extends LayerEvent {
 }
 
 /**
- * Emitted when many members have never answered this node, which suggests that they are fake. From then on, this node
- * counts a member only after that member has answered.
+ * Emitted when many members have never answered this node, which suggests that they are fake. From then on, a member
+ * must answer before this node counts it.
  */
 export interface AdmissionRestrictedEvent extends LayerEvent {
   readonly type: 'admission-restricted'
 }
 
-/** A user message arrived that no layer handles. */
+/** Emitted when no layer handles an incoming user message. */
 export interface UserDataEvent extends LayerEvent {
   readonly type: 'user-data'
   readonly from: PeerId
   readonly payload: Uint8Array
 }
 
-/** Application state from a member was rejected in whole or in part. */
+/** Some or all of a member's application state was rejected. */
 export interface StateRejectedEvent extends LayerEvent {
   readonly type: 'state-refused'
   readonly from: PeerId
@@ -442,8 +451,8 @@ export interface ProbedEvent extends LayerEvent {
 }
 
 /**
- * Emitted when the membership layer starts or stops holding the peer id of a non-member. The runtime must not reassign
- * the id while it is held.
+ * Emitted when the membership layer retains or releases the peer id of a non-member. The runtime must not reassign a
+ * retained id.
  */
 export interface AddressEvent extends LayerEvent {
   readonly type: 'address-retained' | 'address-released'

@@ -22,17 +22,18 @@ export type Codecs<M extends Message> = { readonly [T in M['tag']]: Field<Omit<T
 type Tagged<M extends Message, T> = M extends unknown ? (T extends M['tag'] ? M : never) : never
 
 /**
- * A wire protocol: its identity, its messages `M` and the events `E` that its layer emits. Two members exchange its
- * messages only if both have mounted it and their version ranges overlap. Create one with {@link defineProtocol}.
+ * Describes a wire protocol. `M` is the type of its messages, and `E` is the type of the events that its layer emits.
+ * Two members use a protocol only if both have mounted it and their version ranges overlap. Create one with {@link
+ * defineProtocol}.
  */
 export interface Protocol<M extends Message = Message, E extends LayerEvent = LayerEvent> {
   /** The name in statistics and warnings, such as `'plumtree'`. */
   readonly name: string
   /** The number that identifies the protocol on the wire. Applications use 1000 to 65535. */
   readonly id: number
-  /** The version that this code speaks, from 1 to 255. Increase it when a message changes or is added. */
+  /** The protocol version that this code implements, from 1 to 255. Increase it when you add or change a message. */
   readonly version: number
-  /** The oldest version that this code can still talk to. Default: `version`. */
+  /** The oldest protocol version that this implementation still supports. Default: `version`. */
   readonly minVersion?: number
   /** The message tags (0 to 255) by name. They only have to be unique within this protocol. */
   readonly tags: Readonly<Record<string, M['tag']>>
@@ -40,8 +41,8 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
   /** The largest encoded message that is sent or accepted, in bytes. Default: 131072. */
   readonly maxMessageBytes?: number
   /**
-   * Returns the priority of a message on a connection. If the result is not a {@link TrafficClass}, `send` throws a
-   * `RangeError`. Default: `'messages'`.
+   * Returns the priority that a message has when it is sent over a connection. If the result is not a {@link
+   * TrafficClass}, `send` throws a `RangeError`. Default: `'messages'`.
    */
   trafficClass?(message: M): TrafficClass
   /**
@@ -65,9 +66,9 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   readonly bypassesQuarantine?: boolean
   /**
-   * Checks that a message makes claims only on behalf of its sender. Implement this method if a message contains its
-   * sender's name. In strict mode, a message that fails the check is dropped before it reaches the layer, and counted
-   * as `ERR_WRONG_SENDER`. Default: every message passes.
+   * Checks that a message does not claim to come from anyone but its sender. Implement this method if a message
+   * contains its sender's name. In strict mode, a message that fails the check never reaches the layer. It is dropped
+   * and counted as `ERR_WRONG_SENDER`. Default: every message passes.
    */
   isFirstHand?(message: M, sender: Pick<Signer, 'name' | 'instance'>): boolean
   /** A placeholder that lets TypeScript infer the event type `E`. It is never set. */
@@ -151,7 +152,7 @@ export function writeMessage<M extends Message>(
 }
 
 /**
- * Reads a message's tag and fields, which must fill the rest of the reader.
+ * Reads a message's tag and fields. No bytes may be left in the reader afterwards.
  * @throws WireError
  */
 export function readMessage<M extends Message>(reader: VarintReader, protocol: Protocol<M>, addresses: Addresses): M {

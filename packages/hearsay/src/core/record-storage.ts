@@ -8,11 +8,11 @@ export type StorageWrite = readonly [key: string, record: Uint8Array | undefined
  * - Keys are well-formed strings of up to 520 UTF-8 bytes, and may contain U+0000.
  * - `get` and `entries` reflect a write immediately, even before it is durable.
  * - Each write is atomic. If a write survives a crash, all earlier writes survive too.
- * - `onDurable` is called once the write would survive a crash. The calls happen in write order, either during `write`
- *   or later, between two of the node's handlers.
+ * - `onDurable` is called once the write would survive a crash. The calls happen in write order. Each call happens
+ *   either during `write` or later. If it happens later, it must not interrupt any of the node's handlers.
  * - If a write fails, no `onDurable` is called until a retry of that write succeeds. Meanwhile, no further write is
  *   acknowledged or pushed to peers.
- * - `write` copies the bytes that it retains. Bytes returned by `get` and `entries` never change afterward, and the
+ * - `write` must copy any bytes that it keeps. Bytes returned by `get` and `entries` never change afterward, and the
  *   caller does not modify them.
  */
 export interface RecordStorage {
@@ -20,10 +20,11 @@ export interface RecordStorage {
   get(key: string): Uint8Array | undefined
   /**
    * Returns the entries whose key is not less than `from`, ordered by the `<` operator (UTF-16 code units). `from` may
-   * be any string. Read lazily, because the caller often stops early. No write occurs during iteration.
+   * be any string. Implementations should read lazily, because the caller often stops early. No write occurs during
+   * iteration.
    * @param to - A hint: the caller ignores keys at or above `to`, so you may omit those entries.
    */
   entries(from: string, to?: string): Iterable<readonly [key: string, record: Uint8Array]>
-  /** Applies the batch atomically and in order, and calls `onDurable` once it would survive a crash. */
+  /** Applies the batch atomically and in order. Calls `onDurable` once the batch would survive a crash. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }

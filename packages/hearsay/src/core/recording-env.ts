@@ -18,7 +18,7 @@ export interface RecordingOptions {
   readonly self?: number
   /** The seed of the random number generator. Default: 1. */
   readonly seed?: number
-  /** The packet size in bytes. Default 1398: memberlist's 1400 minus the compound header. */
+  /** The packet size in bytes. Default: 1398, which is memberlist's 1400 minus the compound header. */
   readonly packetBudget?: number
   /** Returns a message's size in bytes. Default: 50 for every message. */
   readonly sizeOf?: (message: Message) => number

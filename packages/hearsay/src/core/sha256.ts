@@ -6,8 +6,8 @@ export type Sha256 = (bytes: Uint8Array) => Uint8Array
 let implementation: Sha256 = nobleSha256
 
 /**
- * Returns the SHA-256 digest of `bytes`. Uses `@noble/hashes`, which also runs in browsers, unless the runtime has
- * installed a native implementation with {@link setSha256}.
+ * Returns the SHA-256 digest of `bytes`. By default it uses `@noble/hashes`, which also runs in browsers. A runtime can
+ * install a native implementation with {@link setSha256}.
  * @example
  * sha256(new Uint8Array([1])).length // 32
  */

@@ -1,10 +1,7 @@
 /** The member that made a valid signature. */
 export interface Signer {
   readonly name: string
-  /**
-   * The instance id of the member that signed. A malicious member can claim another's instance id, so compare the name
-   * too.
-   */
+  /** The signer's instance id. A malicious member can claim another member's id, so compare the name too. */
   readonly instance: number
   /** The member's public key, in its text form. */
   readonly publicKey: string
@@ -17,15 +14,15 @@ export interface Signer {
 /**
  * The result of checking a signature.
  *
- * - `invalid`: the signature is missing, malformed or wrong. No honest member passes it on.
+ * - `invalid`: the signature is missing, malformed or wrong. An honest member never forwards such a message.
  * - `untrusted`: the signature is correct, but no certificate or allow-list entry binds the signer's key to the
- *   signer's name. An honest member with a different configuration may pass it on.
+ *   signer's name. An honest member may forward such a message if its configuration differs.
  */
 export type Verification = Signer | 'invalid' | 'untrusted'
 
 /**
- * A member's claim about what it wrote to a stream, such as a topic, at positions `first` to `last`. A member
- * equivocates if it signs conflicting statements for one position under the same instance id.
+ * A member's claim about what it wrote at positions `first` to `last` of a stream, such as a topic. A member
+ * equivocates if it signs two conflicting statements for the same position and instance id.
  */
 export interface Statement {
   /** A name that is unique among all protocols, such as `topic:orders`. */
@@ -36,7 +33,7 @@ export interface Statement {
   readonly digest: Uint8Array
 }
 
-/** A {@link Statement} and its signature from {@link Signatures.signStatement}. */
+/** A {@link Statement} together with the signature that {@link Signatures.signStatement} produced for it. */
 export interface SignedStatement extends Statement {
   readonly signature: Uint8Array
 }
@@ -49,18 +46,19 @@ export interface Signatures {
   /** Returns a collision-resistant hash of 32 bytes. */
   hash(content: Uint8Array): Uint8Array
   /**
-   * Returns a signature of about 170 bytes plus the length of this node's name.
+   * Signs `content`. The signature takes about 170 bytes, plus the length of this node's name.
    * @param purpose - Says what the content is, so that a signature cannot be reused for another kind of message.
    */
   sign(purpose: string, content: Uint8Array): Uint8Array
   /**
-   * Returns a signature for each item in `contents`, at the CPU cost of signing once. Each signature can be verified on
-   * its own. Doubling the batch size adds 32 bytes to each signature.
+   * Signs every item in `contents`, and returns one signature per item. The whole batch costs as much CPU time as a
+   * single signature. Each signature can be verified on its own. Doubling the batch size adds 32 bytes to each
+   * signature.
    */
   signBatch(purpose: string, contents: readonly Uint8Array[]): Uint8Array[]
   /**
-   * Checks a signature. Recent results are cached, so checking the same signature again is cheap. So is checking
-   * further signatures from the same {@link signBatch} call.
+   * Checks a signature. Recent results are cached, so checking the same signature again is cheap. Other signatures from
+   * the same {@link signBatch} call are then cheap to check too.
    */
   verify(purpose: string, content: Uint8Array, signature: Uint8Array | undefined): Verification
   signStatement(statement: Statement): Uint8Array
@@ -70,8 +68,8 @@ export interface Signatures {
    */
   verifyStatement(statement: SignedStatement): Verification
   /**
-   * Counts a message that was dropped as a forgery, and penalizes the sender. A forgery has an invalid signature, or
-   * was not signed by the message's origin. Never call this method for an `untrusted` or revoked signer.
+   * Counts a message that was dropped as a forgery, and penalizes the sender. A message is a forgery if its signature
+   * is invalid, or if its signer is not its origin. Never call this method for an `untrusted` or revoked signer.
    * @param sender - The name of the member that this node received the message from.
    * @param what - The kind of message, such as `'topic message'`.
    */

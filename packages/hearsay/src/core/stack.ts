@@ -6,7 +6,7 @@ import { type Message, PACKET, type Packet } from './message.ts'
 import { type Envelope, envelope, isEnvelope, type Protocol } from './protocol.ts'
 import { WrappedEnv } from './wrapped-env.ts'
 
-/** A callback that receives a layer's events. The layers above then do not receive them. */
+/** A callback that receives a layer's events in place of the layers above. */
 type EventSink = (event: LayerEvent) => void
 
 /**
@@ -162,7 +162,7 @@ class LayerEnv extends WrappedEnv {
   }
 }
 
-/** The environment of a protocol's layer, which puts its messages in envelopes. */
+/** The environment of one protocol's layer. It wraps the layer's messages in envelopes. */
 class ProtocolEnv extends LayerEnv {
   readonly #protocol: Protocol
   /**

@@ -5,13 +5,15 @@ import type { Network } from './network.ts'
 import type { SeedSource } from './seed-source.ts'
 
 /**
- * The machine that a node runs on, as plugins see it. A plugin that gets its time, randomness and files only from the
- * host runs unchanged on Node.js, in the virtual cluster and in a browser.
+ * The machine that a node runs on, as plugins see it. If a plugin uses only the host for time, randomness and files,
+ * the plugin runs unchanged on Node.js, in the virtual cluster and in a browser.
  */
 export interface Host {
   /** Returns the wall-clock time in milliseconds since the Unix epoch. It can jump, and differs between nodes. */
   wallClock(): number
-  /** Returns a monotonic time in fractional milliseconds. It excludes time during which the node could not run. */
+  /**
+   * Returns a monotonic time in fractional milliseconds. The clock does not advance while the node is unable to run.
+   */
   now(): number
   /**
    * Returns a monotonic time in milliseconds, for measuring how long work takes. Unlike `now()`, it advances while a
@@ -19,9 +21,8 @@ export interface Host {
    */
   elapsed(): number
   /**
-   * Checks whether the process has just resumed from a pause, and if so, sends the layers a `lag` event at once.
-   * Normally that event waits for the next input or timer. Call this method before a decision that a pause could
-   * affect.
+   * Sends the layers a `lag` event at once if the process has just resumed from a pause. Normally, that event waits for
+   * the next input or timer. Call this method before any decision that a pause could affect.
    */
   reportLag(): void
   /** Returns a random uint32. Not for secrets: use `crypto.randomBytes`. */
@@ -43,7 +44,7 @@ export interface Host {
   readonly crypto: HostCrypto
   readonly files: FileSystem
   /**
-   * Opens the durable key-value storage in a folder, creating it if necessary.
+   * Opens the durable key-value storage in a folder. Creates the storage if necessary.
    * @param onFailure - Called if the storage fails later. The storage then acknowledges no writes until `retry()`.
    * @throws {HearsayError} `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_MISSING_DEPENDENCY`.
    */
@@ -55,8 +56,8 @@ export interface ClosableStorage extends RecordStorage {
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
   /**
-   * Retries the writes that a storage failure left uncommitted, and acknowledges them. Rejects if the storage still
-   * fails. Resolves if the storage works again or is closed. Folder-backed storage implements this method.
+   * Retries and acknowledges the writes that were left uncommitted by a storage failure. Rejects if the storage still
+   * fails. Resolves if the storage works again or has been closed. Folder-backed storage implements this method.
    */
   retry?(): Promise<void>
 }
@@ -66,7 +67,9 @@ export interface NodeHost extends Host {
   readonly network: Network
   /** Starts delivering protocol timers. */
   start(target: TimerTarget): void
-  /** Sets a protocol timer, which follows the clock of `now()`. Unlike `schedule()`, it allocates no memory. */
+  /**
+   * Sets a protocol timer, which follows the clock of `now()`. Unlike `schedule()`, this method allocates no memory.
+   */
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
   /** The recent event loop lag in milliseconds. */
@@ -82,12 +85,12 @@ export interface NodeHost extends Host {
   close(): void
 }
 
-/** The receiver of a host's protocol timers, and of exceptions thrown by the host's callbacks. */
+/** Receives a host's protocol timer expirations, and any exceptions thrown by the host's callbacks. */
 export interface TimerTarget {
   onTimer(kind: number, key: number): void
   /** The process was unable to run for `ms` milliseconds. */
   onLag(ms: number): void
-  /** A timer, a deferred action or a network listener has thrown an exception. The host keeps running. */
+  /** Called when a timer, a deferred action or a network listener throws. The host keeps running. */
   onError(error: unknown): void
 }
 
@@ -127,7 +130,7 @@ export interface SigningKey {
   sign(message: Uint8Array): Uint8Array
 }
 
-/** Returns whether `signature` (64 bytes) is a valid signature of `message` for one public key. */
+/** Verifies signatures for one public key. Returns whether `signature` (64 bytes) is valid for `message`. */
 export type Verifier = (message: Uint8Array, signature: Uint8Array) => boolean
 
 /** The size of each of the two handshake messages: an ephemeral public key and an authentication tag. */
@@ -136,8 +139,8 @@ export const HANDSHAKE_MESSAGE_BYTES = 48
 /**
  * One side of a Noise handshake. The initiator writes and then reads; the responder reads and then writes.
  *
- * The initiator's message can be replayed. The responder must therefore decrypt a record before it can be sure that the
- * initiator has the key.
+ * The initiator's message can be replayed. The responder therefore cannot be sure that the initiator has the key until
+ * it has decrypted a record.
  */
 export interface Handshake {
   write(): Uint8Array
@@ -157,8 +160,8 @@ export interface RecordCipher {
   /** Encrypts a record. Returns the ciphertext in several parts, to avoid a costly copy. */
   encrypt(plain: Uint8Array): readonly Uint8Array[]
   /**
-   * Decrypts into new bytes, so `record` may be reused. Returns `undefined` if the record is forged, replayed or out of
-   * order.
+   * Decrypts `record` into a new buffer, so the caller may reuse `record`. Returns `undefined` if the record is forged,
+   * replayed or out of order.
    */
   decrypt(record: Uint8Array): Uint8Array | undefined
 }

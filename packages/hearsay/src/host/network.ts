@@ -10,7 +10,7 @@ import type { PeerId } from '../core/env.ts'
  */
 export interface Network {
   readonly book: AddressBook
-  /** The address that this node advertises. Its packets may leave from a different address. */
+  /** The address that this node advertises. Outgoing packets may have a different source address. */
   readonly self: PeerId
   /** The port that this node listens on. */
   readonly port: number
@@ -18,11 +18,11 @@ export interface Network {
   readonly hasDatagrams: boolean
   /** When the TLS certificate expires, in milliseconds since the Unix epoch. */
   readonly certificateExpiresAt: number | undefined
-  /** Problems with the TLS files that have not been fixed yet. */
+  /** Unresolved problems with the TLS files. */
   readonly findings?: readonly (NodeWarning & { readonly advice: string })[] | undefined
   /**
-   * The maximum number of inbound sockets in each category. Unauthenticated connections are one such category. Set only
-   * if the host limits open files.
+   * The maximum number of inbound sockets per category, such as unauthenticated connections. Defined only if the host
+   * has a limit on open files.
    */
   readonly maxSocketsPerGroup?: number
   /** Starts delivering input. */
@@ -42,12 +42,12 @@ export interface Network {
 export interface NetworkListener {
   /**
    * Called for each received datagram.
-   * @param source - The source address of the datagram, which need not be one that a member advertises.
+   * @param source - The datagram's source address. It may differ from the sender's advertised address.
    */
   onDatagram(bytes: Uint8Array, source: PeerId): void
   /** Accepts an inbound connection by returning its listener, or rejects it by returning `undefined`. */
   onSocket(socket: Socket, ip: Uint8Array, port: number): SocketListener | undefined
-  /** The network discarded input, such as a TLS connection without a valid certificate. */
+  /** Called when the network discards input, such as a TLS connection without a valid certificate. */
   onDrop(warning: NodeWarning): void
   onWarning(warning: NodeWarning): void
 }
@@ -55,11 +55,11 @@ export interface NetworkListener {
 /** A TCP connection. Each direction closes separately. */
 export interface Socket {
   /**
-   * Queues bytes. Returns false if the send buffer is now full; `onDrain` follows once it has emptied.
+   * Queues bytes. Returns false if the send buffer is now full; `onDrain` is then called when the buffer is empty.
    * @param hasMore - Whether another write follows at once, so that both writes can share a system call.
    */
   write(bytes: Uint8Array, hasMore?: boolean): boolean
-  /** Closes the sending direction after the queued bytes. Data is still received. */
+  /** Sends the queued bytes, and then closes the sending side. The socket can still receive data. */
   end(): void
   /** Closes both directions at once and discards the queued bytes. `onClose` follows. */
   destroy(): void
@@ -76,7 +76,10 @@ export interface SocketListener {
   onDrain(): void
   /** The peer has closed its sending direction. */
   onEnd(): void
-  /** Called last, when both directions have ended, the socket was destroyed, or the socket failed with `error`. */
+  /**
+   * The final callback. It runs when both directions have ended, when the socket is destroyed, or when the socket
+   * fails. `error` is set if the socket failed.
+   */
   onClose(error?: SocketError): void
 }
 

@@ -2,7 +2,7 @@ import { type HostPort, parseAddress } from 'hearsay-common'
 
 /** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
 export interface SeedSource {
-  /** The source as written in the `join` option. */
+  /** The seed source, as it is written in the `join` option. */
   readonly text: string
   /**
    * Loads the optional package that the source needs, so that `createNode` can fail early.
@@ -11,7 +11,7 @@ export interface SeedSource {
   load?(): Promise<unknown>
   /** @throws {HearsayError} `ERR_DISCOVERY` with the cause and a remedy. */
   find(): Promise<readonly HostPort[]>
-  /** Advertises this node through the source until the source is closed. */
+  /** Advertises this node, so that other nodes can discover it. Advertising stops when the source is closed. */
   announce?(self: HostPort): void
   close?(): void
 }

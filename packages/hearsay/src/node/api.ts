@@ -7,7 +7,7 @@ import type { TransportStats } from '../transport/transport.ts'
 import type { StrictOptions } from './identity.ts'
 
 /**
- * A member's status. A `suspect` member has failed a probe but counts as alive until its suspicion times out. A
+ * A member's status. A `suspect` member has failed a probe. It counts as alive until the suspicion times out. A
  * `leaving` member has announced a graceful leave and is still running.
  */
 export type MemberStatus = 'alive' | 'suspect' | 'leaving' | 'left' | 'failed'
@@ -34,7 +34,7 @@ export interface Member {
    * for Serf.
    */
   readonly versions: readonly number[]
-  /** The Lamport time of the member's last announcement that it is joining or leaving (a Serf intent). */
+  /** The Lamport time of the member's latest join or leave announcement (a Serf intent). */
   readonly statusLtime: number
   /**
    * Whether datagrams (UDP) and streams (TCP) from this node reach the member. A transport that has not been tried is
@@ -71,28 +71,31 @@ export interface BaseNodeEvents {
   /** A node at the address `claimant` uses the same name as `member`. */
   conflict: [member: Member, claimant: string]
   /**
-   * Either datagrams or streams to a member have stopped working, while the other transport still works. Also emitted
-   * when the failed transport recovers.
+   * One transport to a member (datagrams or streams) has stopped working, but the other still works. Also emitted when
+   * the failed transport recovers.
    */
   transport: [member: Member, transport: TransportKind, isUp: boolean]
   /** This node's health score changed. 0 is healthy. */
   health: [score: number]
   /** This node refuted a suspicion or failure report about itself by incrementing its incarnation number. */
   selfRefute: [incarnation: number]
-  /** This node has become overloaded by received messages (`storm.isActive`), or has recovered. */
+  /**
+   * Incoming messages have overloaded this node, or the node has recovered. `storm.isActive` is true during the
+   * overload.
+   */
   storm: [storm: Storm]
   /** A problem that needs an operator's attention. Emitted at most once a minute per peer and code. */
   warning: [warning: NodeWarning]
   /**
-   * The node has closed, for whatever reason. Emitted once. An iterator from `node.events()` ends instead of yielding
-   * this event.
+   * The node has closed, for whatever reason. Emitted once. Iterators from `node.events()` do not yield this event;
+   * they just end.
    */
   close: []
 }
 
 /**
- * An item of `node.events()`. The types are those of {@link BaseNodeEvents}, plus `gap`, which reports how many events were
- * dropped because the consumer was too slow. `at` is in milliseconds since the Unix epoch.
+ * An event yielded by `node.events()`. Its type is `gap` or one of the types in {@link BaseNodeEvents}. A `gap` event
+ * reports how many events were dropped because the consumer was too slow. `at` is in milliseconds since the Unix epoch.
  */
 export type BaseNodeEvent =
   | {
@@ -124,31 +127,33 @@ export interface Logger {
   error(fields: object, message: string): void
 }
 
-/** The protocol that a node runs on top of memberlist: Serf's, none, or Alertmanager's. */
+/** The protocol that a node runs on top of memberlist. `'memberlist'` means plain memberlist, with nothing on top. */
 export type Dialect = 'serf' | 'memberlist' | 'alertmanager'
 
 /** The options of `createNode()` that concern membership. */
 export interface BaseNodeOptions {
   /**
    * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name and the advertised port, as in
-   * `web-1-7947`. The default port, 7946, is omitted.
+   * `web-1-7947`, or only the host name if the port is the default (7946).
    */
   readonly name?: string | undefined
   /**
-   * The seeds to join in the background, retried until one responds.
+   * The seeds to join in the background. The node retries until one seed responds.
    *
-   * A seed is `host:port` or `name/host:port` (a DNS name expands to all its addresses), or a discovery source:
-   * `srv:_gossip._tcp.example.com`, `mdns:name`, `file:/path` or `exec:command`.
+   * A seed is an address or a discovery source. An address is `host:port` or `name/host:port`. If the host is a DNS
+   * name, all of its addresses are used. A discovery source is `srv:_gossip._tcp.example.com`, `mdns:name`,
+   * `file:/path` or `exec:command`.
    */
   readonly join?: string | readonly string[] | undefined
   /**
-   * The region or data center that the node runs in, such as `eu-west-1`: up to 63 letters, digits, `.`, `_` and `-`.
-   * Other members see it as `member.region`. It cannot change while the node runs. Default: none.
+   * The region or data center that the node runs in, such as `eu-west-1`. The name can have up to 63 characters:
+   * letters, digits, `.`, `_` and `-`. Other members see it as `member.region`. It cannot change while the node runs.
+   * Default: none.
    */
   readonly region?: string | undefined
   /**
-   * The availability zone or rack within the region, such as `eu-west-1a`, with the same naming rules as `region`.
-   * Default: none.
+   * The availability zone or rack within the region, such as `eu-west-1a`. The naming rules of `region` apply. Default:
+   * none.
    */
   readonly zone?: string | undefined
   /** Key-value metadata that is visible to all members. At most 512 bytes when encoded. */
@@ -159,18 +164,18 @@ export interface BaseNodeOptions {
    */
   readonly key?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
-   * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. This is memberlist's label, which
-   * Serf 0.9 does not support.
+   * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. This is the same as memberlist's
+   * label. Serf 0.9 does not support labels.
    */
   readonly label?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
   /**
-   * The longest time that a member can stay silent without being declared failed, in milliseconds. The cause can be a
-   * blocked event loop, a frozen host or a network outage. With the `lan` profile, all members detect a failure at most
-   * 2 s after this time, whatever the cluster size. Use the same value on all members. The option has no effect while a
-   * Serf or memberlist agent is a member. Default: 4000 with the `lan` profile, 30,000 with `wan` and 3000 with
-   * `local`.
+   * The longest time that a member can stay silent without being declared failed, in milliseconds. A blocked event
+   * loop, a frozen host or a network outage can cause such a silence. With the `lan` profile, all members detect a
+   * failure at most 2 s after this time, whatever the cluster size. Use the same value on all members. The option has
+   * no effect while the cluster includes a Serf or memberlist agent. Default: 4000 with the `lan` profile, 30,000 with
+   * `wan` and 3000 with `local`.
    */
   readonly pauseToleranceMs?: number | undefined
   /** Overrides for individual SWIM settings of the profile. */
@@ -179,8 +184,8 @@ export interface BaseNodeOptions {
   readonly serf?: Overrides<SerfOptions> | undefined
   /**
    * Storm control: an overloaded node divides its processing time equally among the members, and drops low-priority
-   * datagrams. Pass an object to add fixed rate limits, such as `{ memberRate: 5000 }`, or `false` to turn storm
-   * control off. Default: `true`.
+   * datagrams. To add fixed rate limits, pass an object such as `{ memberRate: 5000 }`. To turn storm control off, pass
+   * `false`. Default: `true`.
    */
   readonly storm?: boolean | Overrides<StormOptions> | undefined
   /**
@@ -190,9 +195,10 @@ export interface BaseNodeOptions {
    */
   readonly dialect?: Dialect | undefined
   /**
-   * Whether to defend against fake members. The node pings a sample of the members that have never answered it. If most
-   * of the sample stays silent, the node ignores all such members until they answer. It removes those that never do.
-   * Also, only known members can confirm a suspicion. Default: `true`.
+   * Whether to defend against fake members. A member is unproven until it has answered this node. The node pings a
+   * sample of the unproven members. If most of the sample stays silent, the node ignores every unproven member until it
+   * answers, and removes those that never answer. The option also stops unknown members from confirming a suspicion.
+   * Default: `true`.
    */
   readonly admission?: boolean | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
@@ -209,7 +215,7 @@ export interface BaseNodeOptions {
    * cannot join. Default: off.
    */
   readonly strict?: StrictOptions | undefined
-  /** Closes the node, without a graceful leave, when aborted. */
+  /** When this signal aborts, the node closes without a graceful leave. */
   readonly signal?: AbortSignal | undefined
   /**
    * Receives one line for each membership change, handoff and warning. Default: no logging. On Node.js, a node with
@@ -226,7 +232,7 @@ export interface JoinResult {
   readonly failed: readonly { readonly address: string; readonly reason: string }[]
 }
 
-/** The status of one of this node's protocols, including which live hearsay members are compatible with it. */
+/** The status of one of this node's protocols. It shows which live hearsay members are compatible with the protocol. */
 export interface ProtocolStatus {
   readonly name: string
   readonly id: number
@@ -234,7 +240,9 @@ export interface ProtocolStatus {
   readonly version: number
   /** The names of the members that speak a compatible version. */
   readonly compatible: readonly string[]
-  /** The names of the members that run an incompatible version, or run a different protocol under the same id. */
+  /**
+   * The names of the members that run an incompatible version, or that use this protocol's id for a different protocol.
+   */
   readonly incompatible: readonly string[]
   /** The names of the members that do not have the protocol. */
   readonly missing: readonly string[]
@@ -249,7 +257,9 @@ export interface MembershipStats {
   readonly knownMembers: number
   /** The number of messages in the gossip queue. */
   readonly queuedBroadcasts: number
-  /** `queuedBroadcasts` by kind: membership updates, join and leave intents, queries, and user events. */
+  /**
+   * A breakdown of `queuedBroadcasts` by kind: membership updates, join and leave intents, queries, and user events.
+   */
   readonly queues: Readonly<Record<'members' | 'intents' | 'queries' | 'events', number>>
   /** The Lamport times of the next intent, user event and query. */
   readonly clocks: Readonly<Record<'member' | 'event' | 'query', number>>

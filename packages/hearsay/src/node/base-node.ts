@@ -14,9 +14,9 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * A node becomes ready when it joins a member that is already ready, or when such a member joins it. A node without
    * seeds becomes ready once it has tried to contact the members in its snapshot, if any.
    *
-   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). It does so only if each
-   * other seed is also starting up, refuses the connection, or has a nonexistent host name. If a seed is unreachable
-   * but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
+   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). This requires that every
+   * other seed is either starting up too, refusing connections, or listed under a host name that does not exist. If a
+   * seed is unreachable but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -28,8 +28,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   ready(options?: WaitOptions): Promise<void>
   /**
-   * Resolves when this node has joined another node, or has tried each seed once. Any member that this node knows by
-   * then was in the cluster first.
+   * Resolves when this node has joined another node or has tried each seed once. All members known at that point were
+   * in the cluster before this node.
    */
   readonly seedsTried: Promise<void>
   /** This node's name, unique in the cluster. */
@@ -50,10 +50,11 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   /** This node's tags. Change them with {@link setTags}. */
   readonly tags: Readonly<Record<string, string>>
   /**
-   * Replaces all of this node's tags and gossips the change. Other members emit `update`. Unchanged tags send nothing.
+   * Replaces all of this node's tags and gossips the change. Other members emit `update`. If the tags have not changed,
+   * nothing is sent.
    *
-   * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above 512 encoded bytes; `ERR_BAD_OPTION` if a value is not a string;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` if the encoded tags exceed 512 bytes; `ERR_BAD_OPTION` if a value is
+   *   not a string; `ERR_CLOSED`.
    * @example
    * node.setTags({ ...node.tags, version: '1.4.2' })
    */
@@ -110,7 +111,7 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   stats(): BaseNodeStats
   /**
-   * Returns the protocols that this node's plugins have mounted, and which members speak each of them.
+   * Lists the protocols that this node's plugins have mounted. Each entry shows which members speak the protocol.
    *
    * @example
    * for (const { name, missing } of node.protocols()) if (missing.length > 0) console.log(name, 'is not on', missing)
@@ -129,7 +130,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * instead of `fail`. Waits at most `timeoutMs` for peers to confirm the state, and then at most 15 seconds for the
    * leave to be gossiped. Further calls return the result of the first call.
    *
-   * @returns The stores, CRDTs, messages and payloads that no peer confirmed. Each is also an `ERR_UNCONFIRMED` warning.
+   * @returns The stores, CRDTs, messages and payloads that no peer confirmed. Each is also reported as an
+   *   `ERR_UNCONFIRMED` warning.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the node keeps running.
    * @example
    * const { unconfirmed } = await node.leave({ timeoutMs: 20_000 })
@@ -137,8 +139,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   leave(options?: LeaveOptions): Promise<LeaveResult>
   /**
-   * Stops the node immediately, without notifying the cluster. Other members will detect a failure; use {@link leave}
-   * to avoid that.
+   * Stops the node immediately, without notifying the cluster. Other members will report this node as failed. Use
+   * {@link leave} to avoid that.
    *
    * @example
    * await node.close()

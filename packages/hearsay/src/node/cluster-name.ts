@@ -5,8 +5,9 @@ import { instanceIn, readCluster } from './metadata.ts'
 import type { AnyPlugin } from './plugin.ts'
 
 /**
- * Tracks the name of a node's cluster. A node without a configured name adopts one from another member, so that it
- * cannot join a second cluster and merge the two. It forgets the name when no member advertises it any more.
+ * Tracks the name of a node's cluster. A node without a configured cluster name adopts the name from another member.
+ * This keeps the node from joining a second cluster and merging the two. The node forgets the name once no member
+ * advertises it.
  */
 export class ClusterName {
   /** The cluster name that a plugin has configured for this node. */
@@ -25,8 +26,8 @@ export class ClusterName {
   }
 
   /**
-   * Returns the cluster name in a member's metadata. A Consul agent's `dc` tag counts as its cluster name only if this
-   * node has a configured name. Otherwise this node may be in a Consul WAN pool, which spans several `dc` values.
+   * Returns the cluster name in a member's metadata. For a Consul agent, the `dc` tag is the cluster name. The tag is
+   * ignored if this node has no cluster name, because this node may then be in a WAN pool with several `dc` values.
    */
   of(meta: Uint8Array): string | undefined {
     if (this.own === undefined || instanceIn(meta) !== undefined) return readCluster(meta)
@@ -39,7 +40,10 @@ export class ClusterName {
     }
   }
 
-  /** Updates the adopted cluster name. Call it when a member joins, changes, leaves or is reaped. */
+  /**
+   * Updates the cluster name that this node has adopted from other members. Call it when a member joins, changes,
+   * leaves or is reaped.
+   */
   onMember({ node, meta }: Pick<MemberView, 'node' | 'meta'>, isGone: boolean): void {
     if (this.own !== undefined) return
     const name = isGone ? undefined : readCluster(meta)

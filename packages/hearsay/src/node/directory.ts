@@ -15,7 +15,7 @@ import { NO_LOCATION } from './location.ts'
 import { type ProtocolSupport, readLocation, readProtocols, readTrailer, supportOf, type Trailer } from './metadata.ts'
 import type { ProtocolPeers } from './plugin.ts'
 
-/** A change among the members that speak a protocol. */
+/** An event about a member that supports a protocol: the member has joined, changed or gone. */
 export type PeerEvent = MemberJoinedEvent | MemberGoneEvent | MemberUpdatedEvent
 
 /** The services that a {@link MemberDirectory} needs from its node. */
@@ -49,12 +49,12 @@ interface Instance {
 /** A set of live members that advertise the same protocols. */
 interface Group {
   readonly advertised: Uint8Array
-  /** Whether the group's members and this node are cut off from each other by a quarantine. */
+  /** Whether a quarantine separates this node from the group's members. */
   readonly isExcluded: boolean
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
-  /** The reason for each incompatibility between this node's protocols and the group's, by protocol id. */
+  /** The protocols in which this node and the group are incompatible. Maps each protocol id to the reason. */
   readonly mismatches: ReadonlyMap<number, string>
   readonly peers: PeerId[]
 }
@@ -64,8 +64,8 @@ const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, a
 /**
  * Tracks the member instance at each address, and the protocols that it speaks.
  *
- * The failure detector can list two live members at one address, but the layers see only one. They see the member that
- * joined last, unless the older member proves that it is still running.
+ * The failure detector may have two live members at the same address, but the layers see only one member there. They
+ * see the newer member, unless the older member proves that it is still running.
  */
 export class MemberDirectory {
   readonly #owner: DirectoryOwner
@@ -74,7 +74,7 @@ export class MemberDirectory {
   readonly #byPeer: (Instance | undefined)[] = []
   /** A cache of the instances that have sent traffic. */
   readonly #senders = new Map<number, Instance>()
-  /** Live members whose address or instance id another member has taken over. */
+  /** Live members that have lost their address or instance id to another member. */
   readonly #displaced = new Map<string, Instance>()
   readonly #excluded = new Set<string>()
   #groups: readonly Group[] = []
@@ -86,8 +86,8 @@ export class MemberDirectory {
   }
 
   /**
-   * Registers a protocol, and returns a live view of the members that speak it. Call it before the first member is
-   * added.
+   * Registers a protocol, and returns a live view of the members that speak it. Call this method before the first
+   * member is added.
    */
   register(protocol: Protocol, notify: (event: PeerEvent) => void): ProtocolPeers {
     this.#mounted.push({ protocol, notify })
@@ -150,7 +150,7 @@ export class MemberDirectory {
     else this.#notify(after, { type: 'member-joined', member }, before)
   }
 
-  /** Returns whether the most recent member at an address is cut off from this node by a quarantine. */
+  /** Returns whether a quarantine cuts this node off from the member that most recently used an address. */
   isExcluded(peer: PeerId): boolean {
     const instance = this.#byPeer[peer]
     return instance !== undefined && this.#excluded.has(instance.name)
@@ -180,12 +180,12 @@ export class MemberDirectory {
     return this.#liveAt(peer)?.name
   }
 
-  /** Returns the location of this node, or of the latest member at an address. */
+  /** Returns the location of the member that most recently used an address. This also works for this node. */
   locationAt(peer: PeerId): MemberLocation {
     return peer === this.#owner.self ? this.#owner.location : (this.#byPeer[peer]?.location ?? NO_LOCATION)
   }
 
-  /** Returns a live instance's address from the cache that {@link findSender} fills. */
+  /** Returns a live instance's address if {@link findSender} has cached it. */
   knownSender(id: number): PeerId | undefined {
     const instance = this.#senders.get(id)
     return instance?.group === undefined ? undefined : instance.peer
@@ -193,7 +193,7 @@ export class MemberDirectory {
 
   /**
    * Looks up the sender of authenticated traffic by its instance id. The instance may be live or failed.
-   * @param mayRestore - If another member has taken over the instance's address, whether to give the address back.
+   * @param mayRestore - Whether the instance gets its address back if another member has taken it over.
    */
   findSender(id: number, mayRestore = true): { readonly peer: PeerId; readonly isLive: boolean } | undefined {
     let instance = this.#senders.get(id)
@@ -220,7 +220,7 @@ export class MemberDirectory {
     return lists.length === 1 ? (lists[0] as PeerId[]) : ([] as PeerId[]).concat(...lists) // flat() is far slower
   }
 
-  /** Returns the names of the live members whose copy of a protocol is incompatible with this node's. */
+  /** Returns the names of the live members that are incompatible with this node on the given protocol. */
   incompatible(protocol: number): string[] {
     return this.#names((group) => group.mismatches.has(protocol))
   }

@@ -19,7 +19,7 @@ export class EventDispatcher {
 
   /**
    * @param clock - Returns milliseconds since the Unix epoch.
-   * @param onError - Receives the exceptions of plugins. Exceptions of the application's listeners are rethrown.
+   * @param onError - Receives errors thrown by plugins. Errors thrown by the application's listeners are rethrown.
    */
   constructor(
     emitter: EventEmitter,
@@ -41,7 +41,7 @@ export class EventDispatcher {
     return this.#streams.size > 0 || this.#emitter.listenerCount(type) > 0
   }
 
-  /** Emits an event. The listeners receive the values of all properties except `type` as arguments, in order. */
+  /** Emits an event. Each property except `type` becomes one listener argument, in property order. */
   dispatch<E extends PluginEvent>({ type, ...fields }: E): void {
     const event = { type, at: this.#clock(), ...fields } as unknown as BaseNodeEvent
     for (const listener of this.#plugins) {

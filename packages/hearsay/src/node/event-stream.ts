@@ -14,7 +14,7 @@ export interface EventStreamOptions<E extends TimedEvent = TimedEvent> extends B
 }
 
 /**
- * An async iterator of node events with a bounded buffer. After an overflow it yields a `gap` event with the number of
+ * An async iterator of node events. Its buffer is bounded. After an overflow it yields a `gap` event with the number of
  * dropped events.
  *
  * @example

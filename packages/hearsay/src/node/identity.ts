@@ -16,7 +16,7 @@ import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'
 export interface KeyPair {
   /** `hs-pub-` and 64 hexadecimal digits. */
   readonly publicKey: string
-  /** `hs-sec-` and 64 hexadecimal digits. Keep it secret. */
+  /** The prefix `hs-sec-`, followed by 64 hexadecimal digits. Keep it secret. */
   readonly privateKey: string
 }
 
@@ -38,18 +38,23 @@ export interface Certificate {
   readonly signature: Uint8Array
 }
 
-/** The options of strict mode. Set `certificate` and `operators`, or `allow`, or all three. */
+/**
+ * The options of strict mode. Set either `allow`, or both `certificate` and `operators`. You can also set all three.
+ */
 export interface StrictOptions {
   /** This member's private key, from `createKeyPair()`. */
   readonly privateKey: string
-  /** An operator's certificate for this member's name and public key, from `issueCertificate()`. Default: none. */
+  /**
+   * The certificate for this member's name and public key. An operator creates it with `issueCertificate()`. Default:
+   * none.
+   */
   readonly certificate?: string | undefined
   /**
    * The public keys of the operators, at most 16. Any of them can issue certificates, revoke members and change the
    * cluster key. Default: none.
    */
   readonly operators?: readonly string[] | undefined
-  /** The public keys of the members that need no certificate, by name. Default: none. */
+  /** The public keys of members that need no certificate, keyed by member name. Default: none. */
   readonly allow?: Readonly<Record<string, string>> | undefined
   /** The file in which the node keeps the revocations that it has received. Default: they are kept in memory only. */
   readonly revocations?: string | undefined
@@ -95,7 +100,7 @@ export function certifiedContent(name: string, publicKey: Uint8Array): Uint8Arra
 }
 
 /**
- * Returns an operator's signature of 64 bytes, which `Trust.isFromOperator` verifies.
+ * Returns a 64-byte operator signature. `Trust.isFromOperator` verifies it.
  * @throws {HearsayError} `ERR_BAD_KEY` if `operatorKey` is not a private key.
  */
 export function signAsOperator(
@@ -107,7 +112,10 @@ export function signAsOperator(
   return crypto.signingKey(parsePrivateKey('operatorKey', operatorKey)).sign(operatorMessage(purpose, content))
 }
 
-/** Returns the bytes that an operator signs. A prefix distinguishes them from anything that a member signs. */
+/**
+ * Returns the bytes that an operator signs. They start with a prefix, so they cannot be confused with bytes that a
+ * member signs.
+ */
 export function operatorMessage(purpose: string, content: Uint8Array): Uint8Array {
   return concatBytes(encodeUtf8(`hearsay operator\0${purpose}\0`), content)
 }
@@ -119,7 +127,7 @@ export function formatPublicKey(publicKey: Uint8Array): string {
 
 /**
  * Decodes a public key from its text form.
- * @throws {HearsayError} `ERR_BAD_KEY`, with `what` as the option name in its message.
+ * @throws {HearsayError} `ERR_BAD_KEY`. The error message uses `what` as the option name.
  */
 export function parsePublicKey(what: string, text: string): Uint8Array {
   return parse(what, 'public key', text, SIGNING_KEY_BYTES, SIGNING_KEY_BYTES)
@@ -127,7 +135,7 @@ export function parsePublicKey(what: string, text: string): Uint8Array {
 
 /**
  * Decodes a private key from its text form.
- * @throws {HearsayError} `ERR_BAD_KEY`, with `what` as the option name in its message.
+ * @throws {HearsayError} `ERR_BAD_KEY`. The error message names the option given in `what`.
  */
 export function parsePrivateKey(what: string, text: string): Uint8Array {
   return parse(what, 'private key', text, SIGNING_KEY_BYTES, SIGNING_KEY_BYTES)

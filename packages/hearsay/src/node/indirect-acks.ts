@@ -18,7 +18,7 @@ const MAX_PROBES = 2048
  *
  * In an indirect probe, a helper pings the target for the prober. The helper puts a challenge in the ping's
  * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. The challenge
- * and the signature are kept only while a received message is being handled, so SWIM must send its next message
+ * and the signature are discarded when the message handler returns. SWIM must therefore send its next message
  * synchronously.
  */
 export class IndirectAcks {
@@ -35,7 +35,7 @@ export class IndirectAcks {
     this.#instance = instance
   }
 
-  /** Passes a received message to `deliver`. Drops an ack unless the probe's target has sent or signed it. */
+  /** Passes a received message to `deliver`. An ack is dropped unless it was sent or signed by the probed member. */
   receive(message: SwimMessage, sender: Signer, deliver: (message: Message) => void): void {
     const isAck = message.tag === SWIM_TAGS.ack || message.tag === SWIM_TAGS.streamAck
     const target = isAck ? this.#targets.get(message.sequence) : undefined
@@ -58,7 +58,7 @@ export class IndirectAcks {
     }
   }
 
-  /** Returns an outgoing message with the pending challenge or proof added, if there is one. */
+  /** Adds any pending challenge or proof to an outgoing message, and returns the result. */
   prepare(message: SwimMessage): SwimMessage {
     if (isPing(message) && message.node !== '') this.#targets.set(message.sequence, message.node)
     if (message.tag === SWIM_TAGS.ping && this.#challenge) return { ...message, sourceNode: this.#challenge }

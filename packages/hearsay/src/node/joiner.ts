@@ -12,8 +12,8 @@ export interface JoinOptions {
   /** How long to wait for each name to resolve, and for each address to respond, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number
   /**
-   * Whether to also receive recent user events that were sent before the join. A node that returns to its cluster
-   * always receives the events that it missed. Default: `false`.
+   * Whether this node receives recent user events from before it joined. Regardless of this option, a node that rejoins
+   * its cluster receives the events that it missed. Default: `false`.
    */
   readonly replay?: boolean
 }
@@ -45,7 +45,7 @@ export class Joiner {
     this.#startExchange = startExchange
   }
 
-  /** Resolves each host and joins all its addresses. */
+  /** Resolves each host name, and joins the cluster through all of the resulting addresses. */
   async joinHosts(hosts: readonly HostPort[], options: JoinOptions): Promise<JoinResult> {
     return mergeResults(await Promise.all(hosts.map((host) => this.#joinHost(host, options))))
   }
@@ -95,7 +95,7 @@ export class Joiner {
     return failure === undefined ? { joined: [address], failed: [] } : failed(address, failure.reason)
   }
 
-  /** Waits for the result of `start` until the timeout elapses, the signal is aborted or the node closes. */
+  /** Waits for the result of `start`. Gives up on timeout, on abort, or when the node closes. */
   #wait<T>(
     { signal, timeoutMs = JOIN_TIMEOUT_MS }: JoinOptions,
     start: (resolve: (result: T | JoinFailure) => void) => void,

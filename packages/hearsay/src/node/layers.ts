@@ -43,7 +43,7 @@ export class Layers implements Env {
     return this.#add((emit) => this.stack.mount(protocol, create, emit), options)
   }
 
-  /** Adds a layer that uses memberlist's wire format, or sends no messages. */
+  /** Adds a layer. The layer must either use memberlist's wire format or send no messages. */
   add<L extends Layer, E extends LayerEvent>(
     tags: Readonly<Record<string, number>>,
     create: (env: Env) => L,
@@ -65,8 +65,8 @@ export class Layers implements Env {
   }
 
   /**
-   * Like {@link run}, but catches exceptions, so that a bug in a layer does not interrupt the host. Use it for input
-   * from the host.
+   * Like {@link run}, but catches exceptions, so that a bug in a layer does not interrupt the host. Use it to handle
+   * input from the host.
    */
   handle(action: () => void): void {
     try {
@@ -153,8 +153,8 @@ export class Layers implements Env {
 type Listener = Pick<Layer, 'eventTypes' | 'onEvent'>
 
 /**
- * A layer and its event listeners. Other layers receive its events at once. Plugins receive them after the layer has
- * returned.
+ * A layer and its event listeners. Other layers receive this layer's events synchronously. Plugins receive them only
+ * after the call into the layer has returned.
  */
 export class MountedLayer<L extends Layer, E extends LayerEvent = LayerEvent> implements Mounted<L, E> {
   readonly layer: L

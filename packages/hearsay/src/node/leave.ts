@@ -4,30 +4,30 @@ import type { Logger } from './api.ts'
 export interface LeaveOptions {
   /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number | undefined
-  /** Stops waiting for confirmations when aborted. The node still leaves, and `leave()` still resolves. */
+  /** Aborting this signal ends the wait for confirmations. The node still leaves, and `leave()` still resolves. */
   readonly signal?: AbortSignal | undefined
 }
 
 /** The result of `node.leave()`, and of `close()` on any handle. */
 export interface LeaveResult {
-  /** The state that no peer confirmed. An empty array means that no data was lost when this node left. */
+  /** The state whose handover no peer confirmed. If the array is empty, this node left without losing data. */
   readonly unconfirmed: readonly UnconfirmedState[]
 }
 
-/** State that a leaving node or a closing handle could not hand over to a peer. */
+/** State that could not be handed over to a peer when the node left or a handle closed. */
 export interface UnconfirmedState {
   /** The kind of state: `'store'`, `'quarantine'`, `'crdt'`, `'topic'`, `'payload'`, `'vote'`, `'ring'`, or a plugin's own name. */
   readonly kind: string
   /** The name of the store, CRDT or topic, or the id of the payload. */
   readonly name: string
   /**
-   * Why the state is unconfirmed: `'no-peer'` if no other member could take it over, or `'timeout'` if no member
-   * confirmed in time.
+   * Why the state is unconfirmed: `'no-peer'` if no other member was available to receive it, or `'timeout'` if no
+   * member confirmed in time.
    */
   readonly reason: 'no-peer' | 'timeout'
-  /** Whether the state remains on this node's disk, from which a restart recovers it. */
+  /** Whether the state remains on this node's disk. If so, the node recovers the state when it restarts. */
   readonly isOnDisk: boolean
-  /** For a ring: the keys that no member confirmed. */
+  /** For a ring: the keys whose handoff was not confirmed. */
   readonly keys?: readonly string[]
   /** A sentence that says what is affected, and what to do. */
   readonly message: string
@@ -38,8 +38,8 @@ export interface Drain {
   /** Aborted when the time is up. The hook must then report what is still unconfirmed, and return. */
   readonly signal: AbortSignal
   /**
-   * Reports state that no peer confirmed. The state is added to the result of `leave()`, and emitted as the warning
-   * `ERR_UNCONFIRMED`.
+   * Reports state that no peer confirmed. The state appears in the result of `leave()` and in an `ERR_UNCONFIRMED`
+   * warning.
    */
   readonly report: (state: UnconfirmedState) => void
 }
@@ -54,13 +54,13 @@ export interface Lifecycle {
   logger?: Logger | undefined
   /** The shutdown steps that run before the HTTP servers close. They stop other members from sending requests here. */
   readonly beforeServers: Map<object, (signal: AbortSignal) => unknown>
-  /** The steps that disconnect the long-lived clients of the HTTP servers. */
+  /** The shutdown steps that disconnect long-lived HTTP clients. */
   readonly withServers: Map<object, () => unknown>
 }
 
 /**
- * Returns the {@link Lifecycle} of a node. The node object itself stores it, so duplicate copies of this module see the
- * same state.
+ * Returns the {@link Lifecycle} of a node. It is stored on the node object, so that duplicate copies of this module see
+ * the same state.
  */
 export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')
@@ -69,9 +69,9 @@ export function lifecycleOf(node: object): Lifecycle {
   return Reflect.get(node, key) as Lifecycle
 }
 
-/** Tracks the handles, such as stores and topics, that close while their node is leaving. `leave()` waits for them. */
+/** Tracks the handles (stores, topics and so on) that are closing while the node leaves. `leave()` waits for them. */
 export class ClosingHandles {
-  /** Maps each pending close of a handle to a function that aborts the handle's handover. */
+  /** The handles that are closing. Maps each close promise to a function that aborts the handover. */
   readonly #releases = new Map<Promise<unknown>, () => void>()
   #onUnconfirmed: ((state: UnconfirmedState) => void) | undefined
   #isOverdue = false
@@ -99,7 +99,10 @@ export class ClosingHandles {
     for (const abort of [...this.#releases.values()]) abort()
   }
 
-  /** Returns a promise that resolves when the closing handles have closed, or `undefined` if no handle is closing. */
+  /**
+   * Returns a promise that resolves when all pending closes of handles have finished. Returns `undefined` if none is
+   * pending.
+   */
   settled(): Promise<unknown> | undefined {
     return this.#releases.size === 0 ? undefined : Promise.all(this.#releases.keys())
   }

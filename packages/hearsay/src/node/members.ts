@@ -15,7 +15,7 @@ import type { Serf } from '../membership/serf/serf.ts'
 
 type MembershipLayers = { readonly swim: Mounted<Swim, MembershipEvent>; readonly serf: Mounted<Serf, SerfEvent> }
 
-/** The member list that applications see. Turns the events of the membership layers into the node's events. */
+/** The member list that applications see. This class also converts membership layer events into node events. */
 export class Members {
   readonly #layers: MembershipLayers
   readonly #book: AddressBook
@@ -89,7 +89,7 @@ export class Members {
     return name
   }
 
-  /** Returns the name of the latest member at an address, in constant time. */
+  /** Returns the name of the member that most recently had an address. Takes constant time. */
   nameAt(peer: PeerId): string | undefined {
     return this.#names[peer] ?? this.#directory.nameAt(peer)
   }
@@ -118,10 +118,7 @@ export class Members {
     }
   }
 
-  /**
-   * Lets the address book free the members' addresses. This matters on a virtual network, where all nodes share one
-   * book.
-   */
+  /** Unpins the members' addresses. This matters on a virtual network, where all nodes share one address book. */
   close(): void {
     for (const { peer } of this.#layers.serf.layer.members()) this.#book.unpin(peer)
   }
@@ -172,7 +169,7 @@ export class Members {
 
   /**
    * Returns the frozen `Member` object for an entry in Serf's member table.
-   * @param isKept - Whether to cache the object if it is newly built.
+   * @param isKept - Whether to cache a newly built object.
    */
   #toMember(row: SerfMember, isKept = true): Member {
     const swim = this.#layers.swim.layer

@@ -12,23 +12,24 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   /** This node's incarnation number. */
   readonly incarnation: number
   /**
-   * Whether this node was missing or marked dead in its first peer's member table. Undefined until that table arrives.
+   * Whether the first member table received from a peer omitted this node or marked it dead. Undefined until that table
+   * arrives.
    */
   readonly wasAbsent: boolean | undefined
-  /** The shortest pause after which this node may have been declared dead, in milliseconds. */
+  /** After a pause of this many milliseconds or more, this node may have been declared dead. */
   readonly fatalPauseMs: number
   /** The outcomes of this node's probes so far. */
   readonly counters: ProbeCounters
   /**
-   * Returns whether `node` is a live member that has answered a ping at its address. Always true without admission
-   * control.
+   * Returns whether `node` is a live member that has answered a ping at its address. Always returns true if admission
+   * control is off.
    */
   isProven(node: string): boolean
-  /** Calls back if a member's address refuses a connection, which shows that its process has exited. */
+  /** Checks whether a member's process has exited. Calls `onRefused` if the member's address refuses a connection. */
   checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void
   /** Tries to connect to a live member, and suspects the member at once if the connection is refused. */
   suspectIfExited(peer: PeerId): void
-  /** Sets the listener for the details of failure detection. The `diagnostics` plugin sets it. */
+  /** Sets the listener for detailed failure detection events. The `diagnostics` plugin calls this method. */
   onDetection(listener: (event: DetectionEvent) => void): void
   /** Adds a member without gossiping it, unless the member is already known. Used to set up simulated clusters. */
   introduce(member: Alive): void
@@ -45,14 +46,14 @@ export interface SerfLayer extends Layer<SerfMessage> {
   readonly maxMessageBytes: number
   /** Sends queries and their responses. Most plugins use `context.use(serf()).query()` instead. */
   readonly queries: Pick<Queries, 'setTagMatcher' | 'compose' | 'send' | 'cancel' | 'composeResponse' | 'respond'>
-  /** Returns the encoded size of a message in bytes, as Serf counts it for its limits. */
+  /** Returns a message's encoded size in bytes, counted as Serf does for its size limits. */
   sizeOf(message: SerfMessage): number
   /**
    * Returns whether a member has left or has been removed. This also works for a member that was never in this node's
    * member list.
    */
   hasLeft(node: string): boolean
-  /** Returns whether an operator has removed a member with `prune`, and the member has not returned since. */
+  /** Returns whether an operator has pruned the member, and the member has not returned since. */
   isPruned(node: string): boolean
   /**
    * Marks a failed member as left. With `prune`, also removes it from the member list. Calls `onSent` once the change
@@ -60,14 +61,14 @@ export interface SerfLayer extends Layer<SerfMessage> {
    */
   remove(node: string, prune: boolean, onSent: () => void): void
   /**
-   * Restores the Lamport clocks from before a restart. Events and queries with times up to `seen` count as already
-   * delivered.
+   * Restores the Lamport clocks after a restart. An event or query counts as already delivered if its time is at most
+   * the time in `seen`.
    */
   resume(seen: SerfClocks): void
   /**
    * Broadcasts a user event, which this node also receives. Returns its Lamport time.
    * @param onSent - Called when the event leaves the gossip queue.
-   * @param isDelivered - Whether this node has already received it, through {@link deliverEvent}.
+   * @param isDelivered - Whether {@link deliverEvent} has already delivered the event on this node.
    */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean, onSent?: () => void, isDelivered?: boolean): number
   /** Delivers a user event on this node only, and returns its Lamport time. */

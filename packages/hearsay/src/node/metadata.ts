@@ -18,21 +18,20 @@ const INSTANCE_BYTES = 6
 const FOOTER_BYTES = 3
 const MAX_BODY_BYTES = 255
 /**
- * The byte that marks the start of a trailer's optional location. It cannot be mistaken for a protocol id, because no
- * protocol has the id 0.
+ * Marks the start of the optional location field in a trailer. No protocol has the id 0, so the marker is unambiguous.
  */
 const LOCATION_MARKER = 0
 
 /** The contents of a trailer. */
 export interface Trailer {
   readonly instance: number
-  /** The encoded location, as a view of the metadata. Decode it with {@link readLocation}. */
+  /** The encoded location. It shares memory with the metadata. Decode it with {@link readLocation}. */
   readonly location: Uint8Array
   /** The encoded list of protocols, as a view of the metadata. Decode it with {@link readProtocols}. */
   readonly protocols: Uint8Array
 }
 
-/** The versions of a protocol that a member speaks. */
+/** The protocol versions that a member supports, for one protocol. */
 export interface ProtocolSupport {
   readonly version: number
   readonly minVersion: number
@@ -43,13 +42,13 @@ export interface ProtocolSupport {
   readonly nameHash: number
 }
 
-/** Returns the versions of a protocol that this node speaks. */
+/** Returns the range of versions that this node supports for a protocol. */
 export function supportOf({ id, name, version, minVersion = version }: Protocol): ProtocolSupport {
   return { version, minVersion, nameHash: id < FIRST_APPLICATION_PROTOCOL ? 0 : hashText(name) & 0xffff }
 }
 
 /**
- * Encodes a node's trailer.
+ * Encodes the trailer of a node's metadata.
  * @throws {HearsayError} `ERR_BAD_OPTION` if there are too many protocols.
  */
 export function writeTrailer(
@@ -106,12 +105,12 @@ export function withoutTrailer(meta: Uint8Array): Uint8Array {
   return meta.subarray(0, clusterStart(meta, trailerStart(meta)))
 }
 
-/** Encodes the name of a cluster, to be put before the trailer. */
+/** Encodes the cluster name. In the metadata, it goes before the trailer. */
 export function writeCluster(name: string | undefined): number[] {
   return name === undefined ? [] : [...encodeUtf8(name), name.length, ...CLUSTER_MAGIC]
 }
 
-/** Returns the name of the cluster in a member's metadata. */
+/** Reads the cluster name from a member's metadata. */
 export function readCluster(meta: Uint8Array): string | undefined {
   const end = trailerStart(meta)
   const start = clusterStart(meta, end)

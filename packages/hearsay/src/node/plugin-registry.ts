@@ -25,14 +25,14 @@ interface Hook {
 
 /** The time limit for all `close` hooks together. */
 const CLOSE_TIMEOUT_MS = 30_000
-/** How long a `drain` hook has to report after its signal is aborted. */
+/** How long a `drain` hook may take to report its result after its signal aborts. */
 const REPORT_TIMEOUT_MS = 500
 
 /** Installs a node's plugins, and collects their hooks, statistics and findings. */
 export class PluginRegistry {
   readonly #shared: SharedContext
   readonly #configured: ReadonlyMap<string, AnyPlugin>
-  /** The API of each plugin by name, or `undefined` while its `setup` is running. */
+  /** Each plugin's API, by name. The value is `undefined` while the plugin's `setup` is running. */
   readonly #installed = new Map<string, object | undefined>()
   /** The registered hooks. A plugin's hooks come after the hooks of the plugins that it uses. */
   readonly #hooks: Hook[] = []
@@ -40,8 +40,8 @@ export class PluginRegistry {
   readonly #closingHandles = new ClosingHandles()
   #onClosed = (): void => {}
   /**
-   * Resolves when the node closes. Waits for hooks race against this promise, because their timeouts never fire on a
-   * closed node.
+   * Resolves when the node closes. Code that awaits a hook must also race against this promise, because timeouts never
+   * fire on a closed node.
    */
   readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
   readonly #stats: (() => object)[] = []
@@ -83,7 +83,10 @@ export class PluginRegistry {
     }
   }
 
-  /** Runs the `leave` hooks for at most half of `timeoutMs`, and then runs all `drain` hooks concurrently. */
+  /**
+   * Runs the `leave` hooks, and then runs all `drain` hooks concurrently. The `leave` hooks get at most half of
+   * `timeoutMs`.
+   */
   async leave({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions): Promise<UnconfirmedState[]> {
     const { host, warn } = this.#shared
     const abort = (): void => this.#draining.abort()

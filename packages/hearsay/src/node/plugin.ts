@@ -47,19 +47,18 @@ import type { Trust } from './trust.ts'
  * console.log(node.uptimeMs())
  */
 export interface Plugin<Api extends object = object, E extends PluginEvent = never, Stats extends object = object> {
-  /** The plugin's name, which must be unique among a node's plugins, including the default plugins. */
+  /** The plugin's name. No other plugin of the node may have the same name, not even a default plugin. */
   readonly name: string
-  /** Set it to install this plugin in place of the default plugin of the same name. Default: `false`. */
+  /** Whether this plugin replaces the default plugin of the same name. Default: `false`. */
   readonly replacesDefault?: boolean
   /**
-   * True for a plugin that only serves other plugins, through {@link PluginContext.use}. Its API is not added to the
-   * node.
+   * True if only other plugins use this plugin, through {@link PluginContext.use}. Its API is not added to the node.
    */
   readonly isInternal?: boolean
   /**
-   * The name of the node's cluster, such as the `datacenter` of `catalog()`: 1 to 63 letters, digits, `-` and `_`.
-   * Members with a different cluster name are refused with `ERR_FOREIGN_CLUSTER`, and members without one are accepted.
-   * Default: none.
+   * The name of the node's cluster: 1 to 63 letters, digits, `-` and `_`. For example, `catalog()` uses its
+   * `datacenter` as the cluster name. Members with a different cluster name are refused with `ERR_FOREIGN_CLUSTER`.
+   * Members with no cluster name are accepted. Default: none.
    */
   readonly cluster?: string | undefined
   /** Called once per node, before the node starts. If it throws, the node is closed and `createNode` rejects. */
@@ -137,15 +136,15 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    */
   run<T>(action: () => T): T
   /**
-   * Registers an action for a phase of the node's life. The node waits for a returned promise.
+   * Registers an action for a phase of the node's life. If the action returns a promise, the node waits for it.
    *
    * - `start`: the layers have started, and `createNode` has not resolved yet. If the hook rejects, `createNode`
    *   rejects.
    * - `leave`: `leave()` was called, and the leave has not been announced yet. Make your last writes here. The node
    *   waits at most half of the leave's timeout (5 seconds by default). The hook's `signal` is aborted after 80% of
-   *   that wait. At that point, return if the remaining work can be done in `drain`.
-   * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report what they did not confirm. The
-   *   `drain` hooks of all plugins run concurrently, until the leave's timeout.
+   *   that wait. Once it is aborted, return early if a `drain` hook can do the remaining work.
+   * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report any state that they did not
+   *   confirm. The `drain` hooks of all plugins run concurrently, until the leave's timeout.
    * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
    *   wait for a promise.
    * - `close`: the network is closed. Release resources and reject pending promises.
@@ -153,7 +152,7 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
    */
   hook(phase: 'start' | 'leave' | 'closing' | 'close', action: () => void | Promise<void>): void
-  /** Registers a `leave` hook that uses its signal. */
+  /** Registers a `leave` hook that receives an abort signal. */
   hook(phase: 'leave', action: (leave: Pick<Drain, 'signal'>) => void | Promise<void>): void
   /** Registers a `drain` hook, which hands the plugin's state over to peers during a leave. */
   hook(phase: 'drain', action: (drain: Drain) => void | Promise<void>): void
@@ -169,13 +168,15 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   /** Counts a discarded message in `stats().dropped`, under its code. */
   countDrop(code: string): void
   /**
-   * Charges processing time to a peer in storm control. Use it when a peer's message causes work that runs after the
-   * layer's handler has returned.
+   * Reports to storm control that `ms` of processing time was spent on a peer. Use it for work that continues after the
+   * layer's message handler has returned.
    */
   countTime(from: PeerId, protocol: Pick<Protocol, 'id'>, tag: number, ms: number): void
   /** Registers the source of this plugin's fields in `node.stats()`. */
   stats(collect: () => Stats): void
-  /** Registers a check for lasting problems, which `node.findings()` and `hearsay doctor` report. */
+  /**
+   * Registers a function that checks for lasting problems. `node.findings()` and `hearsay doctor` report its findings.
+   */
   diagnose(check: () => readonly Finding[]): void
   /** @throws {HearsayError} `ERR_CLOSED` if the node is closed or closing. */
   assertOpen(): void
@@ -199,56 +200,65 @@ export type ProtocolEvent<M extends Message = Message> =
 
 /** Options for {@link PluginContext.mount}. */
 export interface MountOptions {
-  /** Layers whose events are passed to the new layer's `onEvent`, synchronously. Default: none. */
+  /**
+   * The layers that the new layer listens to. Their events are passed synchronously to its `onEvent`. Default: none.
+   */
   readonly listensTo?: readonly Pick<Mounted<unknown, never>, 'layer'>[]
 }
 
 /** A layer that has been added to a node. */
 export interface Mounted<L, E extends LayerEvent> {
   readonly layer: L
-  /** Adds a handler for one type of event. It is called after the layer has returned, so it may call the layer. */
+  /**
+   * Adds a handler for one type of event. The handler runs after the layer has returned, so it can safely call the
+   * layer.
+   */
   on<T extends E['type']>(type: T, handler: (event: E & { readonly type: T }) => void): void
 }
 
-/** A protocol's layer that has been added to a node. */
+/** A protocol that has been added to a node, with its layer. */
 export interface MountedProtocol<L, E extends LayerEvent>
   extends Mounted<L, E | MemberJoinedEvent | MemberGoneEvent | ConnectionLostEvent> {
   readonly peers: ProtocolPeers
   /**
-   * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at most. Await it after each
-   * message of a burst: a queue that is full drops messages. It never rejects.
+   * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at the latest. The promise
+   * never rejects. When you send a burst, await it after each message, because a full queue drops messages.
    *
-   * It waits for slow peers, but not for failed peers. Without `options.to`, it does not wait for stalled peers either.
-   * A peer stalls when it reads nothing for about a second, or for a tenth of `swim.streamTimeoutMs` if that is longer.
-   * The stall ends when the peer handles a message. Messages that do not fit in a stalled peer's queue are reported as
-   * `undeliverable`.
+   * The method waits for slow peers, but not for failed peers. It waits for a stalled peer only if you pass
+   * `options.to`. A peer stalls when it reads nothing for about a second or a tenth of `swim.streamTimeoutMs`,
+   * whichever is longer. The stall ends when the peer handles a message. Messages that do not fit in a stalled peer's
+   * queue are reported as `undeliverable`.
    */
   drained(options?: DrainOptions): Promise<void>
   /**
-   * Writes queued messages to their connections now. Without this call, the messages from one event loop turn are
-   * written together.
+   * Writes queued messages to their connections now. Normally, all messages from one event loop turn are written
+   * together.
    */
   flush(): void
 }
 
-/** The other live members that speak a compatible version of a protocol. */
+/** Tracks this node's peers for one protocol: the other live members that speak a compatible version. */
 export interface ProtocolPeers extends Peers {
   /**
-   * The names of the live members that speak only incompatible versions of the protocol, and so are not in this set.
+   * The names of the live members that are left out of this set because they speak no compatible version of the
+   * protocol.
    */
   readonly incompatible: readonly string[]
   /** Returns the highest version that both this node and a peer speak, or `undefined` if there is none. */
   versionOf(peer: PeerId): number | undefined
   /**
-   * Returns a peer's instance id, which is random and changes at each start, or `undefined` if the peer is not in this
-   * set.
+   * Returns a peer's instance id, or `undefined` if the peer is not in this set. The id is random, and changes each
+   * time the peer starts.
    */
   instanceOf(peer: PeerId): number | undefined
-  /** Returns the region and zone of a peer or of this node. They are empty if they are not set, or the peer is unknown. */
+  /**
+   * Returns the region and zone of a peer or of this node. A value that is not set is empty. Both are empty for an
+   * unknown peer.
+   */
   locationOf(peer: PeerId): MemberLocation
 }
 
-/** The node's membership protocols, and the mapping between member names and the peer ids that layers use. */
+/** The node's membership protocols. Also translates between member names and the peer ids that layers use. */
 export interface PluginMembership {
   /** This node's peer id. */
   readonly self: PeerId
@@ -257,8 +267,8 @@ export interface PluginMembership {
   /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
   readonly serf: Mounted<SerfLayer, SerfEvent>
   /**
-   * Converts between peer ids and addresses, for codecs. A peer id may be reused once no listed member has that id's
-   * address. To prevent reuse, `pin` the id, and `unpin` it when you no longer need it.
+   * Converts between peer ids and addresses, for codecs. Once no listed member has an address, its peer id may be
+   * reused. To prevent reuse, `pin` the id, and `unpin` it when you no longer need it.
    */
   readonly addresses: Addresses & PeerPins
   /** The configured seeds, as sources of addresses. */
@@ -270,22 +280,22 @@ export interface PluginMembership {
   ownRecord(): Alive
   /** Returns the name of the member with the given peer id, regardless of the member's status. */
   nameOf(peer: PeerId): string | undefined
-  /** Returns the peer id of a member in any state, including this node. */
+  /** Returns the peer id of a member, whatever its status. This also works for this node's own name. */
   peerOf(name: string): PeerId | undefined
   /** Returns a peer's address as `host:port`. */
   addressOf(peer: PeerId): string
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
-   * Adds addresses that the node tries along with its seeds. After this call, the node's first join also replays missed
-   * user events. Call it during `setup`.
+   * Adds addresses for the node to try in addition to its seeds. This call also makes the node's first join replay
+   * missed user events. Call it during `setup`.
    * @param next - Returns the `host:port` addresses for one join attempt. It receives the addresses of the live
    *   members, or `undefined` while the node is alone.
    */
   addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
   /**
    * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still
-   * see the member. The member stays hidden if it restarts. Do not call this method from a layer's handler.
+   * see the member. The member stays hidden even if it restarts. Do not call this method from a layer's handler.
    */
   exclude(name: string, isExcluded: boolean): void
   /** Returns whether this node has quarantined a peer, or that peer has quarantined this node. */

@@ -12,7 +12,7 @@ const MAX_LISTED_SEEDS = 5
  * cycle.
  */
 const MAX_CHAIN = 8
-/** How many times, and at what interval, a node polls its seeds after its {@link Readiness.distance} has risen. */
+/** When a node's {@link Readiness.distance} rises, the node polls its seeds `count` times, `intervalMs` apart. */
 const POLLS = { count: 10, intervalMs: 100 }
 /** The maximum number of peers that this node notifies when it becomes ready. */
 const MAX_WAITING_PEERS = 1024
@@ -45,8 +45,8 @@ export interface ReadinessContext {
  * A node may start a cluster if it lists itself as a seed and no seed is unreachable. Two seeds that start together
  * cannot miss each other, because each opens its port before it contacts the other.
  *
- * Nodes that list only each other as seeds could wait forever. To detect such a cycle, the nodes exchange their
- * {@link distance} values, which keep rising in a cycle.
+ * Nodes that list only each other as seeds could wait forever. To detect such a cycle, the nodes exchange their {@link
+ * distance} values. If there is a cycle, these values never stop rising.
  */
 export class Readiness {
   /** See `PluginContext.joined`. */
@@ -61,8 +61,8 @@ export class Readiness {
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
   /**
-   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. Distances up to 2 are
-   * normal.
+   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. It starts at 2, because
+   * distances up to 2 are normal.
    */
   #maxDistance = 2
   #cancelPoll: (() => void) | undefined
@@ -84,9 +84,9 @@ export class Readiness {
   }
 
   /**
-   * The length of the chain in which this node waits for a seed, which waits for its own seed, and so on. It is 0 if
-   * this node is ready. It is 1 if this node lists itself as a seed, or cannot reach enough seeds. Otherwise it is the
-   * lowest distance of its seeds, plus 1.
+   * This node's distance from a ready node, counted along the chain of seeds that wait for each other. The distance is
+   * 0 if this node is ready. It is 1 if this node lists itself as a seed or cannot reach enough seeds. Otherwise it is
+   * 1 plus the lowest distance among this node's seeds.
    */
   get distance(): number {
     if (this.isReady || this.#hasMetReadyMember) return 0
@@ -95,12 +95,12 @@ export class Readiness {
     return 1 + Math.min(MAX_CHAIN, ...seeds)
   }
 
-  /** Whether this node needs answers from its seeds to decide if it may start a cluster. */
+  /** Whether this node must hear from its seeds before it can decide to start a cluster. */
   get dependsOnSeeds(): boolean {
     return this.distance > 0 && this.#count('self') === 0
   }
 
-  /** Resolves `ready` and `seedsTried`. Called when the node has joined a cluster, has no seeds or has closed. */
+  /** Resolves `ready` and `seedsTried`. Called when the node joins a cluster or closes, or if it has no seeds. */
   resolve(): void {
     this.isReady = true
     this.#cancelPoll?.()
@@ -110,7 +110,7 @@ export class Readiness {
     this.#waiting.clear()
   }
 
-  /** Call after merging a peer's member list. `distance` is the {@link distance} that the peer reported. */
+  /** Call this method after merging a peer's member list. Pass the {@link distance} that the peer reported. */
   onMemberList(peer: PeerId, distance: number): void {
     if (this.distance === 0) return
     if (distance > 0) {
@@ -123,13 +123,16 @@ export class Readiness {
     this.#context.host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
   }
 
-  /** Resolves `seedsTried`. Called after a join, or {@link MEMBER_LIST_WAIT_MS} after this node first sees a member. */
+  /**
+   * Resolves `seedsTried`. Called after a join. Also called once {@link MEMBER_LIST_WAIT_MS} has passed since this node
+   * first saw a member.
+   */
   onJoined(): void {
     this.#resolveSeedsTried()
   }
 
   /**
-   * Call after each attempt to join, with the outcomes of the configured seeds.
+   * Call after each join attempt. `outcomes` holds the result for each configured seed.
    * @param isReturning - Whether the node has a snapshot from an earlier run. Such a node needs to reach only a
    *   majority of its seeds, so one lost seed cannot block a cluster's restart.
    */
@@ -178,7 +181,10 @@ export class Readiness {
     this.#pollSeeds(POLLS.count)
   }
 
-  /** Asks the seeds for their distances `count` times, to detect a cycle of seeds quickly. */
+  /**
+   * Polls the seeds `count` times for their {@link distance}. This quickly detects seeds that wait for each other in a
+   * cycle.
+   */
   #pollSeeds(count: number): void {
     const { host, syncWith } = this.#context
     this.#cancelPoll?.()

@@ -2,7 +2,7 @@
 export interface RejoinTarget {
   /** Returns whether no other live member is known. */
   isAlone(): boolean
-  /** Tries to join each seed, but skips seeds that are already live members unless `force` is set. */
+  /** Tries to join each seed. Unless `force` is set, seeds that are already live members are skipped. */
   joinSeeds(force: boolean): Promise<void>
   schedule(delayMs: number, action: () => void): () => void
   /** Returns a random number in [0, 1). */
@@ -14,7 +14,7 @@ const MIN_RETRY_MS = 500
 /** The longest delay between join attempts while the node is alone. */
 const MAX_RETRY_MS = 15_000
 /**
- * How long this node waits to rejoin after it finds its own name at another address. If the name's holder has crashed,
+ * How long this node waits before rejoining if a member at another address has its name. If that member has crashed,
  * the cluster needs about this long to notice.
  */
 const RECLAIM_DELAY_MS = 5000
@@ -41,7 +41,10 @@ export class Rejoiner {
     this.#attempt(true)
   }
 
-  /** Schedules an early attempt, for example after a name conflict. Repeated calls do not postpone it. */
+  /**
+   * Schedules a rejoin attempt after a short delay, for example after a name conflict. Repeated calls do not postpone
+   * the attempt.
+   */
   retrySoon(): void {
     this.#retryMs = MIN_RETRY_MS
     if (!this.#isRetryForced) this.#schedule(RECLAIM_DELAY_MS, true)

@@ -10,21 +10,18 @@ import type { RejoinTarget } from './rejoiner.ts'
 import { DEFAULT_PORT } from './settings.ts'
 
 /**
- * The maximum number of seeds taken from one source. A few seeds are enough, because each one returns the full member
+ * The maximum number of seeds taken from one source. More are not needed, because any seed returns the full member
  * list.
  */
 const MAX_SEEDS = 100
 
-/** The minimum time between joins that are triggered by incoming probes, in milliseconds. */
+/** The minimum time between joins, in milliseconds. It applies only to joins that an incoming probe triggers. */
 const PROBER_JOIN_INTERVAL_MS = 1000
 
 /** A seed lookup that takes longer than this causes a warning, but is not canceled. */
 const SLOW_LOOKUP_MS = 5000
 
-/**
- * The interval between pings to seeds that could not be joined. The pings are sent only while the node is alone or not
- * ready.
- */
+/** How often this node pings the seeds that it could not join. It pings them only while it is alone or not ready. */
 const SEED_PING_INTERVAL_MS = 500
 
 type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
@@ -44,16 +41,16 @@ type JoinPeer = (peer: PeerId) => Promise<SeedOutcome>
 
 /** Resolves and joins a node's seeds concurrently, including the seeds that plugins add. */
 export class Seeds implements RejoinTarget {
-  /** The configured seeds, as discovery sources. The source for a plain address always returns that address. */
+  /** The configured seeds, as discovery sources. A plain address becomes a source that always returns it. */
   readonly sources: readonly SeedSource[]
   readonly #context: SeedsContext
   readonly #host: NodeHost
   readonly #extras: ExtraSeeds[] = []
-  /** The lookups in progress, which overlapping attempts share. */
+  /** The lookups in progress. Concurrent attempts share them. */
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** Whether to replay missed user events. Set if the node has been a member before. */
   #shouldReplay = false
-  /** The seeds that this node has not joined yet, in the order in which it pings them. */
+  /** The seeds that this node has not joined yet, in ping order. */
   readonly #unjoined = new Set<PeerId>()
   #isPinging = false
   #hasMetMember = false
@@ -76,7 +73,7 @@ export class Seeds implements RejoinTarget {
     this.#shouldReplay = true
   }
 
-  /** Loads the optional packages that the sources need. */
+  /** Loads the optional packages needed by the discovery sources. */
   async load(): Promise<void> {
     for (const source of this.sources) await source.load?.()
   }
@@ -125,7 +122,7 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Joins the cluster through a member that probed this node while this node knew no members. A restarted node can then
+   * Joins the cluster through `prober`, a member that probed this node while it was alone. This lets a restarted node
    * rejoin quickly, even without seeds.
    */
   joinProber(prober: PeerId): void {
@@ -195,8 +192,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Pings the next seed that has not been joined. Pings are more frequent than join attempts, so they notice sooner
-   * when a seed comes up.
+   * Pings the next seed that this node has not joined. Pings are sent more often than join attempts, so they detect a
+   * newly started seed sooner.
    */
   #pingNext(): void {
     const { membership } = this.#context

@@ -42,7 +42,10 @@ export interface NodeSettings {
   readonly location: MemberLocation
   /** The tags that the node started with. */
   readonly tags: Readonly<Record<string, string>>
-  /** The keys from the `key` option. Empty if a plugin loads them, and undefined if the cluster is not encrypted. */
+  /**
+   * The keys from the `key` option. Empty if a plugin loads the keys instead. Undefined if the cluster is not
+   * encrypted.
+   */
   readonly keys: readonly Uint8Array[] | undefined
   readonly label: string | undefined
   readonly dialect: Dialect
@@ -123,7 +126,8 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
 /**
  * Encodes tags in their wire format.
  *
- * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above the limit; `ERR_BAD_OPTION` if a value is not a string.
+ * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` if the tags exceed the size limit; `ERR_BAD_OPTION` if a value is not a
+ *   string.
  */
 export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
   if (Object.prototype.toString.call(tags) !== '[object Object]')
@@ -142,7 +146,7 @@ export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
   return meta
 }
 
-/** Returns whether two sets of tags are equal, in any order. */
+/** Returns whether two sets of tags are equal. The order does not matter. */
 export function isSameTags(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): boolean {
   return Object.keys(a).length === Object.keys(b).length && Object.keys(a).every((key) => a[key] === b[key])
 }

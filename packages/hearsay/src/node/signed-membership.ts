@@ -47,7 +47,7 @@ export interface SignedMembershipOwner {
   readonly transport: NodeTransport
   swim(): Swim
   directory(): MemberDirectory
-  /** Returns the last record of a member that is gone from SWIM's table but is still in the node's member list. */
+  /** Returns a member's last record, if SWIM's table has dropped the member but the node's member list still has it. */
   formerRecord(name: string): Pick<MemberView, 'meta'> | undefined
   /** Passes a message to the layers. */
   readonly deliver: (from: PeerId, message: Message) => void
@@ -56,8 +56,8 @@ export interface SignedMembershipOwner {
 
 const PURPOSE = 'membership'
 /**
- * Rate limits for one member's failure reports. `self` applies to reports about this node, `earlier` to reports about
- * this node's previous instance, and `others` to the rest.
+ * Limits how often one member may report failures. The limit depends on who is accused: this node (`self`), its
+ * previous instance (`earlier`), or any other node (`others`).
  */
 const ACCUSATIONS = {
   self: { burst: 8, intervalMs: 1000 },
@@ -66,7 +66,7 @@ const ACCUSATIONS = {
 }
 /** The rate limit for pings that check whether a member has really taken over another member's address. */
 const ADDRESS_CHECKS = { burst: 2, intervalMs: 1000 }
-/** The size limit of a signed message. If the maximum datagram size is larger, that size applies instead. */
+/** A signed message may have this size or the maximum datagram size, whichever is larger. */
 const MAX_SIGNED_BYTES = 4096
 /** The message types that can be signed. Compressed messages are excluded, to prevent decompression bombs. */
 const SIGNED_TYPES: readonly unknown[] = [WIRE_IDS.alive, WIRE_IDS.suspect, WIRE_IDS.dead, WIRE_IDS.user]
@@ -77,14 +77,14 @@ const MAX_AT_ONCE = 32
 const ANYONE = Symbol('anyone')
 
 /**
- * Maps each received message to its signed form, for forwarding. A member record is keyed by its `meta` array, because
- * the member table does not keep the record object.
+ * Maps each received message to its signed form, for forwarding. For a member record, the key is its `meta` array,
+ * because the member table does not keep the record object.
  */
 const signedForms = new WeakMap<object, Signed>()
 
 /**
- * Signs and verifies SWIM and Serf membership messages in strict mode. It sits between the transport and the layers. It
- * accepts a message only if the message's stated author has signed it. See docs/decisions/0020.
+ * Signs and verifies SWIM and Serf membership messages in strict mode. This class sits between the transport and the
+ * layers. It accepts only messages that are signed by their stated author. See docs/decisions/0020.
  */
 export class SignedMembership {
   readonly #owner: SignedMembershipOwner
@@ -94,14 +94,14 @@ export class SignedMembership {
   /** The signed leaves, by name. */
   readonly #leaves = new BoundedMap<string, Signed>(MAX_REMEMBERED)
   /**
-   * Alive records that claim another live member's address, by claimant name. A record waits here until the claimant
-   * answers at that address, or the current holder is gone.
+   * The alive records of members that claim another live member's address, keyed by the claimant's name. A record waits
+   * here until the claimant answers at that address, or the current holder is gone.
    */
   readonly #contested = new BoundedMap<string, Alive>(MAX_REMEMBERED)
   readonly #rates = new RateLimiter<string>(MAX_REMEMBERED)
   /** The results of {@link prepare}, by payload. */
   readonly #prepared = new WeakMap<Uint8Array, Verification>()
-  /** The names of the listed members whose key has been revoked. */
+  /** The names of the members that are in the member list but have a revoked key. */
   #revoked: readonly string[] = []
   /** Whether the request that is being handled may be a replay. */
   #isReplayPossible = false
@@ -144,7 +144,7 @@ export class SignedMembership {
     return { ...record, meta: this.#sign(record) }
   }
 
-  /** Returns a signed copy of this node's record, which another node in this process can forward. */
+  /** Returns a signed copy of this node's record. Another node in this process can forward the copy. */
   share(record: Alive): Alive {
     return this.#verify(this.#sign(record), this.#owner.name)?.message as Alive
   }
@@ -179,13 +179,13 @@ export class SignedMembership {
     for (const part of partsOf(message)) this.#acks.receive(part as SwimMessage, signer, handle)
   }
 
-  /** Reassigns a departed member's address to a member that has claimed it. */
+  /** When a member departs, gives its address to another member that has claimed the address. */
   onGone({ peer }: MemberView): void {
     const claim = [...this.#contested.values()].find((record) => record.peer === peer)
     if (claim !== undefined && this.#owner.directory().nameAt(peer) === undefined) this.#award(claim.node)
   }
 
-  /** Marks the members that use a key as failed. */
+  /** Marks every member that uses the revoked key as failed. */
   onRevoked(publicKey: string): void {
     const { name: from, host, deliver } = this.#owner
     const swim = this.#owner.swim()
@@ -211,8 +211,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the {@link Statement} to sign for an alive message. Comparing statements exposes a member that has signed
-   * two different records for one incarnation.
+   * Returns the {@link Statement} to sign for an alive message. Other nodes can compare statements to detect that a
+   * member has signed two different records for one incarnation.
    */
   #statementOf(message: Message, bytes: Uint8Array): Statement | undefined {
     if (message.tag !== SWIM_TAGS.alive) return undefined
@@ -221,8 +221,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the signed form of a message. For another member's message, returns the received copy, or `undefined` if
-   * there is none.
+   * Returns the signed form of a message. If another member wrote the message, returns the signed copy that this node
+   * received, or `undefined` if it has none.
    */
   #payloadOf(message: Message): Uint8Array | undefined {
     const origin = originOf(message)
@@ -239,8 +239,8 @@ export class SignedMembership {
   }
 
   /**
-   * Replaces each record of an outgoing push-pull with its signed form. Omits Serf's recent events when answering a
-   * non-member or a possibly replayed request.
+   * Replaces each record of an outgoing push-pull with its signed form. A response omits Serf's recent events if the
+   * requester is not a member, or if the request may be a replay.
    */
   #signTable(to: PeerId, table: PushPull): PushPull {
     const members = table.members.flatMap((record) => {
@@ -255,7 +255,7 @@ export class SignedMembership {
     return { ...table, members, state }
   }
 
-  /** Decodes a signed message. Returns it only if its stated author has signed it and is trusted. */
+  /** Decodes a signed message. Returns it only if the claimed author is trusted and the signature is valid. */
   #verify(payload: Uint8Array, sender: string): Signed | undefined {
     const { trust, transport, warn } = this.#owner
     if (payload.length > Math.max(MAX_SIGNED_BYTES, this.packetBudget)) return this.#drop('ERR_TOO_LARGE')
@@ -359,7 +359,7 @@ export class SignedMembership {
   /**
    * Returns whether a member may use the address that it claims. If another member holds the address, the claimant must
    * answer a TCP ping there.
-   * @param holder - The live member at the address, if it is not in the directory yet.
+   * @param holder - The live member at the address. Pass it if that member is not in the directory yet.
    */
   #mayUseAddress(record: Alive, holder = this.#owner.directory().nameAt(record.peer)): boolean {
     const { name, host, transport } = this.#owner
@@ -396,7 +396,7 @@ export class SignedMembership {
   }
 
   /**
-   * Accepts a leave message only if the member's current instance signed it. A leave that names this node is always
+   * Accepts a leave message only if the member's current instance signed it. A leave message about this node is always
    * accepted, so that this node can refute it.
    */
   #checkLeave(signed: Signed): Dead | undefined {
@@ -409,18 +409,15 @@ export class SignedMembership {
   }
 
   /**
-   * Returns whether `signer` may announce that `node` has left. Any member may do so for a failed member, but a live
-   * member must announce its own leave.
+   * Returns whether `signer` may announce that `node` has left. If `node` has failed, any member may announce this. If
+   * `node` is live, only `node` itself may.
    */
   #mayLeave({ node }: Pick<LeaveIntent, 'node'>, signer: Signer): boolean {
     const member = this.#owner.swim().find(node)
     return node === this.#owner.name || !isLive(member) || instanceIn(member.meta) === signer.instance
   }
 
-  /**
-   * Checks a suspect or dead message. A dead message is downgraded to a suspicion, so that the accused member can
-   * refute it.
-   */
+  /** Checks a `suspect` or `dead` message. Downgrades `dead` to `suspect`, so that the accused member can refute it. */
   #checkAccusation(accusation: Suspect | Dead, signed: Signed): Suspect | undefined {
     if (!this.#mayAccuse(signed.signer.name, accusation)) return undefined
     const suspect = { ...accusation, tag: SWIM_TAGS.suspect }
@@ -467,7 +464,7 @@ export class SignedMembership {
   /**
    * Checks a member record from a push-pull. The record's state comes from the sender, and all other fields come from
    * the member's signed message.
-   * @param holders - The live members in the table so far, by address.
+   * @param holders - The live members from the records checked so far, by address.
    */
   #checkRecord(
     record: MemberRecord,

@@ -59,13 +59,10 @@ const LEAVE_TIMEOUT_MS = 15_000
  */
 const FIRST_NODE_GRACE_PROBES = 2
 
-/**
- * After a long pause, a node pings all members again to check that they still exist. Shorter pauses than this never
- * count as long.
- */
+/** The lower bound for a long pause. After a long pause, a node pings all members to check that they still exist. */
 const MIN_LONG_PAUSE_MS = 60_000
 
-/** A node's settings and plugins: everything needed to start the node except its host. */
+/** The settings and plugins needed to start a node. The host is supplied separately. */
 export interface NodePlan {
   readonly settings: NodeSettings
   readonly plugins: readonly AnyPlugin[]

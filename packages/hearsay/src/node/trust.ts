@@ -29,8 +29,8 @@ const STEP_BYTES = 1 + HASH_BYTES
 /** The maximum depth of a signed Merkle tree. A batch of more than 2^10 items is signed as several trees. */
 const MAX_DEPTH = 10
 /**
- * The number of possible values in the random part of an instance id (its low 28 bits). The next 20 bits are a hash of
- * the member's name.
+ * The low 28 bits of an instance id are random, and this is their range. The next 20 bits are a hash of the member's
+ * name.
  */
 const INSTANCE_RANGE = 2 ** 28
 const MAX_CACHED = 4096
@@ -66,14 +66,14 @@ export function bindInstance(name: string, random: number): number {
   return (hashText(name) >>> 12) * INSTANCE_RANGE + (random % INSTANCE_RANGE || 1)
 }
 
-/** Returns the bytes that the signature of a statement covers. */
+/** Returns the bytes that are signed for a statement. */
 function encodeStatement({ stream, first, last, digest }: Statement): Uint8Array {
   return slab.concat(encodeUtf8(`${first} ${last} ${digest.length} ${stream}`), digest)
 }
 
 /**
- * A node's identity in strict mode, and the set of signers that it trusts. It signs with Ed25519 (RFC 8032). For a
- * batch, it signs only the root of a Merkle tree (Merkle, CRYPTO 1987). See docs/reference/wire.md for the format.
+ * A node's identity in strict mode, and the signers that the node trusts. Signatures use Ed25519 (RFC 8032). A batch
+ * has one signature, over the root of a Merkle tree (Merkle, CRYPTO 1987). See docs/reference/wire.md for the format.
  *
  * @example
  * function isAuthentic({ trust }: PluginContext, content: Uint8Array, signature: Uint8Array): boolean {
@@ -104,7 +104,7 @@ export class Trust implements Signatures {
 
   /**
    * @param publicKeyOf - Returns the key that signed a member's latest record.
-   * @throws {HearsayError} `ERR_BAD_CERTIFICATE` if the settings do not bind this node's own key to its name.
+   * @throws {HearsayError} `ERR_BAD_CERTIFICATE` if the settings do not bind this node's key to this node's name.
    */
   constructor(owner: TrustOwner, settings: StrictSettings, publicKeyOf: (name: string) => string | undefined) {
     this.#owner = owner
@@ -182,14 +182,14 @@ export class Trust implements Signatures {
     if (sender !== undefined) for (const listener of this.#forgeryListeners) listener(sender, what)
   }
 
-  /** Returns whether `signature` was made by a trusted operator with `signAsOperator()`. */
+  /** Returns whether a trusted operator created `signature` with `signAsOperator()`. */
   isFromOperator(purpose: string, content: Uint8Array, signature: Uint8Array): boolean {
     const message = operatorMessage(purpose, content)
     return signature.length === SIGNATURE_BYTES && this.#operators.some((verify) => verify(message, signature))
   }
 
   /**
-   * Returns a 32-byte secret, with which this node can mark data as already verified. The secret survives restarts. It
+   * Returns a 32-byte secret. This node uses it to mark data as already verified. The secret survives restarts. It
    * changes when the node's private key, operators or allow-list change.
    */
   localSecret(purpose: string): Uint8Array {
@@ -198,7 +198,7 @@ export class Trust implements Signatures {
     return this.hash(concatBytes(encodeUtf8(JSON.stringify(['hearsay secret', purpose, trusted])), privateKey))
   }
 
-  /** Returns the public key of this node or of a known member, in its text form. */
+  /** Returns a public key in text form. `name` is this node or a known member. */
   publicKeyOf(name: string): string | undefined {
     return name === this.#owner.name ? this.publicKey : this.#publicKeyOf(name)
   }
@@ -209,8 +209,8 @@ export class Trust implements Signatures {
   }
 
   /**
-   * Stops trusting a public key, which is given in text form. The member that uses the key is disconnected and marked
-   * as failed.
+   * Stops trusting a public key. Pass the key in text form. The member that uses the key is disconnected and marked as
+   * failed.
    */
   revoke(publicKey: string): void {
     if (this.#revoked.has(publicKey)) return
@@ -258,8 +258,8 @@ export class Trust implements Signatures {
   }
 
   /**
-   * Signs `contents` as the leaves of a Merkle tree. The tree's depth is signed too, so that an inner node cannot pose
-   * as a leaf.
+   * Signs `contents` as the leaves of a Merkle tree. The signature also covers the tree's depth, so that an inner tree
+   * node cannot pose as a leaf.
    */
   #signTree(purpose: string, contents: readonly Uint8Array[]): Uint8Array[] {
     const levels: Uint8Array[][] = []
@@ -285,7 +285,9 @@ export class Trust implements Signatures {
     })
   }
 
-  /** Decodes the header of a signature, and checks its certificate. Returns `undefined` if it is malformed. */
+  /**
+   * Decodes the header of a signature, and checks its certificate. Returns `undefined` if the signature is malformed.
+   */
   #identify(signature: Uint8Array): Identity | undefined {
     const reader = new VarintReader(signature)
     const instance = reader.next()

@@ -7,8 +7,8 @@ import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-com
 import { lookUpHost } from './discovery/look-up-host.ts'
 
 /**
- * Addresses whose route is looked up to find the default route. They are reserved for documentation (RFC 3849, RFC
- * 5737), so no other route matches them.
+ * Looking up the route to one of these addresses finds the default route. The addresses are reserved for documentation
+ * (RFC 3849, RFC 5737), so no other route matches them.
  */
 const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
 /** Matches link-local addresses (fe80::/10 and 169.254.0.0/16), which are valid only on one network segment. */
@@ -17,7 +17,8 @@ const LINK_LOCAL = /^(?:fe[89ab].:|169\.254\.)/i
 const LOOKUP_TIMEOUT_MS = 1000
 
 /**
- * Resolves the host name in an `advertise` option to an IP address. The address family (IPv4 or IPv6) must suit `bind`.
+ * Resolves the host name in an `advertise` option to an IP address. The address family (IPv4 or IPv6) must be
+ * compatible with `bind`.
  *
  * @throws {HearsayError} `ERR_BAD_ADDRESS` if the name has no such address.
  */

@@ -8,11 +8,11 @@ import {
 } from '../plugins/coalescer.ts'
 
 /**
- * Batches a node's events, as the Serf agent does, for a handler that is expensive to call.
+ * Batches a node's events, as the Serf agent does. Use it if your handler is expensive to call.
  *
- * Member events of the same type are merged into one event with a `members` array. Of the user events sent with
- * `coalesce: true`, only the latest per name is kept. All other events, including `gap`, pass through immediately. The
- * iterator ends when `events` ends.
+ * Member events of the same type are merged into one event with a `members` array. User events sent with `coalesce:
+ * true` are grouped by name, and only the latest in each group is kept. All other events, including `gap`, pass through
+ * immediately. The iterator ends when `events` ends.
  *
  * @param periods - How long to collect events. Default: until 1 second passes without an event, for at most 3 seconds.
  * @param schedule - Schedules a timer. Default: `setTimeout`.

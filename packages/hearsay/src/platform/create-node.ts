@@ -14,12 +14,12 @@ import type { PacketFilter } from './packet-filter.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
-/** The codes of the warnings that mean that the node cannot join its cluster without an operator's help. */
+/** These warnings mean that the node cannot join its cluster without an operator's help. */
 const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**
- * Returns a plugin that passes each warning in `CODES` to `process.emitWarning()` once. The plugin stays silent if the
- * application has a logger or a `warning` listener.
+ * Returns a plugin that reports warnings through `process.emitWarning()`, once for each code in `CODES`. The plugin
+ * stays silent if the application has a logger or a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {

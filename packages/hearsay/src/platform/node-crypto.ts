@@ -27,8 +27,8 @@ const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm'
 /** The cryptographic primitives of `node:crypto`. */
 export class NodeCrypto implements HostCrypto {
   /**
-   * The nonce counter, which starts at a random value. Counting makes a repeated nonce far less likely than picking
-   * each nonce at random. See docs/decisions/0024.
+   * The nonce counter, which starts at a random value. A counter is far less likely to repeat than random nonces are.
+   * See docs/decisions/0024.
    */
   readonly #nonce = this.randomBytes(NONCE_BYTES)
 
@@ -86,7 +86,7 @@ export class NodeCrypto implements HostCrypto {
   }
 }
 
-/** Returns the SHA-256 digest, 10 to 30 times faster than JavaScript computes it. */
+/** Returns the SHA-256 digest. It is 10 to 30 times faster than a JavaScript implementation. */
 export function nativeSha256(bytes: Uint8Array): Uint8Array {
   return plainView(hash('sha256', bytes, 'buffer'))
 }

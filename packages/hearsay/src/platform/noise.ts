@@ -13,7 +13,7 @@ import type { Handshake, RecordCipher } from '../host/host.ts'
 
 // Section numbers and one-letter names are those of the Noise Protocol Framework, revision 34.
 
-/** The protocol name. It is exactly 32 bytes long, so it serves as the initial hash unchanged (section 5.2). */
+/** The protocol name. It is exactly 32 bytes long, so it is used directly as the initial hash (section 5.2). */
 const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
 const DH_BYTES = 32
 const TAG_BYTES = 16
@@ -41,7 +41,7 @@ export class NoiseHandshake implements Handshake {
   #ck: Uint8Array = this.#h
   #cipher: CipherState
 
-  /** @param e - The ephemeral key pair. Only test vectors supply one. */
+  /** @param e - The ephemeral key pair. Pass it only to check test vectors. */
   constructor(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array, e?: KeyPair) {
     this.#isInitiator = role === 'initiator'
     this.#keyPair = e
@@ -87,8 +87,8 @@ export class NoiseHandshake implements Handshake {
   }
 
   /**
-   * The ephemeral key pair. Generating it is expensive, so that is postponed until first use. A peer without the
-   * pre-shared key never triggers it.
+   * The ephemeral key pair. It is generated on first use, because generating it is expensive. A peer without the
+   * pre-shared key cannot cause it to be generated.
    */
   get #e(): KeyPair {
     this.#keyPair ??= generateKeyPairSync('x25519')
@@ -150,8 +150,8 @@ class CipherState {
   }
 
   /**
-   * Counts a record's bytes, and changes the key after `REKEY_BYTES` (Rekey, sections 4.2 and 11.3). Both sides count
-   * the same bytes, so they change keys after the same record.
+   * Counts a record's bytes, and changes the key every `REKEY_BYTES` bytes (Rekey, sections 4.2 and 11.3). Both sides
+   * count the same bytes, so they change keys after the same record.
    */
   #count(bytes: number): void {
     increment(this.#nonce)
@@ -170,7 +170,10 @@ export function increment(counter: Uint8Array): void {
   }
 }
 
-/** Computes an X25519 shared secret. Returns all zeros for an invalid public key, as section 12.1 recommends. */
+/**
+ * Computes an X25519 shared secret. Returns all zeros for an invalid public key, as section 12.1 of the Noise
+ * specification recommends.
+ */
 function dh({ privateKey }: KeyPair, remote: Uint8Array): Uint8Array {
   const key = { kty: 'OKP', crv: 'X25519', x: Buffer.from(remote).toString('base64url') }
   const publicKey = createPublicKey({ key, format: 'jwk' })

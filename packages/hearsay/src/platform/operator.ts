@@ -12,7 +12,7 @@ import { Trust } from '../node/trust.ts'
 import { NodeCrypto } from './node-crypto.ts'
 
 /**
- * Signs the revocation of a member's key, without a node. Pass the result to `node.revoke()` on any member.
+ * Signs the revocation of a member's key. No running node is needed. Pass the result to `node.revoke()` on any member.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` if a key is malformed or of the wrong kind.
  * @example
@@ -46,9 +46,10 @@ export function authorizeKeyChange(change: KeyChange): string {
 }
 
 /**
- * Verifies the `text` of a proof from `node.proofs()`, without a node.
+ * Verifies the `text` of a proof from `node.proofs()`. It does not need a running node.
  *
- * @param trusted - The cluster's `strict.operators` or `strict.allow`, which bind the offender's key to its name.
+ * @param trusted - The cluster's `strict.operators` or `strict.allow`. This setting establishes which key belongs to
+ *   the offender's name.
  * @returns The proven offense, or `undefined` if the text proves nothing about a member of that cluster.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION` if `trusted` is invalid.
  * @example

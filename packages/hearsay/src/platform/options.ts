@@ -33,8 +33,8 @@ export interface SocketOptions {
   readonly bind?: string | undefined
   /**
    * How many consecutive ports to try, starting with the port of `bind`. This lets several processes on a host share
-   * one configuration. Each node binds the first free port, and joins the node on the starting port. The advertised
-   * port shifts by the same offset as the bound port.
+   * one configuration. Each node binds the first free port, and then joins the node that holds the starting port. The
+   * advertised port is raised by the same amount as the bound port.
    *
    * Default: 1. The default is 64 in a `node:cluster` worker and under pm2. It is also 64 if the node has no `name` and
    * one of its seeds has the same port as `bind`.
@@ -49,15 +49,16 @@ export interface SocketOptions {
   /**
    * The network transport.
    *
-   * - `'udp+tcp'` (default): as in memberlist. Falls back to TCP for hearsay peers that UDP does not reach.
+   * - `'udp+tcp'` (default): uses UDP and TCP, as memberlist does. If a hearsay peer is unreachable over UDP, the node
+   *   falls back to TCP.
    * - `'tcp'`: for networks without UDP. Packets use persistent TCP connections, which only hearsay nodes support.
    * - `'alertmanager-tls'`: the transport of Alertmanager's `--cluster.tls-config`. Requires `tls`.
    */
   readonly transport?: Transport | undefined
   /**
-   * The paths of PEM files that enable mutual TLS on all TCP connections. Peers without a certificate signed by `ca`
-   * are rejected, so every member needs this option. Serf does not support TLS. UDP traffic is protected only by `key`.
-   * The files are reloaded when they change.
+   * The paths of the PEM files for mutual TLS. Setting this option enables mutual TLS on all TCP connections. Peers
+   * without a certificate signed by `ca` are rejected, so every member needs this option. Serf does not support TLS.
+   * UDP traffic is protected only by `key`. The files are reloaded when they change.
    */
   readonly tls?: TlsFiles | undefined
   /** Allows binding to a non-loopback address without a key. Default: `false`. */
@@ -74,8 +75,8 @@ export interface SocketSettings {
   /** How many consecutive ports to try. */
   readonly portCount: number
   /**
-   * The address to advertise, before any port offset from `portCount` is added. Port 0 stands for the port that the
-   * node binds.
+   * The address to advertise. Port 0 stands for the port that the node binds. Any offset from `portCount` is added to
+   * the port later.
    */
   readonly advertise: HostPort
   readonly transport: Transport

@@ -9,21 +9,24 @@ import type { SocketNetwork } from './socket-network.ts'
 /**
  * Returns whether traffic may pass to or from a `host:port` address.
  *
- * A rejected datagram is lost. A rejected step of a connection (dialing, data or closing) is retried until it passes,
- * as TCP would retransmit it. For an inbound connection, `address` is normally the source address. If the dialer is a
- * filtered node in this process, `address` is the dialer's advertised address.
+ * A rejected datagram is lost. Rejected connection traffic (a dial, data or a close) is retried until it passes, like a
+ * TCP retransmission. For an inbound connection, `address` is normally the source address. If the dialer runs in this
+ * process and also has a filter, `address` is the dialer's advertised address.
  */
 export type PacketFilter = (address: string, direction: 'in' | 'out', transport: TransportKind) => boolean
 
 const RETRY_MS = 20
 
 /**
- * Maps each outbound connection, identified by source port and target address, to the advertised address of the node
- * that opened it.
+ * The advertised address of the node that opened each outbound connection. The key is the connection's source port and
+ * target address.
  */
 const dialers = new Map<string, string>()
 
-/** A network behind a {@link PacketFilter}, which lets tests partition real sockets. */
+/**
+ * A network whose traffic passes through a {@link PacketFilter}. Tests use it to create partitions between real
+ * sockets.
+ */
 export class FilteredNetwork implements Network {
   readonly book: AddressBook
   readonly self: PeerId
@@ -108,8 +111,8 @@ export class FilteredNetwork implements Network {
 }
 
 /**
- * A socket that delays dialing, data and closing while the filter blocks their direction. Delayed steps keep their
- * order.
+ * A socket that obeys the packet filter. While a direction is blocked, it delays dialing, data and closing in that
+ * direction. Delayed steps keep their order.
  */
 class FilteredSocket implements Socket {
   /** The real socket. Undefined until the filter has allowed dialing. */
@@ -141,7 +144,7 @@ class FilteredSocket implements Socket {
     }
   }
 
-  /** Runs `step` once the filter allows traffic in `direction` and all earlier steps in that direction have run. */
+  /** Runs `step` as soon as the filter allows traffic in `direction`. Steps in the same direction run in order. */
   pass(direction: 'in' | 'out', step: () => void): void {
     if (this.#held[direction].push(step) === 1) this.#release(direction)
   }

@@ -7,11 +7,14 @@ import type { NodeOptions } from './options.ts'
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
- * How often a replica checks that it is connected to the replica on the range's first port. Keep it short, or that
- * replica may start a separate cluster after a restart.
+ * How often a replica checks its connection to the first replica, which listens on the first port of the port range.
+ * Keep the interval short, or the first replica may form a separate cluster after a restart.
  */
 const FIRST_PORT_CHECK_MS = 500
-/** How long the port search waits for each port to respond, and how long it pauses after trying all ports. */
+/**
+ * Timings for the port search. It waits `timeoutMs` for each port to respond, and pauses for `pauseMs` after trying all
+ * ports.
+ */
 const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
 
 /**
@@ -24,8 +27,8 @@ export function defaultName(address: string): string {
 }
 
 /**
- * Returns the options for one of several replicas that share a host and a configuration. Each replica joins the replica
- * on the first port of the port range.
+ * Returns the options for one of several replicas that share a host and a configuration. The replica that has the first
+ * port of the range is the seed for the others.
  *
  * @param firstPort - The first advertised port of the range.
  * @param address - The address that this replica advertises.
@@ -52,8 +55,9 @@ export function replicaOptions(
 }
 
 /**
- * Returns a plugin that tries each seed host's higher ports until the node is ready. After a reload, the first port may
- * be unused on every host. The plugin does nothing unless the application has set `portCount`.
+ * Returns a plugin that searches the `portCount` consecutive ports of each seed host, until the node is ready. This is
+ * needed because, after a reload, the seed's own port may be unused on every host. The plugin does nothing unless the
+ * application has set `portCount`.
  */
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
@@ -79,8 +83,9 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
 }
 
 /**
- * Returns a plugin that rejoins the replica on the range's first port whenever it is missing. That replica cannot
- * reconnect by itself after a restart, because it does not know the other ports.
+ * Returns a plugin that watches the replica on the first port of the range. Whenever that replica is missing, this node
+ * joins it again. The first replica cannot reconnect by itself after a restart, because it does not know the other
+ * ports.
  */
 function firstPortWatcher(firstAddress: string): Plugin {
   return {

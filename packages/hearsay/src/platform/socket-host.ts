@@ -15,8 +15,8 @@ import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
 /**
- * Runs a node on Node.js, with real sockets, timers and files. Their callbacks run outside any caller's asynchronous
- * context.
+ * Runs a node on Node.js, with real sockets, timers and files. Socket, timer and file callbacks do not inherit the
+ * caller's asynchronous context.
  */
 export class SocketHost implements NodeHost {
   readonly network: Network

@@ -13,14 +13,11 @@ import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
 import { TlsStreams } from './tls/tls-streams.ts'
 import { UdpSocket } from './udp-socket.ts'
 
-/**
- * How many times to try binding port 0. Retries are needed because the OS picks a free UDP port, which may be taken for
- * TCP.
- */
+/** How many times to try binding port 0. The OS picks a free UDP port, but the same TCP port may be in use. */
 const BIND_TRIES = 16
 /**
- * The limit on all inbound sockets, above which connections are refused. It is a last resort, because each kind of
- * socket has its own lower limit.
+ * The maximum total number of inbound sockets. Further connections are refused. This is a last resort, because each
+ * kind of socket has its own lower limit.
  */
 const MAX_INBOUND_SOCKETS = 10_240
 /**
@@ -216,7 +213,7 @@ export class SocketNetwork implements Network {
 }
 
 /**
- * Returns the local address to bind an outbound connection to, so that TCP and UDP have the same source address.
+ * Returns the local address for an outbound TCP connection. Binding to it gives TCP the same source address as UDP.
  * Returns `undefined` if binding is unnecessary, or if `bindHost` cannot reach `target`.
  */
 export function sourceAddress(bindHost: string, target: Uint8Array): string | undefined {

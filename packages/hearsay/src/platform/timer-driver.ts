@@ -9,13 +9,13 @@ import type { TimerTarget } from '../host/host.ts'
  * jitter.
  */
 const LAG_THRESHOLD_MS = 50
-/** The longest delay that `setTimeout` supports. Longer delays fire immediately. */
+/** The longest delay that `setTimeout` supports. With a longer delay, the timer fires immediately. */
 export const MAX_DELAY_MS = 0x7fffffff
 /** The maximum number of event loop turns spent reading the backlog after a stall. */
 const MAX_DRAIN_TURNS = 64
 /**
- * libuv reads at most this many datagrams from a socket in one event loop turn. If a turn reads fewer, the socket is
- * empty.
+ * The maximum number of datagrams that libuv reads from a socket in one event loop turn. If libuv reads fewer, the
+ * socket is empty.
  */
 const MAX_DATAGRAMS_PER_TURN = 32
 
@@ -41,7 +41,7 @@ export class TimerDriver {
   #isFiring = false
   #datagramsInTurn = 0
   #peakLagMs = 0
-  /** The length of an event loop stall that has not been reported to the {@link TimerTarget} yet. */
+  /** The duration of an event loop stall, kept until it is reported to the {@link TimerTarget}. */
   #unreportedLagMs = 0
 
   constructor(clock: PausableClock = new PausableClock()) {
@@ -84,7 +84,7 @@ export class TimerDriver {
   }
 
   /**
-   * Runs the handler for an input. First reports any event loop stall that is still unreported.
+   * Runs an input handler. If an event loop stall has not been reported yet, reports it first.
    * @param onError - Called if the handler throws, before the exception is reported to the target.
    */
   handleInput(handler: () => void, onError?: () => void): void {
@@ -179,8 +179,8 @@ export class TimerDriver {
 }
 
 /**
- * A monotonic clock that stops while the process cannot run: during a blocked event loop, SIGSTOP or machine
- * suspension. Such a pause therefore does not cause timeouts.
+ * A monotonic clock that stops whenever the process cannot run, so that pauses do not cause timeouts. Such pauses
+ * include a blocked event loop, SIGSTOP and a suspended machine.
  */
 export class PausableClock {
   readonly #read: () => number

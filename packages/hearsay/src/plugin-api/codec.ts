@@ -21,8 +21,8 @@ import { decodeStructured, encodeStructured } from './structured-codec.ts'
  */
 export interface Codec<T> {
   /**
-   * Encodes a value as bytes, or as a string to send as UTF-8. If this method throws, the calling operation rejects,
-   * and nothing is sent or written.
+   * Encodes a value as bytes or as a string. A string is sent as UTF-8. If this method throws, the operation that
+   * called it rejects, and nothing is sent or written.
    */
   encode(value: T): Uint8Array | string
   /**
@@ -33,13 +33,14 @@ export interface Codec<T> {
 }
 
 /**
- * The built-in codecs. `'structured'` carries primitives, arrays, plain objects, `Uint8Array`s, `Date`s, `Map`s and `Set`s
- * unchanged, and rejects any other value with `ERR_NOT_PLAIN`. A `Buffer` arrives as a `Uint8Array`.
+ * The built-in codecs. `'structured'` preserves primitives, arrays, plain objects, `Uint8Array`s, `Date`s, `Map`s and
+ * `Set`s. It rejects any other value with `ERR_NOT_PLAIN`. A `Buffer` arrives as a `Uint8Array`.
  */
 export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 
 /**
- * A schema of zod, valibot, ArkType or any other library that implements [Standard Schema](https://standardschema.dev).
+ * A schema from zod, valibot, ArkType or any other library that implements [Standard
+ * Schema](https://standardschema.dev).
  *
  * A schema works as a codec that carries values as JSON. The sender validates each value, and sends the schema's
  * output. The receiver validates that output again, so the schema must accept its own output and leave it unchanged.
@@ -59,7 +60,9 @@ type SchemaResult<T> =
 /** A codec for values of the type `T`. With `'json'` and `'structured'`, that type is not checked at run time. */
 export type TypedCodec<T> = 'json' | 'structured' | Codec<T> | StandardSchema<T>
 
-/** The values of every `codec` option: the name of a built-in codec, your own {@link Codec}, or a {@link StandardSchema}. */
+/**
+ * The type of every `codec` option: the name of a built-in codec, your own {@link Codec}, or a {@link StandardSchema}.
+ */
 export type CodecOption<T = unknown> = CodecName | Codec<T> | StandardSchema<T>
 
 /** The type of the values that a codec returns. */
@@ -72,8 +75,8 @@ export type Decoded<C> = C extends 'bytes'
       : unknown
 
 /**
- * The type that can be sent when a codec decodes to `T`. This is `T`, except that the `'bytes'` codec also accepts a
- * string and sends it as UTF-8.
+ * The type that you can send with a codec whose decoded type is `T`. It is normally `T`. The `'bytes'` codec also
+ * accepts a string, which it sends as UTF-8.
  */
 export type Encodable<T> = [T] extends [Uint8Array] ? T | string : T
 
@@ -131,7 +134,7 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
 }
 
 /**
- * Returns the codec that an option names.
+ * Returns the codec for a `codec` option.
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  * @example
  * const codec = resolveCodec('json')
@@ -157,8 +160,8 @@ export function isSchema(codec: unknown): codec is StandardSchema {
 }
 
 /**
- * A codec that encodes values as JSON, and `undefined` as an empty payload. `decode()` validates each value with a
- * schema, and returns the schema's output.
+ * A JSON codec. `undefined` is encoded as an empty payload. `decode()` validates each value with a schema, and returns
+ * the schema's output.
  */
 export class SchemaCodec implements Codec<unknown> {
   readonly #schema: StandardSchema['~standard']

@@ -4,12 +4,12 @@ import type { PeerId } from '../core/env.ts'
 import type { Member } from '../node/api.ts'
 import type { PluginContext, ProtocolPeers } from '../node/plugin.ts'
 
-/** A plugin's context without `stats`, whose type differs between plugins. */
+/** A plugin's context without the `stats` field. That field has a different type in each plugin. */
 export type Context = Omit<PluginContext, 'stats'>
 
 /**
- * Calls a function that the application supplied. If the function throws, emits a warning and returns the fallback. If
- * the function returns a promise, a rejection also emits the warning.
+ * Calls a function that the application supplied. If the function throws, `guarded` emits a warning and returns the
+ * fallback. A rejected promise also causes the warning.
  *
  * @example
  * const isAccepted = guarded(context, 'filter', false, () => JSON.parse('true') === true)
@@ -50,7 +50,10 @@ export function nameOf({ membership }: Context, peer: PeerId): string {
   return membership.nameOf(peer) ?? membership.addressOf(peer)
 }
 
-/** Calls `listener` when the cluster starts or stops having live members with an incompatible version of a protocol. */
+/**
+ * Calls `listener` when the first live member with an incompatible protocol version appears, and when the last one
+ * disappears.
+ */
 export function watchIncompatible({ membership }: Context, peers: ProtocolPeers, listener: () => void): void {
   let isMixed = false
   for (const type of ['member-joined', 'member-updated', 'member-gone'] as const)

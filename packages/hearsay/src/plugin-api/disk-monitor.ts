@@ -2,13 +2,13 @@ import { fileError } from 'hearsay-common/io'
 import type { Plugin } from '../node/plugin.ts'
 import type { Finding } from '../transport/ports.ts'
 
-/** The delay before a retry. It doubles after each failure. */
+/** The first retry delay. The delay doubles after each failure. */
 const MIN_RETRY_MS = 500
 const MAX_RETRY_MS = 4000
 const MAX_FAULTS = 1024
 const ADVICE = 'Free up space or repair the disk. The node keeps trying, and needs no restart'
 
-/** Reports failed disk writes as findings in the node's diagnostics, until writing works again. */
+/** Reports failed disk writes as findings in the node's diagnostics. A finding stays until writing works again. */
 export interface DiskMonitor {
   /**
    * Records that a write to `path` has failed. Errors other than `ERR_DISK_FULL` and `ERR_FILE` are ignored.

@@ -25,9 +25,9 @@ export interface HandleEvents {
 }
 
 /**
- * The base class of the objects that a node opens by name, such as topics, stores and rings. It provides `ready()`,
- * `close()` and the `warning` event. Each listener runs in the asynchronous context in which it was added. A plugin
- * extends this class for its own handles.
+ * The base class of topics, stores, rings and other objects that a node opens by name. It provides `ready()`, `close()`
+ * and the `warning` event. Each listener runs in the asynchronous context in which it was added. A plugin extends this
+ * class for its own handles.
  *
  * @example
  * await using orders = node.topic('orders')
@@ -46,7 +46,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   #waiters: Waiters | undefined
   #stopObserving: (() => void) | undefined
   #closing: Promise<LeaveResult> | undefined
-  /** Aborted to make `close()` stop waiting for confirmations. */
+  /** Aborting this controller makes `close()` stop waiting for confirmations. */
   #deadline: AbortController | undefined
 
   /**
@@ -69,11 +69,11 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Resolves when the handle is ready to use. Each kind of handle defines its own condition for this. After a
-   * rejection, the handle keeps trying, and `ready()` can be called again.
+   * Resolves when the handle is ready to use. Each kind of handle defines what "ready" means. If the promise rejects,
+   * the handle keeps trying, and you can call `ready()` again.
    *
    * @param options - `timeoutMs` defaults to 60,000, and may be `Infinity`.
-   * @throws {HearsayError} `ERR_TIMEOUT`, which says why the handle is not ready; `ERR_ABORTED`; `ERR_CLOSED`;
+   * @throws {HearsayError} `ERR_TIMEOUT` (its message says why the handle is not ready); `ERR_ABORTED`; `ERR_CLOSED`;
    *   `ERR_BAD_OPTION`.
    * @example
    * await node.topic('orders').ready({ timeoutMs: 5000 })
@@ -84,13 +84,14 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
 
   /**
    * Closes the handle, and hands its state over to other members, as `node.leave()` does for the whole node. Pending
-   * calls reject with `ERR_CLOSED`, and iterators end. Further calls return the result of the first call.
+   * operations reject with `ERR_CLOSED`, and iterators end. Calling `close()` again returns the result of the first
+   * call.
    *
    * @param options - Limits how long to wait for other members to confirm the handover. Default: 10 seconds. If the
    *   node leaves during the wait, the timeout of `node.leave()` replaces that default. The result of `node.leave()`
    *   also includes this handle's result.
-   * @returns The state that no member confirmed. Each entry that is not on disk also causes an `ERR_UNCONFIRMED`
-   *   warning.
+   * @returns A report of the state that no member confirmed. If such state is not on disk either, its entry causes an
+   *   `ERR_UNCONFIRMED` warning.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
    * @example
    * const { unconfirmed } = await node.topic('orders').close()
@@ -132,7 +133,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
     return super.eventNames() as never[]
   }
 
-  /** Removes listeners, like the method of `EventEmitter`. It does not close the handle. */
+  /** Removes listeners, like `EventEmitter.removeAllListeners()`. Does not close the handle. */
   override removeAllListeners(...event: Parameters<EventEmitter<Events>['removeAllListeners']>): this {
     super.removeAllListeners(...event)
     if ((event as unknown[]).length === 0) this.#watchListeners()

@@ -13,14 +13,14 @@ export interface FileWriter {
   readonly disk?: DiskMonitor
 }
 
-/** The size limit of a file, and the error for a larger one. */
+/** A file size limit, and the error to throw if a file exceeds it. */
 export interface FileLimit {
   readonly maxBytes: number
   readonly code: HearsayErrorCode
   readonly kind: string
 }
 
-/** The default limit on a file's size. It protects memory if the path names a huge file by mistake. */
+/** The default limit on a file's size. It prevents loading a huge file into memory by mistake. */
 const DEFAULT_LIMIT: FileLimit = { maxBytes: 16 << 20, code: 'ERR_FILE', kind: 'this kind of file' }
 
 /** Returns a node's {@link FileWriter}. */

@@ -6,13 +6,13 @@ import type { BaseNode } from '../node/base-node.ts'
 interface BaseOperation {
   readonly node: BaseNode
   /**
-   * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, your
-   * `start` channel subscriber can set it, and hearsay then sends it to the receiver.
+   * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, you
+   * can set it in a subscriber of the `start` channel. hearsay then sends it to the receiver.
    */
   traceContext?: TraceContext | undefined
   /**
-   * A subscriber to `start` may set this function to wrap the operation, for example to make a span active. The
-   * function must call `run` exactly once, synchronously, and return its result.
+   * Wraps the operation, for example to make a span active. A `start` subscriber may set it. The function must call
+   * `run` exactly once, synchronously, and return its result.
    */
   around?: (<T>(run: () => T) => T) | undefined
   /** The operation's result. Set when the operation has succeeded. */
@@ -47,8 +47,8 @@ export interface Operations {
   /** A call of a ring's `handle` function. */
   'hearsay:ring-handle': BaseOperation & { readonly ring: string; readonly key: string; readonly from: string }
   /**
-   * One attempt by `forwardToOwner()` to forward a request. The operation ends when the response starts, and carries
-   * the request's trace context.
+   * One attempt by `forwardToOwner()` to forward a request. The operation carries the request's trace context. It ends
+   * when the response starts.
    */
   'hearsay:forward': BaseOperation & {
     readonly method: string

@@ -5,7 +5,7 @@ import type { Context } from './context.ts'
 
 /** A replica whose readiness can be awaited. */
 export interface Syncing {
-  /** Names the replica in messages, such as `store "flags"`. */
+  /** The replica's name in error and warning messages, such as `store "flags"`. */
   readonly subject: string
   /** The names of the suspected or failed members that this replica is waiting for. See `PeerSearch.missing`. */
   readonly missing: readonly string[]
@@ -15,7 +15,7 @@ export interface Syncing {
   catchUp(): Promise<void>
 }
 
-/** The reason that `ready()` gives while the node has not joined its cluster. */
+/** The reason that `ready()` reports until the node has joined its cluster. */
 export const NOT_JOINED = 'the node has not joined its cluster. Check its seeds'
 
 /** Returns the condition that a replica's `ready()` waits for. */
@@ -40,7 +40,7 @@ export function replicaCheck(context: Pick<Context, 'joined'>, replica: Syncing)
   }
 }
 
-/** Returns diagnostic findings if a replica's sync is waiting for suspected or failed members. */
+/** Returns diagnostic findings if a replica cannot finish syncing because members are suspected or have failed. */
 export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 'missing'>): Finding[] {
   if (missing.length === 0) return []
   const names = escapeForTerminal(missing.slice(0, 10).join(', '))

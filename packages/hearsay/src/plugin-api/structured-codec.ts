@@ -5,8 +5,8 @@ const MAX_NESTING = 64
 /** The maximum number of digits in a bigint. Parsing a longer one would block the event loop. */
 const MAX_BIGINT_DIGITS = 1024
 /**
- * Strings of at least this length use the native UTF-8 encoder. It allocates memory, so it is faster only for long
- * strings.
+ * Strings of at least this length use the native UTF-8 encoder. That encoder allocates memory, so it is slower for
+ * short strings.
  */
 const NATIVE_TEXT_LENGTH = 128
 
@@ -18,8 +18,8 @@ const TYPES = { integer: 4, double: 5, text: 6, bytes: 7, array: 8, object: 9, d
 const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
 
 /**
- * Encodes a value so that {@link decodeStructured} returns an equal value. If a value cannot be represented exactly,
- * this function throws, whereas JSON and `structuredClone` would change the value.
+ * Encodes a value so that {@link decodeStructured} returns an equal value. Throws if the value cannot be represented
+ * exactly. JSON and `structuredClone` would change such a value instead.
  *
  * @throws {HearsayError} `ERR_NOT_PLAIN`
  * @example
@@ -91,8 +91,8 @@ function isDirectInstance(value: object): boolean {
 }
 
 /**
- * Returns whether a value is of a given built-in type. Unlike `instanceof`, this works across realms and rejects
- * subclasses. It calls a native method on the value to detect objects that only imitate the type.
+ * Returns whether a value is of a given built-in type. Unlike `instanceof`, this check works across realms and rejects
+ * subclasses. To detect imitations of the type, it calls a native method on the value.
  */
 function isBuiltIn<T extends object>(value: object, name: string, prototype: T, method: keyof T): value is T {
   if (Object.prototype.toString.call(value) !== `[object ${name}]` || !isDirectInstance(value)) return false

@@ -51,7 +51,7 @@ export class Turn {
     this.#flush = flush
   }
 
-  /** A promise to await when the caller must yield to the event loop. `undefined` if the caller may continue. */
+  /** The promise to await if the caller must yield to the event loop, or `undefined` if the caller may continue. */
   get next(): Promise<void> | undefined {
     return this.#nextTurn
   }

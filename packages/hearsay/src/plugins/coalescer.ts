@@ -15,7 +15,9 @@ export interface MembersEvent {
   readonly members: readonly Member[]
 }
 
-/** An item of `coalesce()`: a batch of membership events, or any other node event unchanged. */
+/**
+ * An event that `coalesce()` yields. Membership events are batched, and all other node events pass through unchanged.
+ */
 export type CoalescedEvent = MembersEvent | Exclude<NodeEvent, MemberEvent>
 
 /** How long `coalesce()` collects events before it emits them. */
@@ -26,7 +28,7 @@ export interface CoalescePeriods {
   readonly quietMs: number
 }
 
-/** The coalescing periods of the Serf agent: at most 3 seconds, with a quiet period of 1 second. */
+/** The Serf agent's coalescing periods: a maximum period of 3 seconds, and a quiet period of 1 second. */
 export const COALESCE_DEFAULTS: CoalescePeriods = { maxMs: 3000, quietMs: 1000 }
 
 /** Schedules `action` to run once after a delay. Returns a function that cancels it. */
@@ -103,7 +105,7 @@ export class Coalescer {
     this.#events.end()
   }
 
-  /** Keeps only the latest user event of each name. Events that tie on Lamport time are all kept. */
+  /** Keeps only the latest user event for each event name. If several have the same Lamport time, keeps them all. */
   #keepLatest({ at, event }: { readonly at: number; readonly event: UserEventDelivery }): void {
     const known = this.#latest.get(event.name)
     const ltime = known?.[0]?.event.ltime ?? -1

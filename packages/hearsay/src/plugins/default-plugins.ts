@@ -35,7 +35,7 @@ export interface DefaultPluginOptions
   readonly reputation?: boolean | Overrides<ReputationOptions> | undefined
 }
 
-/** The JavaScript types of the default plugins' options. */
+/** The expected type of each option of the default plugins. */
 export const DEFAULT_PLUGIN_OPTION_RULES: Rules<DefaultPluginOptions> = {
   accrual: 'object',
   aggregation: 'object',
@@ -80,7 +80,7 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
   ]
 }
 
-/** The node methods that the larger optional plugins add, by plugin name. */
+/** Maps each of the larger optional plugins to the methods that it adds to a node. */
 const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads: ['share', 'fetch', 'acceptPayloads'] }
 
 const STUBS = new WeakSet<object>()

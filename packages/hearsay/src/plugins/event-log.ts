@@ -9,7 +9,7 @@ type NodeEvent = BaseNodeEvent | EventOf<DefaultPlugin>
 /** The maximum number of log lines of one kind per time window. */
 const MAX_LINES = 20
 const WINDOW_MS = 10_000
-/** The maximum number of kinds of log line that the rate limiter tracks. */
+/** The rate limiter tracks at most this many kinds of log line. */
 const MAX_KINDS = 4096
 
 interface Window {
@@ -29,8 +29,8 @@ export class LogLineLimiter {
 
   /**
    * Records a line, and decides whether to write it.
-   * @returns Undefined to suppress the line, otherwise the number of similar lines suppressed since the last one
-   *   written.
+   * @returns Undefined if the line should be suppressed. Otherwise, the number of similar lines that were suppressed
+   *   since one was last written.
    */
   take(kind: string): number | undefined {
     const now = this.#now()
@@ -45,8 +45,8 @@ export class LogLineLimiter {
 }
 
 /**
- * Logs one line per cluster event, with a rate limit per member and kind. Payloads and tags are omitted because they
- * may be secret.
+ * Logs one line per cluster event. Lines are rate-limited for each member and event kind. Payloads and tags are omitted
+ * because they may be secret.
  */
 export function eventLog(logger: Logger): Plugin {
   return {

@@ -15,11 +15,14 @@ import {
 } from './default-plugins.ts'
 import { eventLog } from './event-log.ts'
 
-/** The options of `createNode()` that both real nodes and simulated nodes accept. */
+/** The options of `createNode()` that work both in production and in a simulation. */
 export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly AnyPlugin[]>
   extends BaseNodeOptions,
     DefaultPluginOptions {
-  /** Plugins to install after the default ones. Their methods and events are added to the node, and to its type. */
+  /**
+   * Plugins to install after the default plugins. Their methods and events are added to the node and to its TypeScript
+   * type.
+   */
   readonly plugins?: P | undefined
 }
 
@@ -29,7 +32,7 @@ export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly A
  *
  * Create one with `createNode()`, or with `virtualNetwork().createNode()` in tests.
  *
- * @typeParam P - The plugins in its `plugins` option.
+ * @typeParam P - The plugins in the node's `plugins` option.
  * @example
  * await using node = await createNode({ name: 'web-1', join: '127.0.0.1:7946', bind: '127.0.0.1:0' })
  * node.on('join', (member) => console.log(`${member.name} joined`))
@@ -37,9 +40,9 @@ export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly A
  */
 export type HearsayNode<P extends readonly AnyPlugin[] = []> = NodeWith<P> & NodeWith<[]>
 
-/** The events that a node with the default plugins emits, with their listener arguments. */
+/** Maps each event to its listener arguments, for a node with the default plugins. */
 export type NodeEvents = ListenersOf<DefaultPlugin>
-/** An item of `node.events()` on a node with the plugins `P`. */
+/** The type of the events that `node.events()` yields on a node with the plugins `P`. */
 export type NodeEvent<P extends readonly AnyPlugin[] = []> = BaseNodeEvent | (EventOf<All<P>> & { readonly at: number })
 /** The result of `node.stats()` on a node with the plugins `P`. */
 export type NodeStats<P extends readonly AnyPlugin[] = []> = BaseNodeStats & Intersection<StatsOf<All<P>>>
@@ -77,9 +80,9 @@ type ValueOf<E> = E[Exclude<keyof E, 'type'>]
 type Intersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void ? I : never
 
 /**
- * Validates a node's options, and returns its settings and plugins. Opens nothing.
+ * Validates a node's options, and returns its settings and plugins. It does not open any sockets or files.
  *
- * @param hostOptions - The types of the extra options that are specific to the platform.
+ * @param hostOptions - The types of the platform-specific options.
  * @throws {HearsayError} If an option is invalid.
  */
 export function planNode(

@@ -1,4 +1,4 @@
-/** The kind of an invariant. Violations are identified by kind and name. */
+/** The kind of an invariant. A violation is identified by its invariant's kind and name. */
 export type InvariantKind = 'always' | 'never' | 'eventually' | 'sometimes'
 
 /** A property that must hold during a run, or by the end of the run. `S` is the simulation type. */
@@ -52,7 +52,7 @@ export class InvariantError extends Error {
   /** The virtual time of the violation, in milliseconds. */
   readonly at: number
   readonly seed: number
-  /** An identifier that is the same for all violations of one invariant. */
+  /** Identifies the invariant. All violations of one invariant have the same fingerprint. */
   readonly fingerprint: string
 
   constructor(

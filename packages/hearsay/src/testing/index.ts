@@ -1,4 +1,4 @@
-/** Runs a cluster of real nodes in virtual time, for testing your own code. */
+/** Runs a cluster of complete hearsay nodes in virtual time, for testing your own code. */
 export { type DiskMount, MemoryDisk } from './memory-disk.ts'
 export {
   type ExtendedNode,

@@ -1,6 +1,9 @@
 import { Fifo } from 'hearsay-common'
 
-/** The part of Node's `process` global that this file uses. It is missing in browsers and in Node.js before 20.16. */
+/**
+ * The part of Node's `process` global that this file uses. Browsers have no `process`, and Node.js before 20.16 has no
+ * `getBuiltinModule`.
+ */
 interface Globals {
   readonly process?: { getBuiltinModule?(id: 'timers/promises'): { scheduler: { yield(): Promise<void> } } }
 }

@@ -8,8 +8,8 @@ import type { Undo } from '../sim/index.ts'
 /** One process's access to a {@link MemoryDisk}. */
 export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
   /**
-   * Unmounts the disk, as when the process is killed. Later calls through this mount fail with `EIO`, and its storage
-   * folders are unlocked.
+   * Unmounts the disk, as when the process is killed. Later calls through this mount fail with `EIO`, and the mount's
+   * storage folders are unlocked.
    */
   unmount(): void
 }
@@ -18,8 +18,8 @@ export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
  * The disk of a virtual machine. Get one with `net.disk(node)`, or create one to test a plugin without a cluster.
  *
  * All folders exist without being created, and relative paths start at `/`. Operations take no virtual time. A power
- * cut reverts each file to its last `sync()`. It also undoes each rename or removal that was not followed by
- * `syncFolderOf()`.
+ * cut reverts each file to its contents at the last `sync()`. The power cut also undoes each rename or removal that was
+ * not followed by `syncFolderOf()`.
  *
  * @example
  * const disk = new MemoryDisk()
@@ -96,8 +96,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Returns a copy of the disk, like a volume snapshot. The copy has the current files and each durable store's
-   * committed records. It is safe to call this while the disk is in use.
+   * Returns a copy of the disk, like a volume snapshot. The copy has the current files, and the committed records of
+   * each durable store. It is safe to call this while the disk is in use.
    *
    * @example
    * const backup = net.disk(a).clone()
@@ -121,7 +121,7 @@ export class MemoryDisk {
     this.#volume.revert()
   }
 
-  /** Returns the `files` and `openStorage` of a `Host` that uses this disk. */
+  /** Returns the `files` and `openStorage` properties for a `Host` that uses this disk. */
   mount(): DiskMount {
     const mount = new Mount(this.#volume, () => this.#mounts.delete(mount))
     this.#mounts.add(mount)
@@ -198,7 +198,8 @@ class Volume {
 }
 
 /**
- * A sparse file. It keeps its current contents, and a version as of the last sync. The two share their unchanged pages.
+ * A sparse file. It keeps two versions: the current contents, and the contents at the last sync. The versions share
+ * unchanged pages.
  */
 class File {
   size = 0
@@ -285,7 +286,9 @@ class File {
   }
 }
 
-/** Splits a range of a file at page boundaries. `from` and `to` are relative to the start of the range. */
+/**
+ * Splits a range of a file into one span per page. Each span's `from` and `to` are relative to the start of the range.
+ */
 function* spans(position: number, length: number): Generator<[page: number, offset: number, from: number, to: number]> {
   for (let from = 0; from < length; ) {
     const offset = (position + from) % PAGE_BYTES
@@ -432,7 +435,7 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   readonly #volume: Volume
   readonly #folder: StorageFolder
   readonly #onFailure: (error: Error) => void
-  /** For each uncommitted write, the records that the write replaced. The oldest write comes first. */
+  /** The previous contents of the records that each uncommitted write replaced, oldest write first. */
   readonly #undoLog = new Set<readonly StorageWrite[]>()
   #committed = Promise.resolve()
   /** The writes that failed and are waiting for a retry. `growth` is the extra disk space that a write needs. */
@@ -440,8 +443,8 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   #isClosed = false
 
   /**
-   * Opens the folder and copies its committed records. A killed process may still write to its old storage object, and
-   * must not affect this one.
+   * Opens the folder and copies its committed records. The copy is needed because a killed process may still write to
+   * its old storage object.
    */
   constructor(volume: Volume, folder: StorageFolder, onFailure: (error: Error) => void) {
     super()

@@ -15,8 +15,8 @@ const TAG_BYTES = 16
 const EMPTY = new Uint8Array(0)
 
 /**
- * A fast, deterministic stand-in for real cryptography. Its output has the real sizes, and a wrong key, a modified byte
- * or a replayed record is rejected. It hides nothing and does not resist an attacker.
+ * A fast, deterministic stand-in for real cryptography. Its output has the same size as real output. It rejects wrong
+ * keys, modified bytes and replayed records. It provides no secrecy and no protection against an attacker.
  */
 export class VirtualCrypto implements HostCrypto {
   readonly #random: () => number
@@ -137,7 +137,7 @@ function verify(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: nu
 const state = new Int32Array(TAG_BYTES / 4)
 const stateView = new Uint8Array(state.buffer)
 
-/** Computes an authentication tag in a shared buffer, which the next call overwrites. */
+/** Computes an authentication tag. The result is a shared buffer, which the next call overwrites. */
 function tagOf(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: number, end: number): Uint8Array {
   state.fill(0x2545f491)
   absorb(key, 0, key.length)

@@ -13,7 +13,10 @@ import { VirtualCrypto } from './virtual-crypto.ts'
 import { type Datagram, datagram, type VirtualMachine, type VirtualWorld } from './virtual-machine.ts'
 import { type TcpProcess, VirtualSocket } from './virtual-tcp.ts'
 
-/** If a timer fires more than this many milliseconds late, the event loop counts as blocked. Real nodes do the same. */
+/**
+ * If a timer fires more than this many milliseconds late, the event loop counts as blocked. Nodes outside the virtual
+ * network use the same rule.
+ */
 const LAG_THRESHOLD_MS = 50
 /** As in libuv, one turn of the event loop reads at most this many datagrams before it runs timers again. */
 const MAX_INPUTS_PER_TURN = 32
@@ -63,7 +66,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #armedAt = Number.POSITIVE_INFINITY
   #isFiring = false
 
-  /** The virtual time until which handlers keep the CPU busy. */
+  /** Handlers keep the CPU busy until this virtual time. */
   #busyUntil = 0
   #isBlocked = false
   /** The input that arrived while the process was blocked. */
@@ -75,8 +78,8 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #skippedMs = 0
   #unreportedMs = 0
   /**
-   * The time that `fastForward()` has skipped. The simulator reports a skip as a pause, so this time is subtracted from
-   * the next lag report.
+   * The time skipped by `fastForward()`. It is subtracted from the next lag report, because the simulator reports a
+   * skip as a pause.
    */
   #excusedMs = 0
   #peakLagMs = 0
@@ -119,7 +122,9 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     this.#wakeAfter(ms, () => this.#unblock())
   }
 
-  /** Resumes a process after `fastForward()`, and sets its clock forward by the skipped `ms`. */
+  /**
+   * Resumes a process after `fastForward()` has skipped `ms` milliseconds. Advances the process's clock by that amount.
+   */
   resumeAfterSkip(ms: number): void {
     this.#skippedMs -= ms
     this.#excusedMs += ms
@@ -312,7 +317,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
 
   // The event loop
 
-  /** The milliseconds for which the process will remain blocked, or 0 if it is not blocked. */
+  /** How much longer the process stays blocked, in milliseconds. 0 if it is not blocked. */
   get #blockedMs(): number {
     return this.#isBlocked ? Math.max(0, this.#busyUntil - this.#sim.now) : 0
   }

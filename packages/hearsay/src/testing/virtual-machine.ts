@@ -85,7 +85,7 @@ export class VirtualWorld {
     return machine
   }
 
-  /** Returns the machine that receives what is sent to an address. */
+  /** Returns the machine that receives the traffic for an address. */
   machineAt(address: PeerId): VirtualMachine | undefined {
     return this.#byAddress.get(address)
   }

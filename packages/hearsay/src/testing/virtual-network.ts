@@ -34,8 +34,8 @@ export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []>
   /** The seed for all randomness. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number
   /**
-   * Extra one-way latency between nodes with different `region` options, in milliseconds. It is a constant or a
-   * function of the two regions, and is added to `latency`. Nodes without a region are not affected. Default: 0.
+   * Extra one-way latency between nodes with different `region` options, in milliseconds. Pass a constant, or a
+   * function of the two regions. The result is added to `latency`. Nodes without a region are not affected. Default: 0.
    */
   readonly regionLatencyMs?: RegionLatency
   /**
@@ -43,7 +43,10 @@ export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []>
    * limit.
    */
   readonly mtu?: number
-  /** The bytes that a TCP connection buffers before the sender must wait for the receiver to read. Default: 262144. */
+  /**
+   * How many bytes a TCP connection can buffer. When the buffer is full, the sender must wait for the receiver to read.
+   * Default: 262144.
+   */
   readonly sendBufferBytes?: number
   /**
    * Runs all nodes in strict mode. {@link VirtualNetwork.identity} supplies each node's default `strict` option. Nodes
@@ -65,8 +68,8 @@ export interface VirtualMachineOptions {
    */
   readonly transport?: 'udp+tcp' | 'tcp' | undefined
   /**
-   * The `IP` or `IP:port` that the node's packets come from, as with a second interface or source NAT. Datagrams to that
-   * address reach the node. Default: the advertised address.
+   * The source address of the node's packets, as `IP` or `IP:port`. Use it to simulate source NAT or a host with two
+   * interfaces. Datagrams to that address reach the node. Default: the advertised address.
    */
   readonly sourceAddress?: string | undefined
   /** How far the machine's wall clock is ahead of `net.now`, in milliseconds. Default: 0. */
@@ -75,12 +78,12 @@ export interface VirtualMachineOptions {
   readonly disk?: MemoryDisk | undefined
 }
 
-/** The options of `createNode()`, with virtual machine options in place of the socket options. */
+/** The options of `createNode()`, except that the virtual machine's options replace the socket options. */
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /**
- * The type of the node that `restart()` or `replace()` returns for node `N` and options `O`. If `O` lists plugins, the
- * new node has those. Otherwise it has the same type as `N`.
+ * The type of the node that `restart()` or `replace()` returns. `N` is the type of the old node, and `O` is the type of
+ * the options. If `O` includes plugins, the new node has those plugins. Otherwise, its type is `N`.
  */
 export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] }
   ? Extended<Base, P>
@@ -125,12 +128,12 @@ const MACHINE_OPTION_RULES: Rules<VirtualMachineOptions> = {
 const HEADER_BYTES = 28
 /** The number of nodes that {@link VirtualNetwork.createCluster} uses as seeds. */
 const SEED_COUNT = 3
-/** The events of the failure detector that fault triggers count. */
+/** The failure detector events that count toward a fault's trigger. */
 const TRIGGER_EVENTS = ['member-joined', 'member-suspected', 'member-refuted', 'member-gone'] as const
 
 /**
- * Creates a simulated network for fast, deterministic tests. Its nodes run the same code as real ones, down to the
- * bytes on the wire, but in virtual time. It also works in a browser, and while fake timers are installed.
+ * Creates a simulated network for fast, deterministic tests. Its nodes run in virtual time, but use the production code
+ * and wire format. The network also works in browsers and with fake timers.
  *
  * @throws {RangeError} If an option is invalid.
  * @example
@@ -227,16 +230,19 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
     return this.#processes.flatMap(({ node }) => (node === undefined || node.isClosed ? [] : [node as Node]))
   }
 
-  /** The operator's key pair, which signs the certificates in this network. It does not work with real nodes. */
+  /**
+   * The operator's key pair, which signs the certificates in this network. The keys are simulated, so they work only in
+   * a virtual network.
+   */
   get operator(): KeyPair {
     return newKeyPair(cryptoFor('operator'))
   }
 
   /**
-   * Returns the `strict` option for a node: a key, and a certificate from {@link operator}. Signatures are simulated, so
-   * the results of `createKeyPair()` do not work in a virtual network.
+   * Returns the `strict` option for a node: a key, and a certificate from {@link operator}. Signatures are simulated,
+   * so keys from `createKeyPair()` do not work in a virtual network.
    *
-   * @param version - Selects another key for the same name. Default: 0.
+   * @param version - Each version gives a different key for the same name. Default: 0.
    * @example
    * await net.restart(b, { strict: net.identity('b', 1) })
    */
@@ -252,7 +258,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
    * Creates a node on a new machine. The `join` option accepts node names as well as addresses. The node joins when
    * virtual time next advances. The default names are `node-1`, `node-2` and so on.
    *
-   * @throws {HearsayError} For invalid options, like the top-level `createNode()`.
+   * @throws {HearsayError} If an option is invalid. The errors are those of the top-level `createNode()`.
    * @example
    * const b = await net.createNode({ name: 'b', join: 'a', tags: { role: 'worker' } })
    */
@@ -263,11 +269,11 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Creates nodes that already know each other. This is much faster than joining, and takes no virtual time. After a
-   * restart, such a node rejoins through the first three nodes, unless it has a `join` option.
+   * Creates nodes that already know each other. This is much faster than joining, and takes no virtual time. If one of
+   * these nodes restarts, it rejoins through its `join` option, or by default through the first three nodes.
    *
-   * @param options - The options of all nodes, or a function that returns each node's options from its index (0, 1, 2
-   *   and so on).
+   * @param options - The options for all nodes. You can also pass a function that takes a node's index (starting at 0)
+   *   and returns its options.
    * @throws {HearsayError} For invalid options, like {@link createNode}.
    * @example
    * const nodes = await net.createCluster(100, (i) => ({ zone: `zone-${i % 3}` }))
@@ -323,7 +329,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
    * Advances virtual time by `ms` milliseconds, rounded to microseconds. If a promise settles meanwhile, the code that
    * awaits it continues at the end of that virtual millisecond.
    *
-   * @param isDone - Ends the call early. It is checked after each virtual millisecond in which something happened.
+   * @param isDone - Return `true` to stop advancing. It is called after each virtual millisecond in which something
+   *   happened.
    * @example
    * await net.advance(30_000)
    */
@@ -335,8 +342,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
 
   /**
    * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. Unlike a
-   * {@link pause}, the skip advances the nodes' clocks and counts toward their timeouts. When time next advances, each
-   * overdue node timer fires once, so a probe that was in flight can time out.
+   * {@link pause}, the skip advances the nodes' clocks and counts toward their timeouts. Each overdue node timer fires
+   * once when the simulation continues. A probe that was in flight can therefore time out.
    *
    * Timers created with {@link setTimeout} or {@link setInterval} still fire during the skip, at their scheduled times.
    *
@@ -403,8 +410,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Calls `action` after `delayMs` of virtual time. If `action` throws, the method that is advancing time, such as
-   * {@link advance}, rejects.
+   * Calls `action` after `delayMs` of virtual time. If `action` throws, the error rejects the call that is advancing
+   * time, such as {@link advance}.
    *
    * @returns A function that cancels the timer.
    * @example
@@ -432,8 +439,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Resolves after `ms` of virtual time. It does not advance time itself, so use it in code that runs while the test
-   * calls {@link advance}.
+   * Resolves after `ms` of virtual time. It does not advance time itself: the test must call {@link advance} meanwhile.
    *
    * @throws {HearsayError} `ERR_ABORTED` if the signal is aborted first.
    * @example
@@ -581,8 +587,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Limits a node to a share of its CPU, so that handling each packet takes `serviceMs / share` milliseconds and input
-   * queues up.
+   * Limits a node to a share of its CPU. Each packet then takes `serviceMs / share` milliseconds to handle, and
+   * incoming packets queue up.
    *
    * @param share - Above 0 and at most 1.
    * @returns A function that removes the limit.
@@ -594,7 +600,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Sets the wall clock of a node's machine forward, or back if `ms` is negative. Timers are not affected.
+   * Moves the wall clock of a node's machine forward by `ms`. A negative `ms` moves it back. Timers are not affected.
    *
    * @example
    * net.jumpClock(b, -3_600_000)
@@ -637,8 +643,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Cuts the power of a node's machine. The disk loses all unsynced data. Unlike a {@link crash}, a power cut sends
-   * peers no reset or refusal, so their connections stay half-open.
+   * Cuts the power of a node's machine. The disk loses all unsynced data. The peers' connections stay half-open: they
+   * get no reset or refusal, as they would after a {@link crash}.
    *
    * @example
    * net.cutPower(b)
@@ -692,9 +698,9 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
 
   /**
    * Schedules faults, such as those from `randomSchedule()` or `poissonChurn()` in `hearsay/unstable`. Faults identify
-   * machines by {@link indexOf}, and use the same clock as {@link now}. When a fault restarts a node, it acts like
-   * {@link restart}; use {@link onNode} to get the new node. A fault's trigger can wait for node events: use the event
-   * types as keys in `events`.
+   * machines by {@link indexOf}, and use the same clock as {@link now}. Restart faults behave like {@link restart}. Use
+   * {@link onNode} to get the new node. A fault's trigger can wait for node events: use the event types as keys in
+   * `events`.
    *
    * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
    * @throws {RangeError} If a fault is invalid. In that case, no fault is scheduled.
@@ -767,7 +773,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
     return node
   }
 
-  /** Returns a plugin that registers the node, and passes its events to the simulator. */
+  /** Returns a plugin that registers the node with this network, and passes the node's events to the simulator. */
   #observer(process: Process): Plugin {
     const { host } = process
     return {
@@ -803,8 +809,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Runs the simulation until `deadline` or until `isDone` returns true. Promise callbacks run after each virtual
-   * millisecond that has events.
+   * Runs the simulation until `deadline` or until `isDone` returns true. Promise callbacks run at the end of each
+   * virtual millisecond in which an event occurred.
    */
   async #runTo(deadline: number, isDone: () => boolean = () => false): Promise<void> {
     while (!isDone() && this.#sim.runEvents(1, deadline) === 1) {
@@ -830,7 +836,7 @@ function cryptoFor(text: string): VirtualCrypto {
   return new VirtualCrypto(() => hashText(`${count++} ${text} key`) >>> 16)
 }
 
-/** Gives each node the member records of all other nodes directly, without gossip. */
+/** Copies every node's member record directly to all other nodes, without gossip. */
 function introduce(contexts: readonly PluginContext[]): void {
   const records = contexts.map(({ membership }) => membership.ownRecord())
   for (const context of contexts) {

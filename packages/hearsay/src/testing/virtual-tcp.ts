@@ -39,8 +39,8 @@ const MAX_SYN_RETRIES = 6
 const MAX_RETRANSMIT_MS = 120_000
 const MAX_RETRIES = 15
 /**
- * The first sequence number for TCP segments. A packet's number selects its random delay, so segments start high to
- * avoid the numbers of datagrams.
+ * The sequence number of the first TCP segment. A packet's number determines its random delay. Segment numbers start
+ * high so that they do not overlap with datagram numbers.
  */
 const FIRST_ORDINAL = 0x100000
 
@@ -51,7 +51,7 @@ const TIMED_OUT: SocketError = { message: 'read ETIMEDOUT', refused: false }
 /** The settings and state that all TCP connections of a network share. */
 export class VirtualTcp {
   readonly sim: Simulation
-  /** The bytes that a socket can send before the receiving process reads any. */
+  /** How many bytes a socket can send while the receiving process is not reading. */
   readonly windowBytes: number
   readonly segmentBytes: number
   readonly ordinals: SendOrdinals = new SendOrdinals()
@@ -68,7 +68,7 @@ export class VirtualTcp {
  * One end of a simulated TCP connection.
  *
  * It models the three-way handshake, in-order delivery, retransmission with exponential backoff, flow control and
- * resets, but not congestion control. The machine handles segments even while its process is paused.
+ * resets, but not congestion control. The simulated machine keeps handling TCP segments while its process is paused.
  */
 export class VirtualSocket implements Socket {
   readonly #tcp: VirtualTcp
@@ -79,18 +79,18 @@ export class VirtualSocket implements Socket {
   #process: TcpProcess | undefined
   #listener: SocketListener | undefined
   /**
-   * The socket's state. A `closed` socket still delivers the segments that it has sent. A socket is `lost` if its
+   * The socket's state. Segments sent before a socket became `closed` are still delivered. A socket is `lost` if its
    * machine has lost power.
    */
   #state: 'new' | 'connecting' | 'open' | 'closed' | 'lost' = 'new'
-  /** Written data that waits for room in the window. */
+  /** Data that has been written but not sent, because the window is full. */
   readonly #unsent = new Fifo<Uint8Array>()
   #unsentBytes = 0
   /** The unsent remainder of a partly sent chunk. */
   #rest: Uint8Array | undefined
   readonly #inFlight = new Fifo<{ readonly segment: Segment; readonly sentTick: number; readonly dueMs: number }>()
   #isDelivering = false
-  /** The number of bytes that this socket has sent and the peer has not yet reported reading. */
+  /** The number of sent bytes that the peer has not yet reported as read. */
   #unreadBytes = 0
   /** The number of bytes that this socket's process has read since the last report to the peer. */
   #readBytes = 0

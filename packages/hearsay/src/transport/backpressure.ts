@@ -21,8 +21,8 @@ interface Waiter {
 /** Lets senders wait until congested send queues drain. A queue is congested while it is above its high-water mark. */
 export class Backpressure {
   /**
-   * How often congested peers are checked for progress, in milliseconds. A busy receiver uses the same interval to
-   * report its progress.
+   * How often a sender checks whether congested peers are making progress, in milliseconds. A busy receiver reports its
+   * progress at the same interval.
    */
   readonly checkMs: number
   readonly #host: Pick<Host, 'schedule' | 'defer'>
@@ -30,7 +30,7 @@ export class Backpressure {
   readonly #ping: (peer: PeerId) => void
   readonly #congested = new Set<QueueAddress>()
   readonly #waiters = new Set<Waiter>()
-  /** For each peer, the number of checks since it last made progress. Reconnecting does not reset the count. */
+  /** For each peer, the number of checks since the peer last made progress. Reconnecting does not reset the count. */
   readonly #silentChecks = new Map<PeerId, number>()
   #isCheckScheduled = false
 
@@ -51,16 +51,16 @@ export class Backpressure {
   }
 
   /**
-   * Forgets a queue whose messages were dropped. Senders that wait for the queue resume asynchronously, so that the
-   * drop is reported to them first.
+   * Forgets a queue whose messages were dropped. Waiting senders resume asynchronously, so that they learn of the drop
+   * before they resume.
    */
   remove(queue: QueueAddress): void {
     if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /**
-   * Records that a peer is reading from its socket. This counts as progress unless the peer is already stalled. A
-   * stalled peer recovers only by passing messages to their handlers.
+   * Records that a peer is reading from its socket. Reading counts as progress unless the peer is already stalled. A
+   * stalled peer recovers only when it handles messages.
    */
   onReading(peer: PeerId): void {
     if (!this.#isStalled(peer)) this.reset(peer)

@@ -34,7 +34,7 @@ export class ClassScheduler<T> {
 
 /** A queue of received messages. */
 export interface DeliveryQueue {
-  /** The queue's priority among the queues of the same sender: a value of {@link CLASSES}. */
+  /** The queue's priority relative to the sender's other queues. One of {@link CLASSES}. */
   trafficClass: number
   /**
    * Delivers one message and returns its size in bytes, or 0 if the queue was empty. If messages remain, the queue must

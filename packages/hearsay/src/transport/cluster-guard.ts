@@ -7,7 +7,7 @@ import type { DropLog } from './drop-log.ts'
 import type { TransportOptions } from './ports.ts'
 
 const CODE = 'ERR_FOREIGN_CLUSTER'
-/** Matches the queries that a joining node sends to resolve a name conflict, before it is a member. */
+/** Matches the name conflict queries. A joining node sends them before it becomes a member. */
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
@@ -50,8 +50,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns a refusal to send if a stream message comes from another cluster. Logs a warning if the message is itself
-   * such a refusal.
+   * Checks whether a stream message comes from another cluster. If so, returns the refusal to send back. Also logs a
+   * warning when a peer refuses this node for the same reason.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
     const { reason } = message as Partial<Refusal>
@@ -83,7 +83,9 @@ export class ClusterGuard {
     return false
   }
 
-  /** If the two cluster names differ, logs a warning and returns the reason for refusing the peer. */
+  /**
+   * If the peer's cluster name differs from this node's, logs a warning and returns the reason for refusing the peer.
+   */
   #refuse(from: PeerId, theirs: string | undefined, own = this.#options.directory.cluster()): string | undefined {
     if (theirs === undefined || own === undefined || theirs === own) return undefined
     const mismatch = `${JSON.stringify(theirs.slice(0, 64))} and "${own}" are different datacenters`

@@ -34,8 +34,8 @@ const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
 /**
- * A hello message starts with either a token or an instance id. This value, which exceeds any instance id, is added to
- * a token to mark it as one.
+ * A hello message starts with either a token or an instance id. This marker is added to a token to tell the two apart.
+ * It is larger than any instance id.
  */
 const TOKEN_MARKER = 2 ** 48
 const ADDRESS_IN_USE = 'another member has this address'
@@ -51,12 +51,13 @@ export class ConnectionPool implements SessionPool {
   readonly #codec: PacketCodec
   readonly #sessions = new Map<PeerId, Session>()
   /**
-   * The inbound connections that have no session yet, each with a function that releases its slot in the socket budget.
+   * The inbound connections that have no session yet. Each maps to a function that frees the connection's slot in the
+   * socket budget.
    */
   readonly #pending = new Map<Connection, () => void>()
   readonly #handshakes: SocketBudget
   readonly #seenHandshakes = new BoundedMap<string, true>(MAX_SEEN_HANDSHAKES)
-  /** The addresses that did not answer as hearsay nodes, each with the time of the last attempt. */
+  /** The addresses at which no hearsay node answered. Each maps to the time of the last attempt. */
   readonly #unsupportedAt = new BoundedMap<string, number>(4096)
   readonly #flushAfterCallback: Session[] = []
   readonly #flushNextTurn: Session[] = []
@@ -203,7 +204,7 @@ export class ConnectionPool implements SessionPool {
     return { expected, token, record, instance }
   }
 
-  /** Returns whether `signer` uses an address that belongs to a live member with a different name. */
+  /** Returns whether `signer` is using the address of a live member that has a different name. */
   isImpostor(peer: PeerId, signer: Signer | undefined): boolean {
     return signer !== undefined && signer.name !== (this.context.directory.liveNameAt(peer) ?? signer.name)
   }

@@ -20,7 +20,10 @@ const PSK_PURPOSE = 'hearsay connection'
 /** The maximum size of a record before the peer's hello has been verified. */
 const MAX_HANDSHAKE_RECORD_BYTES = 4096
 
-/** The reasons for refusing a connection. On the wire, a reason is its index plus one, and 0 means accepted. */
+/**
+ * The reasons for refusing a connection. A reason is encoded as its index plus one. The code 0 means that the
+ * connection is accepted.
+ */
 const REFUSALS = [
   ['ERR_FOREIGN_LABEL', 'the two nodes have different labels'],
   ['ERR_NOT_ENCRYPTED', 'the dialing node has no key, but the accepting node requires encryption'],
@@ -33,8 +36,8 @@ const TAG_BYTES = 16
 /** Records up to this size are copied into one buffer before they are written. Larger records are written in parts. */
 const MAX_JOINED_BYTES = 8000
 /**
- * The pre-shared key for tunnels in a cluster without a key. Tunnels need their own encryption even with TLS, because
- * TLS ends at the relay.
+ * The pre-shared key that tunnels use if the cluster has no key. Tunnels need their own encryption even with TLS,
+ * because TLS ends at the relay.
  */
 const TUNNEL_KEY = new Uint8Array(32)
 
@@ -49,18 +52,18 @@ const spareBuffers: ArrayBufferLike[] = []
 const MAX_SPARE_BUFFERS = 32
 
 /**
- * - `preamble`, `handshake`: waiting for the peer's marker and version, then for its handshake record.
- * - `refused`: an acceptor has refused the connection, and waits for the dialer to close the socket.
- * - `hello`: waiting for the peer's hello. A dialer has sent its own.
+ * - `preamble`, `handshake`: waiting for the peer's marker and version (`preamble`), then for its handshake record.
+ * - `refused`: this side has refused an inbound connection, and waits for the dialer to close the socket.
+ * - `hello`: waiting for the peer's hello. If this side dialed, it has already sent its own hello.
  * - `identified`: the peer's hello has arrived.
- * - `accepted`: an acceptor has sent its hello, and waits for the dialer to use the connection.
+ * - `accepted`: this side has sent its hello on an inbound connection, and waits for the dialer to use the connection.
  * - `closing`: this side has sent its last record, and reads until the peer has done the same.
  */
 type State = 'preamble' | 'handshake' | 'refused' | 'hello' | 'identified' | 'accepted' | 'open' | 'closing' | 'closed'
 
 /** The reason why a connection closed unexpectedly. */
 export interface Failure extends SocketError {
-  /** Whether the peer accepted the socket but did not answer as a hearsay node does. */
+  /** Whether the peer accepted the socket, but then failed to answer like a hearsay node. */
   readonly isUnanswered: boolean
 }
 
@@ -72,7 +75,7 @@ export interface ConnectionListener {
   /**
    * Called when a dialer's handshake record has been validated. The record may still be a replay.
    * @param message - The Noise message, which is empty without a key.
-   * @throws WireError to close the connection before any key exchange is computed
+   * @throws WireError to reject the handshake. The connection then closes before any key exchange is computed.
    */
   onHandshake?(message: Uint8Array): void
   /** Returns the hello that a dialer sends. */
@@ -97,8 +100,9 @@ export interface ConnectionListener {
 }
 
 /**
- * A TCP connection between two hearsay nodes: the handshake, followed by length-prefixed records, which are encrypted
- * if the cluster has a key. An empty record announces an orderly close. See docs/reference/wire.md.
+ * A TCP connection between two hearsay nodes. It starts with a handshake, and then carries length-prefixed records. The
+ * records are encrypted if the cluster has a key. An empty record announces an orderly close. See
+ * docs/reference/wire.md.
  */
 export class Connection implements ResumableListener {
   readonly socket: ResumableSocket
@@ -140,7 +144,10 @@ export class Connection implements ResumableListener {
   #record: Uint8Array | undefined
   #filled = 0
 
-  /** @param remote - The peer to dial and the key to use, or the host of an accepted socket. */
+  /**
+   * @param remote - For an outbound connection, the peer to dial and the key to use. For an inbound connection, the
+   *   remote host.
+   */
   constructor(
     context: TransportContext,
     listener: ConnectionListener,
@@ -166,7 +173,7 @@ export class Connection implements ResumableListener {
     this.socket.expectAck()
   }
 
-  /** Refuses an inbound connection: sends `hello` and no further records. */
+  /** Refuses an inbound connection: sends `hello`, and then ends the socket. */
   refuse(hello: Uint8Array): void {
     this.state = 'refused'
     this.#writeHello(hello)
@@ -201,7 +208,7 @@ export class Connection implements ResumableListener {
     this.listener.onEnding?.(this)
   }
 
-  /** Stops reading from the socket. Records in a chunk that has already been read are still reported. */
+  /** Stops reading from the socket. If a chunk has already been read, its records are still reported. */
   pause(): void {
     this.socket.pause()
   }
@@ -285,8 +292,8 @@ export class Connection implements ResumableListener {
   }
 
   /**
-   * Parses part of `chunk`, starting at `at`, and returns the next position. Records that fit in one chunk are not
-   * copied.
+   * Parses part of `chunk`, starting at `at`, and returns the next position. A record is not copied if it lies within
+   * one chunk.
    */
   #read(chunk: Uint8Array, at: number): number {
     if (this.state === 'refused') return chunk.length
@@ -347,8 +354,8 @@ export class Connection implements ResumableListener {
   }
 
   /**
-   * Handles the dialer's handshake record. The record holds the dialer's label, and a Noise message if the dialer has a
-   * key.
+   * Handles the dialer's handshake record. The record holds the dialer's label. If the dialer has a key, it also holds
+   * a Noise message.
    */
   #onRequest(record: Uint8Array): void {
     const keys = this.#tunnelKey ? [this.#tunnelKey] : this.#context.keyring?.decryptionKeys
@@ -385,7 +392,10 @@ export class Connection implements ResumableListener {
     this.state = 'refused'
   }
 
-  /** Handles the acceptor's handshake record: a status, and a Noise message if the cluster has a key. */
+  /**
+   * Handles the acceptor's handshake record. The record holds a status. If the cluster has a key, it also holds a Noise
+   * message.
+   */
   #onResponse(record: Uint8Array): void {
     const refusal = REFUSALS[(record[0] ?? 0) - 1]
     if (refusal !== undefined) {
@@ -439,7 +449,10 @@ export class Connection implements ResumableListener {
     this.isWritable = this.socket.write(bytes, hasMore)
   }
 
-  /** Closes the connection and logs a warning. There is no warning if a dialed peer simply does not run hearsay. */
+  /**
+   * Closes the connection and logs a warning. The warning is skipped if this node dialed a peer that does not run
+   * hearsay.
+   */
   #reject(reason: string): void {
     if (!this.isOutbound || this.state !== 'preamble')
       this.#context.drops.warn('ERR_BAD_CONNECTION', `closed a connection: ${reason}`, this.remoteHost)

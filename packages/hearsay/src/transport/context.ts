@@ -8,9 +8,9 @@ import type { TransportOptions } from './ports.ts'
 import type { DeliveryLoop } from './scheduler.ts'
 import type { StormControl } from './storm-control.ts'
 
-/** The counters of `TransportStats` that the parts of the transport update. */
+/** The `TransportStats` counters that are updated by the transport's components. */
 export interface TrafficCounters {
-  /** The number of datagrams and connection records sent. Each can carry several messages. */
+  /** The number of packets sent. A packet is a datagram or a record on a connection, and can carry several messages. */
   packetsSent: number
   packetsReceived: number
   /** The bytes sent in datagrams, streams and connections, excluding IP, UDP and TCP headers. */
@@ -18,7 +18,7 @@ export interface TrafficCounters {
   bytesReceived: number
   /** The request-response streams that this node dialed. */
   streamsOpened: number
-  /** The number of inbound TCP connections of any kind that this node accepted. */
+  /** The number of inbound TCP connections that this node accepted, regardless of their kind. */
   streamsAccepted: number
   /** The number of TCP connections that were closed because of a connection limit or a memory limit. */
   streamsRejected: number
@@ -40,11 +40,11 @@ export interface TransportContext extends TransportOptions {
   readonly guard: ClusterGuard
   readonly loop: DeliveryLoop
   readonly control: StormControl
-  /** Limits the inbound sockets whose peer has not yet proved that it has the cluster key. */
+  /** Limits the number of inbound sockets whose peer has not yet authenticated with the cluster key. */
   readonly unauthenticated: SocketBudget
   readonly sendBudget: SendBudget
   readonly receiveBudget: ReceiveBudget
-  /** The keys to use for peers that do not have the primary key. */
+  /** The encryption key for each peer that lacks the primary key. */
   readonly peerKeys: ReadonlyMap<PeerId, Uint8Array>
 }
 

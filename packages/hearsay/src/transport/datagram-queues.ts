@@ -24,9 +24,9 @@ interface Queue extends DeliveryQueue {
 }
 
 /**
- * Queues the messages from datagrams until they are delivered, with one queue per sender. All queues share one memory
- * limit. A queue may grow only while it is smaller than the remaining free memory, so no sender can fill the memory
- * alone (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+ * Holds messages that arrived in datagrams until they are delivered. Each sender has its own queue. All queues share
+ * one memory limit. A queue may grow only while it is smaller than the remaining free memory, so no sender can fill the
+ * memory alone (Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
  */
 export class DatagramQueues {
   readonly #context: TransportContext
@@ -73,8 +73,8 @@ export class DatagramQueues {
 }
 
 /**
- * Returns how many bytes a message counts against the memory limit. Even a tiny message has a minimum cost, so the
- * limit also caps the number of messages.
+ * Returns the cost of a message in bytes, for the memory limit. Even a tiny message has a minimum cost, so the limit
+ * also caps the number of messages.
  */
 function costOf(size: number): number {
   return Math.max(size, MAX_WAITING_BYTES / MAX_WAITING)

@@ -14,7 +14,7 @@ const HEADER_BYTES = 3 * NUMBER_BYTES
 export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
 /** A reserved protocol id, which means that the datagram contains a memberlist packet. */
 const PACKET_ID = 0
-/** The delays between attempts to deliver a datagram from an unknown sender, which may have just joined. */
+/** The retry delays for delivering a datagram whose sender is unknown. The sender may have just joined. */
 const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
 /**
@@ -23,8 +23,8 @@ const MAX_HELD = 256
  */
 const WINDOW = 1024
 /**
- * The largest jump in a sender's counter that moves the replay window at once. Counters that jump further are stored
- * separately, as outliers.
+ * If a sender's counter jumps by at most this much, the replay window moves at once. After a larger jump, the counter
+ * is stored separately as an outlier.
  */
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
@@ -34,14 +34,10 @@ type SenderKey = number | string
 
 /**
  * Rejects replayed datagrams, using a sliding window over each sender's counters. A counter far above the window is
- * stored separately instead of moving the window. Otherwise, one such counter would make the sender's normal datagrams
- * look like replays.
+ * stored separately and does not move the window. Moving it would make the sender's normal datagrams look like replays.
  */
 export class ReplayFilter {
-  /**
-   * The highest counter of each sender. The entry is kept when a member is declared failed, because the member may
-   * return.
-   */
+  /** The highest counter received from each sender. A failed member keeps its entry, because it may return. */
   readonly #highest = new BoundedMap<SenderKey, number>(16_384)
   readonly #bitmaps = new BoundedMap<SenderKey, Int32Array>(64)
   readonly #outliers = new BoundedMap<SenderKey, { readonly sender: SenderKey; readonly counters: Set<number> }>(1024)
@@ -106,21 +102,21 @@ export interface BoundPacket {
 }
 
 /**
- * Sends and receives envelopes and packets as datagrams. Each datagram names its sender and receiver and carries a
- * counter, so it cannot be replayed.
+ * Sends and receives envelopes and packets as datagrams. To prevent replays, each datagram includes its sender, its
+ * receiver and a counter.
  */
 export class NativeDatagrams {
   readonly #context: TransportContext
   readonly #deliver: Deliver
   readonly #replays = new ReplayFilter()
   /**
-   * The replay filter for memberlist packets, which non-members can also send. It is separate so that non-members
-   * cannot push members out of the filter for envelopes.
+   * The replay filter for memberlist packets. Non-members can send these packets too. If envelopes used the same
+   * filter, non-members could evict members' entries.
    */
   readonly #packetReplays = new ReplayFilter()
   /**
-   * The last datagram counter used for each recent receiver. A receiver without an entry starts above `#sent`, the
-   * total of all datagrams, so it never gets a counter twice.
+   * The last datagram counter for each recent receiver. For any other receiver, the counter starts above `#sent` (the
+   * total number of datagrams sent). No receiver therefore sees a counter twice.
    */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
@@ -157,7 +153,7 @@ export class NativeDatagrams {
    * Reads a datagram. If it contains a memberlist packet, returns the packet. If it contains an envelope, delivers the
    * envelope once its sender is a live member.
    * @param signer - In strict mode, the member that has signed the datagram.
-   * @throws WireError if it is malformed
+   * @throws WireError if the datagram is malformed
    */
   read(bytes: Uint8Array, signer?: Signer): BoundPacket | undefined {
     const { directory, protocols, drops } = this.#context

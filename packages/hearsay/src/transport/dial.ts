@@ -9,8 +9,8 @@ import type { TransportContext } from './context.ts'
 const REDIAL_MS = 4000
 
 /**
- * Like `Network.connect`, but connects sooner after an outage, because it retries on extra sockets instead of waiting
- * for TCP's backoff. The first socket to connect is used. Do not write before `onConnect`.
+ * Like `Network.connect`, but recovers faster after an outage. It retries on new sockets instead of waiting for TCP's
+ * backoff. The first socket to connect is used. Do not write before `onConnect`.
  */
 export function dial(host: TransportContext['host'], peer: PeerId, listener: SocketListener): Socket {
   let backup: Socket | undefined

@@ -1,13 +1,13 @@
 import type { NodeWarning } from 'hearsay-common'
 import type { Finding } from './ports.ts'
 
-/** Drops count as persistent once they have continued this long, with no pause longer than `MAX_PAUSE_MS`. */
+/** How long drops must continue to count as persistent. A pause longer than `MAX_PAUSE_MS` restarts the period. */
 const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
 /**
- * The error codes that indicate a misconfiguration. Even one drop with such a code causes a finding, which lasts for
- * `MISMATCH_MS`.
+ * The error codes that indicate a misconfiguration. A single drop with such a code produces a finding. The finding
+ * lasts for `MISMATCH_MS`.
  */
 const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
 const MISMATCH_MS = 600_000
@@ -71,7 +71,7 @@ export class DropLog {
     return Object.fromEntries([...this.#drops].map(([code, { count }]) => [code, count]))
   }
 
-  /** One finding for each error code whose drops persist or indicate a misconfiguration. */
+  /** Reports drops that persist or indicate a misconfiguration. There is one finding per error code. */
   get findings(): Finding[] {
     const now = this.#now()
     return [...this.#drops].flatMap(([code, drops]) => {

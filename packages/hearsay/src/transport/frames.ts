@@ -10,14 +10,15 @@ export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4, ack: 5 }
 export const MAX_RECORD_BYTES: number = 65_535 - 16
 /** The flow-control window of a queue. The queue starts no new message while this many bytes are in flight. */
 export const WINDOW_BYTES: number = 512 * 1024
-/**
- * The overhead in bytes that is added to each message's size, so that a byte limit also limits the number of messages.
- */
+/** Each message counts as this many extra bytes. A byte limit therefore also limits the number of messages. */
 export const MESSAGE_COST = 256
 
 /** The traffic classes by priority. */
 export const CLASSES = { control: 0, messages: 1, bulk: 2 } as const
-/** The number of queues per protocol and traffic class. It is prime, so that regularly spaced keys spread evenly. */
+/**
+ * The number of queues per protocol and traffic class. The number is prime, so that regularly spaced keys spread
+ * evenly.
+ */
 const BUCKETS = 1021
 /** The id of the queue for memberlist's packets. No protocol uses the id 0. */
 export const PACKET_QUEUE = 0
@@ -77,7 +78,7 @@ export function maxMessageBytes(protocol: Protocol): number {
   return protocol.maxMessageBytes ?? DEFAULT_MAX_MESSAGE_BYTES
 }
 
-/** Returns the maximum size in bytes of each send queue of a protocol. A full queue drops new messages. */
+/** Returns a protocol's size limit per send queue, in bytes. A full queue drops new messages. */
 export function maxQueueBytes(protocol: Protocol): number {
   return 8 * WINDOW_BYTES + 2 * maxMessageBytes(protocol)
 }

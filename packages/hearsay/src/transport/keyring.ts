@@ -5,13 +5,13 @@ import { unpadPkcs7, type WireCipher } from '../codec/index.ts'
 import { sha256 } from '../core/sha256.ts'
 import type { Host } from '../host/host.ts'
 
-/** memberlist's current encryption version, which has no padding. */
+/** The current version of memberlist's encryption format. This version uses no padding. */
 const VERSION = 1
 /** The bytes that encryption adds: the version byte, the nonce and the authentication tag. */
 const OVERHEAD = 1 + 12 + 16
 const KEY_LENGTHS = [16, 24, 32]
 
-/** How long a removed key can still decrypt traffic that is in flight. It is long enough for a slow stream. */
+/** How long a removed key is still used to decrypt in-flight traffic. The time is long enough for a slow stream. */
 const LINGER_MS = 10_000
 
 /** An encryption key, as base64 or raw bytes. */
@@ -61,7 +61,7 @@ export class Keyring implements WireCipher {
     return this.#lastDecryptionKey
   }
 
-  /** A cipher that encrypts with the key of the last decrypted message. Use it to respond to that message. */
+  /** A cipher for responding to the last decrypted message. It encrypts with the same key as that message. */
   get responseCipher(): WireCipher {
     const key = this.#lastDecryptionKey
     return key === undefined || key === this.#keys[0] ? this : new Keyring([key], this.#host)
@@ -114,7 +114,7 @@ export function hasKey(keys: readonly Uint8Array[], key: Uint8Array): boolean {
   return keys.some((other) => sameBytes(other, key))
 }
 
-/** Returns a short identifier for a key that does not reveal the key. */
+/** Returns a key's short identifier. The identifier does not reveal the key. */
 export function fingerprint(key: Uint8Array): string {
   return toHex(sha256(key).subarray(0, 4))
 }

@@ -1,9 +1,9 @@
-/** Memory limits that all of a node's connections share. See docs/reference/wire.md. */
+/** Memory limits shared by all of a node's connections. See docs/reference/wire.md. */
 import { MESSAGE_COST, type Outgoing } from './frames.ts'
 
 /**
- * The bytes that each peer may always queue in each direction. Small messages thus keep flowing when the shared budgets
- * are exhausted.
+ * Each peer may always queue this many bytes in each direction. This keeps small messages flowing when the shared
+ * budgets are exhausted.
  */
 const ALLOWANCE_BYTES = 128 * 1024
 const MAX_RECEIVED_BYTES = 256 * 2 ** 20
@@ -14,13 +14,13 @@ export interface ReceiveAccount {
   /** The bytes that the peer needs beyond `ALLOWANCE_BYTES`. */
   needed: number
   granted: number
-  /** Called when the memory that the peer was waiting for has been granted, so that reading can resume. */
+  /** Called when the peer is granted the memory that it was waiting for. Reading can then resume. */
   onGranted(): void
 }
 
 /**
- * Limits the memory of undelivered and partly received messages. If a peer's message does not fit, the node stops
- * reading from that peer until memory is free. A burst of large messages is therefore delayed, not lost.
+ * Limits the memory used by messages that are partly received or not yet delivered. If a peer's message does not fit,
+ * the node stops reading from that peer until memory is free. A burst of large messages is therefore delayed, not lost.
  */
 export class ReceiveBudget {
   /** The accounts that are waiting for memory, oldest first. */
@@ -94,7 +94,10 @@ export class SendBudget {
   }
 }
 
-/** Returns how much of the send budget it takes to add a message to one more queue. */
+/**
+ * Returns the cost to the send budget of adding a message to a queue. The message's size is charged only for its first
+ * queue.
+ */
 function costOf({ size, queues }: Outgoing): number {
   return MESSAGE_COST + (queues === 0 ? size : 0)
 }

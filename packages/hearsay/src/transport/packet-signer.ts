@@ -13,13 +13,13 @@ export interface PacketSignatures {
   verify(purpose: string, content: Uint8Array, signature: Uint8Array, isRepeated: boolean): Verification
 }
 
-/** The authenticated sender of a datagram, a stream message or a connection's records. */
+/** The authenticated sender of a datagram, of a stream message, or of the records on a connection. */
 export interface Sender {
   readonly signer: Signer
   readonly channel: Channel
   /**
-   * Whether the sender signed the message for this node's address. False if NAT changed the address, or if the message
-   * is a replay of one sent to another node.
+   * Whether the sender signed the message for this node's address. False if NAT changed the address, or if a message
+   * for another node was replayed.
    */
   readonly isForThisAddress: boolean
 }
@@ -37,7 +37,7 @@ const slab = new Slab()
 
 /**
  * Authenticates the direct sender of all traffic in strict mode. Each datagram and stream message is signed before
- * encryption. A connection is signed only once, in its hello.
+ * encryption. On a persistent connection, only the hello is signed.
  */
 export class PacketSigner {
   /** The sender of the most recently decrypted datagram or stream message. */
@@ -53,12 +53,15 @@ export class PacketSigner {
     this.#ownAddress = this.#hashAddress(network.self)
   }
 
-  /** The bytes to leave free in a datagram, because a member that forwards the contents may have a longer signature. */
+  /**
+   * How many bytes to leave free in a datagram. A member that forwards the contents may need room for a longer
+   * signature.
+   */
   get reservedBytes(): number {
     return MAX_PACKET_SIGNATURE_BYTES - this.#signatures.signatureBytes
   }
 
-  /** Returns whether the rate limit allows signing another envelope as a datagram now. */
+  /** Returns whether the rate limit currently allows another signed datagram. */
   maySign(now: number): boolean {
     return this.#datagrams.take(0, now, DATAGRAMS)
   }
@@ -91,7 +94,7 @@ export class PacketSigner {
     }
   }
 
-  /** Returns the content with a signature in front of it. */
+  /** Returns the content, prefixed with its signature. */
   sign(purpose: string, content: Uint8Array): Uint8Array {
     return attachSignature(this.#signatures.sign(purpose, content), content)
   }
@@ -122,8 +125,8 @@ export function signedSize(signatureBytes: number, contentBytes: number): number
 }
 
 /**
- * Returns a type byte, the signature's length, the signature and the content in one buffer. Copy the result if you need
- * it later.
+ * Concatenates a type byte, the signature's length, the signature and the content. Copy the result if you need it
+ * later.
  */
 export function attachSignature(signature: Uint8Array, content: Uint8Array): Uint8Array {
   return slab.concat(Uint8Array.of(WIRE_IDS.signed, signature.length >> 8, signature.length), signature, content)

@@ -8,15 +8,18 @@ import type { Finding } from './ports.ts'
  * work on every path.
  */
 export const MIN_DATAGRAM_BYTES = 548
-/** The smaller datagram sizes to use when large datagrams are lost. The first fits IPv6's minimum MTU of 1280 bytes. */
+/**
+ * The smaller datagram sizes to use when large datagrams are lost. The first size fits IPv6's minimum MTU of 1280
+ * bytes.
+ */
 const FALLBACK_BYTES = [1232, MIN_DATAGRAM_BYTES]
 /**
- * How many small pings must be answered, with no large ping answered, to conclude that a path drops large datagrams.
- * Random loss gives that result in fewer than one in a million checks.
+ * A path is assumed to drop large datagrams once it has answered this many small pings and no large ping. Random loss
+ * causes this in fewer than one in a million checks.
  */
 const CONCLUSIVE_ACKS = 20
 const RETRY_MS = 250
-/** A check of the path's MTU is abandoned after this many consecutive small pings go unanswered. */
+/** A path MTU check is abandoned after this many small pings in a row get no answer. */
 const MAX_SILENT = 6
 /** The minimum time between the starts of two path MTU checks. */
 const CHECK_GAP_MS = 1000
@@ -26,14 +29,14 @@ const RECHECK_MS = 60_000
 /** A path that loses large datagrams. */
 interface BlackHole {
   readonly peer: PeerId
-  /** The largest size that is assumed to arrive. */
+  /** The largest datagram size that the path is assumed to carry. */
   readonly limitBytes: number
 }
 
 /**
  * Detects paths that silently drop large datagrams, such as a tunnel with a small MTU (RFC 8899, packetization layer
- * path MTU discovery). After sending a large datagram, the node sends the receiver large and small pings. If only the
- * small pings are answered, the node lowers its datagram size for all peers. An idle node sends no such pings.
+ * path MTU discovery). After sending a large datagram, the node sends large and small pings to the same peer. If only
+ * the small pings are answered, the node lowers its datagram size for all peers. An idle node sends no such pings.
  */
 export class PathMtu {
   readonly #context: Pick<TransportContext, 'host' | 'listener' | 'maxDatagramBytes'>
@@ -99,8 +102,8 @@ export class PathMtu {
   }
 
   /**
-   * Sends pairs of pings until a large ping is answered, enough small pings are answered, or the peer proves
-   * unreachable.
+   * Repeatedly sends one large and one small ping. Stops when a large ping is answered, when enough small pings are
+   * answered, or when the peer proves unreachable.
    */
   #check(peer: PeerId, bytes: number, onEnd: (isLost: boolean) => unknown): void {
     const { host, listener } = this.#context

@@ -27,7 +27,8 @@ export interface TransportOptions {
   /** The deadline for dialing, for a handshake and for a stream exchange, in milliseconds. */
   readonly timeoutMs: number
   /**
-   * How long to wait for a member that is not reading or not answering a dial, in milliseconds. At least `timeoutMs`.
+   * How long to wait for a member that has stopped reading or does not answer a connection attempt, in milliseconds. At
+   * least `timeoutMs`.
    */
   readonly stallMs: number
   /** The storm control settings, or undefined if storm control is off. */
@@ -39,19 +40,19 @@ export interface TransportOptions {
 }
 
 /**
- * Tells the transport who the members are. An instance id is a random integer from 1 to 2^48 − 1 that a node picks each
- * time it starts. A peer id is a member's advertised address.
+ * The transport's source of information about members. An instance id is a random integer from 1 to 2^48 − 1 that a
+ * node picks each time it starts. A peer id is a member's advertised address.
  */
 export interface Directory {
   /** This node's instance id. */
   readonly instance: number
-  /** Returns this node's member record. Its metadata holds the instance id and the protocols with their versions. */
+  /** Returns this node's member record. Its metadata holds the instance id and the supported protocols and versions. */
   ownRecord(): Alive
-  /** Returns the instance id in a member record, or `undefined` if the record is not that of a hearsay node. */
+  /** Returns the instance id in a member record, or `undefined` if the member is not a hearsay node. */
   instanceIn(record: Alive): number | undefined
   /** Returns this node's cluster name. If none is configured, returns the name that the other members use. */
   cluster(): string | undefined
-  /** Returns the name of the cluster in a member's metadata. */
+  /** Extracts the cluster name from a member's metadata. */
   clusterIn(meta: Uint8Array): string | undefined
   /** Returns the name of the member at an address, even if the member is not live or does not run hearsay. */
   nameAt(peer: PeerId): string | undefined
@@ -65,8 +66,9 @@ export interface Directory {
   /** Returns the name of the live hearsay member at an address. */
   liveNameAt(peer: PeerId): string | undefined
   /**
-   * Returns the address of an instance, or `undefined` if the instance is not live. As a side effect, tells an instance
-   * that was declared failed, so that it can refute the failure. Call this method only for authenticated traffic.
+   * Returns the address of an instance, or `undefined` if the instance is not live. If the instance was declared
+   * failed, this method also notifies it, so that it can refute the failure. Call this method only for authenticated
+   * traffic.
    */
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
@@ -81,17 +83,17 @@ export interface Directory {
 export interface TransportListener {
   /**
    * Handles a received message. For an envelope, `from` is always a live member that supports the envelope's protocol.
-   * For other messages, `from` is the source address, unless they arrived over a connection.
+   * For any other message, `from` is the source address, unless the message arrived over a connection.
    * @param sender - In strict mode, the member that sent a memberlist or Serf message.
    */
   onMessage(from: PeerId, message: Message, sender?: Sender): void
   /**
-   * Returns steps that check a message's signatures a few at a time, before `onMessage` is called. Used in strict mode,
-   * for large envelopes and for stream messages.
+   * Returns a generator that checks a message's signatures a few at a time. It runs before `onMessage` is called.
+   * Strict mode uses it for large envelopes and stream messages.
    */
   prepare?(from: PeerId, message: Message): Steps | undefined
   onEvent(event: RuntimeEvent): void
-  /** Called when a storm starts or ends. In a storm, the node is overloaded by received messages. */
+  /** Called when a storm starts or ends. A storm is a period in which incoming messages overload the node. */
   onStorm(storm: Storm): void
   /** Returns the channel that is most likely to reach a peer. The transport may call this at any time. */
   channelTo(peer: PeerId): Channel
@@ -105,9 +107,9 @@ export interface TransportListener {
 
 /** Selects the send queues to wait for. */
 export interface DrainOptions {
-  /** Waits only for this peer. Default: all peers that are making progress. */
+  /** The peer to wait for. Default: all peers that are making progress. */
   readonly to?: PeerId
-  /** Waits only for the queue with this `queueKey`. Default: all of the protocol's queues. */
+  /** If set, the wait covers only the queue with this `queueKey`. Default: all of the protocol's queues. */
   readonly key?: number
   /** Ends the wait when aborted. */
   readonly signal?: AbortSignal | undefined

@@ -26,8 +26,8 @@ const MAX_QUEUES = 16_384
 const MAX_CREDIT_FRAME_BYTES = 11
 const NO_BYTES = new Uint8Array(0)
 /**
- * Small messages are copied out of buffers of this size or larger. Otherwise, keeping one message would keep the whole
- * buffer in memory.
+ * A small message is copied if its buffer has at least this size. Otherwise, one message would keep the whole buffer in
+ * memory.
  */
 const LARGE_BUFFER_BYTES = 16_384
 
@@ -39,17 +39,20 @@ export interface Recipient {
    * `discard` is called.
    */
   mayDeliver(): boolean
-  /** Handles the one message in `reader`. If the work takes several steps, returns the steps for the caller to run. */
+  /**
+   * Handles the single message in `reader`. If that takes several steps, it returns them so that the caller can run
+   * them.
+   */
   deliver(protocol: Protocol, reader: VarintReader): Steps | undefined
   /** Called when a message is skipped, because its protocol is not mounted or the message is too large. */
   onSkipped(error: WireError): void
-  /** Called when enough bytes have been delivered that the sender should get a flow-control credit. */
+  /** Called when the sender is due a flow-control credit, because enough of its bytes have been delivered. */
   onCreditDue(): void
-  /** Called when memory is available again, so that {@link ReceiveQueues.isWaiting} has become false. */
+  /** Called when memory is available again. {@link ReceiveQueues.isWaiting} is now false. */
   onMemoryGranted(): void
 }
 
-/** A message whose remaining fragments have not arrived yet. */
+/** A message that is still missing some of its fragments. */
 interface PartialMessage {
   /**
    * The message's buffer, or undefined if the message is being skipped. The buffer stays shorter than `length` until
@@ -74,9 +77,9 @@ class ReceiveQueue implements DeliveryQueue {
   /** The read position in the first batch. */
   offset = 0
   bufferedBytes = 0
-  /** Delivered bytes that have not been acknowledged to the sender. */
+  /** The number of bytes that have been delivered, but not yet acknowledged to the sender. */
   creditBytes = 0
-  /** The message whose multi-step delivery is in progress. Later messages wait for it. */
+  /** The message that is currently being delivered in several steps. Later messages wait for it. */
   slow: { readonly steps: Steps; readonly cost: number } | undefined
   isScheduled = false
   trafficClass: number
@@ -97,7 +100,7 @@ class ReceiveQueue implements DeliveryQueue {
   }
 }
 
-/** Queues the messages from one peer until they are delivered, and implements the receiver's side of flow control. */
+/** Holds the messages from one peer until they are delivered. Also implements the receiving side of flow control. */
 export class ReceiveQueues implements ReceiveAccount {
   needed = 0
   granted = 0
@@ -121,7 +124,7 @@ export class ReceiveQueues implements ReceiveAccount {
     this.#budget = budget
   }
 
-  /** Whether reading from the peer must pause, because the node has no memory for the peer's messages yet. */
+  /** Whether reading from the peer must pause until memory is available for its messages. */
   get isWaiting(): boolean {
     return this.needed > this.granted
   }
@@ -131,7 +134,7 @@ export class ReceiveQueues implements ReceiveAccount {
     return this.#bufferedBytes === 0
   }
 
-  /** Whether the sender is still owed flow-control credit for delivered bytes. */
+  /** Whether this node owes the sender flow-control credit for delivered bytes. */
   get owesCredit(): boolean {
     return this.#creditBytes > 0
   }
@@ -180,7 +183,7 @@ export class ReceiveQueues implements ReceiveAccount {
     this.#recipient.onMemoryGranted()
   }
 
-  /** Appends as many credit frames to `record` as fit. */
+  /** Appends credit frames to `record` for as long as they fit. */
   writeCredit(record: MsgpackWriter): void {
     for (const queue of this.#queues.values()) {
       if (record.length + MAX_CREDIT_FRAME_BYTES > MAX_RECORD_BYTES) return
@@ -262,7 +265,9 @@ export class ReceiveQueues implements ReceiveAccount {
     return false
   }
 
-  /** Appends the start of `data` to the queue's incomplete message, if any. Returns the number of bytes consumed. */
+  /**
+   * If the queue has an incomplete message, continues it with bytes from `data`. Returns the number of bytes consumed.
+   */
   #continue(queue: ReceiveQueue, data: Uint8Array, partials: PartialMessages): number {
     const partial = partials.get(queue.id)
     if (partial === undefined) return 0

@@ -22,11 +22,11 @@ const ACK_INTERVAL_BYTES = 65_536
  * sent on its own.
  */
 const ACK_DELAY_MS = 1250
-/** How long each kind of path may go without progress before it counts as stalled, in milliseconds. */
+/** A path counts as stalled after this many milliseconds without progress. Each kind of path has its own limit. */
 const STALL_MS = { dial: 250, direct: 1750, tunnel: 1000 }
 /**
- * How long to search for a relay before reporting a TCP error. The search is shorter after a refused connection,
- * because the peer has probably exited.
+ * How long a TCP error is held back while this node searches for a relay. The delay is shorter after a refused
+ * connection, because the peer has probably exited.
  */
 const FAILURE_DELAY_MS = { refused: 250, other: 1000 }
 /**
@@ -37,8 +37,8 @@ const MAX_WINDOW_BYTES = 256 * 1024
 /** The maximum number of received segments to queue while the socket is paused. Even a tiny segment costs memory. */
 const MAX_INBOX_SEGMENTS = 4096
 /**
- * The maximum bytes kept for resending, which is more than TCP itself buffers. Above this limit, the connection can no
- * longer switch paths.
+ * The maximum number of bytes kept for resending. The limit is larger than TCP's own buffers. A connection that exceeds
+ * it can no longer switch paths.
  */
 const MAX_RETAINED_BYTES = 16 * 2 ** 20
 
@@ -57,12 +57,12 @@ export interface ResumableListener extends SocketListener {
   onRoute(route: Route | undefined): void
 }
 
-/** The services that a socket gets from the router of its node. */
+/** The services that the node's router provides to a socket. */
 export interface SocketRouter {
   readonly host: Pick<Host, 'now' | 'defer'>
   readonly isClosed: boolean
   send(message: TunnelMessage): void
-  /** Calls {@link ResumableSocket.tick} periodically until it returns false. */
+  /** Calls {@link ResumableSocket.tick} periodically, until `tick` returns false. */
   watch(socket: ResumableSocket): void
   /**
    * Called when the TCP socket fails. Starts a search for a route at once, and returns false if no route is possible.
@@ -73,8 +73,8 @@ export interface SocketRouter {
 
 /**
  * A byte stream that can switch between a direct TCP socket and tunnels through other members, without losing or
- * repeating a byte. Written bytes are kept until the peer acknowledges them, and are resent after a switch. The
- * encrypted connection on top of the stream is not affected.
+ * repeating a byte. Written bytes are kept until the peer acknowledges them, and are resent after a switch. A switch
+ * does not affect the encrypted connection that runs over the stream.
  */
 export class ResumableSocket implements Socket {
   /** A random id by which both ends identify the stream, or 0 if the peer cannot use tunnels. */
@@ -107,7 +107,7 @@ export class ResumableSocket implements Socket {
   #transmitted = 0
   #acked = 0
   #ackedInRecords = 0
-  /** The stream offset that the peer should acknowledge soon. Not used in a tunnel. */
+  /** The peer should soon acknowledge all bytes up to this stream offset. Not used in a tunnel. */
   #awaited = 0
   #progressAt = 0
   #windowBytes = MAX_SEGMENT_BYTES
@@ -135,7 +135,7 @@ export class ResumableSocket implements Socket {
     this.#state = isDialer ? 'dialing' : 'open'
   }
 
-  /** Whether the stream can still switch paths. False once unacknowledged bytes are no longer kept for resending. */
+  /** Whether the stream can still switch paths. It cannot once it stops keeping unacknowledged bytes for resending. */
   get canMove(): boolean {
     return this.#isRetaining
   }
@@ -150,7 +150,7 @@ export class ResumableSocket implements Socket {
     return this.#received > 0
   }
 
-  /** Makes the stream use the TCP socket that `open` returns. Returns the listener for that socket's events. */
+  /** Switches the stream to the TCP socket returned by `open`. Returns the listener for that socket's events. */
   useTcp(open: (listener: SocketListener) => Socket): SocketListener {
     const isCurrent = (): boolean => this.#tcpListener === listener
     const listener: SocketListener = {
@@ -170,7 +170,8 @@ export class ResumableSocket implements Socket {
   /**
    * Continues the stream on a new TCP socket, and returns the socket's listener. Returns `undefined` if the stream
    * cannot switch paths, or if `epoch` is outdated.
-   * @param epoch - The sequence number of this path change. Pass the peer's number if the peer opened `tcp`.
+   * @param epoch - The sequence number of this path change. If the peer opened `tcp`, pass the epoch that the peer
+   *   sent.
    */
   moveToTcp(tcp: Socket, epoch: number = this.#nextEpoch): SocketListener | undefined {
     if (epoch <= this.#epoch || !this.#isRetaining) return undefined
@@ -194,7 +195,7 @@ export class ResumableSocket implements Socket {
 
   /**
    * Gives up on a stream whose TCP socket has failed, and reports that socket's error. Called when the peer turns out
-   * to be directly reachable, so that a relay would not help.
+   * to be directly reachable. A relay would not help in that case.
    */
   fail(): void {
     const error = this.#failure?.error
@@ -203,8 +204,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Continues the stream through a tunnel. The TCP socket stays open until the peer has also switched, because closing
-   * it earlier would give the peer an error.
+   * Moves the stream to a tunnel. The TCP socket stays open until the peer has also switched. Closing it earlier would
+   * cause an error at the peer.
    */
   moveTo(route: Route): void {
     this.#epoch = this.#nextEpoch
@@ -214,7 +215,10 @@ export class ResumableSocket implements Socket {
     this.#router.host.defer(() => this.listener.onConnect())
   }
 
-  /** Expects the peer to acknowledge all bytes up to `offset` soon. If it does not, the socket counts as stalled. */
+  /**
+   * Marks the bytes up to `offset` as awaiting an acknowledgment. If the peer does not acknowledge them soon, the
+   * socket counts as stalled.
+   */
   expectAck(offset: number = this.#written): void {
     if (this.token === 0) return
     if (!this.#isAwaiting) this.#progressAt = this.#router.host.now()
@@ -228,7 +232,7 @@ export class ResumableSocket implements Socket {
     this.#progressAt = Math.min(this.#progressAt, this.#router.host.now() - STALL_MS.direct + STALL_MS.dial)
   }
 
-  /** Records that this end must acknowledge the bytes that it has read, within `delayMs`. */
+  /** Records that this end has `delayMs` to acknowledge the bytes that it has read. */
   oweAck(delayMs: number = ACK_DELAY_MS): void {
     if (this.token === 0 || this.route !== undefined || (delayMs > 0 && Number.isFinite(this.#ackDueAt))) return
     this.#ackDueAt = this.#router.host.now() + delayMs
@@ -383,8 +387,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Handles the close of the TCP socket. If an error closed it, looks for a relay before giving up, because a firewall
-   * may block only the direct path.
+   * Handles the close of the TCP socket. After an error, this method looks for a relay before giving up: a firewall may
+   * be blocking only the direct path.
    */
   #onClose(error: SocketError | undefined): void {
     if (error === undefined || this.#hasPeerEnded || !this.#isRetaining) return this.#close(error)
@@ -435,7 +439,7 @@ export class ResumableSocket implements Socket {
     for (const chunks of [this.#inFlight, this.#unsent]) bytes -= discard(chunks, bytes)
   }
 
-  /** Sends as many segments as the window allows. A node that is closing sends everything. */
+  /** Sends as many segments as the window allows. If the node is closing, ignores the window and sends everything. */
   #transmit(): void {
     const { route, token } = this
     if (route === undefined) return
@@ -456,7 +460,7 @@ export class ResumableSocket implements Socket {
     }
   }
 
-  /** Defers a read. Reading at once would re-enter the delivery loop, which is running when a segment arrives. */
+  /** Defers a read. Segments arrive inside the delivery loop, so an immediate read would re-enter that loop. */
   #scheduleRead(): void {
     if (this.#isReadScheduled) return
     this.#isReadScheduled = true

@@ -16,15 +16,15 @@ import {
 } from './tunnel-protocol.ts'
 
 const TICK_MS = 250
-/** How often a stalled or relayed socket tests whether the direct path to its peer works. */
+/** How often to test the direct path to a peer while the socket is stalled or relayed. */
 const CHECK_INTERVAL_MS = 2000
 const CHECK_TIMEOUT_MS = 500
 /**
- * How many consecutive checks of the direct path must pass before a connection leaves its tunnel. This prevents
- * switching back to a flapping link.
+ * A tunneled connection returns to the direct path after this many successful checks in a row. This prevents switching
+ * back to a flapping link.
  */
 const CHECKS_TO_RETURN = 2
-/** How many members are probed in the first round of a search for a relay. Each further round doubles the number. */
+/** A search for a relay starts by probing this many members. The number doubles in each round. */
 const FIRST_ROUND_PROBES = 4
 const MAX_PROBES_PER_TICK = 32
 /**
@@ -36,7 +36,7 @@ const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
 const ADVICE = 'check the firewalls and routes between them; the direct connection returns by itself'
 
-/** A member whose connection passes through other members, because the direct path is broken. */
+/** A member that this node reaches through other members, because the direct path is broken. */
 export interface RelayedMember {
   /** The name of the member at the other end. */
   readonly member: string
@@ -49,11 +49,11 @@ export interface RouterListener {
   send(to: PeerId, message: TunnelMessage, needsConnection: boolean): void
   /** Returns the route of the connection to a peer, or `undefined` if the connection is direct or does not exist. */
   routeTo(peer: PeerId): Route | undefined
-  /** Accepts a connection that starts in a tunnel. */
+  /** Accepts a connection that was opened through a tunnel. */
   accept(relayHost: string): ResumableSocket
 }
 
-/** The state of the path search for a socket that is stalled or relayed. */
+/** The state of a search for a new path. A socket has a search while it is stalled or relayed. */
 class Search {
   readonly nonce: number
   check: Socket | undefined
@@ -65,8 +65,8 @@ class Search {
   round = 0
   nextRoundAt = 0
   /**
-   * If the search has found a route through several relays, those relays. Each is then probed alone, in case one relay
-   * is enough.
+   * The relays of a multi-relay route, if the search has found such a route. Each relay is then probed alone, in case
+   * one is enough.
    */
   shortcuts: Route | undefined
 
@@ -88,7 +88,7 @@ export class Router implements SocketRouter {
   readonly #sockets = new Map<number, ResumableSocket>()
   readonly #watched = new Set<ResumableSocket>()
   readonly #searches = new Map<ResumableSocket, Search>()
-  /** The last probe round that this node answered, by search id. Prevents answering a round twice. */
+  /** The last answered probe round, by search id. It keeps this node from answering a round twice. */
   readonly #replied = new BoundedMap<number, number>(256)
   #probeBudget = MAX_PROBES_PER_TICK
   #cancelTick: (() => void) | undefined
@@ -131,8 +131,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Handles an inbound TCP socket that a peer has opened to move a tunneled connection back to the direct path. Returns
-   * the socket's listener.
+   * Moves a tunneled connection back to the direct path, using a TCP socket that the peer has opened. Returns the
+   * socket's listener.
    */
   resume(tcp: Socket, host: string, resumption: Resumption): SocketListener {
     const socket = this.#sockets.get(resumption.token)
@@ -191,7 +191,7 @@ export class Router implements SocketRouter {
     this.#endSearch(socket)
   }
 
-  /** Closes an unused TCP socket after a delay, so that the peer has time to switch to the path that this node uses. */
+  /** Closes an unused TCP socket after a delay. The delay lets the peer switch to this node's current path. */
   #closeLater(tcp: Socket, host: string): void {
     const { unauthenticated } = this.#context
     const slot = unauthenticated.add(host, (reason) => {

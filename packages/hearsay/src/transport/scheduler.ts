@@ -6,18 +6,18 @@ import { bucketFor, type Sender, type StormControl } from './storm-control.ts'
 
 /** How long the delivery loop may run before it yields to the event loop, in milliseconds. */
 const BUDGET_MS = 4
-/** Handlers that take less time than this are timed only once per {@link FAST_STRIDE} messages. */
+/** If a handler takes less time than this, the clock is read only once every {@link FAST_STRIDE} messages. */
 const FAST_MS = 0.25
 const FAST_STRIDE = 4
 /**
- * The handler time that each sender gets per turn. Each message counts as at least 1/64 of this time, so that turns
- * also end in a simulation, where handlers take no time.
+ * The handler time that each sender gets per turn. Each message is charged at least 1/64 of this time. Otherwise a turn
+ * would never end in a simulation, where handlers take no time.
  */
 const QUANTUM_MS = 0.25
 const MIN_MESSAGE_MS = QUANTUM_MS / 64
 /**
- * The most handler time that one measurement can count against a sender. A longer measurement may include a pause of
- * the whole process.
+ * The maximum handler time that a sender is charged per measurement. Longer measurements may include a pause of the
+ * whole process.
  */
 const MAX_CHARGE_MS = 50
 /** How often to check whether rate-limited senders have tokens again. */
@@ -65,12 +65,12 @@ export class DeliveryLoop {
     sender.queues.add(queue, queue.trafficClass)
   }
 
-  /** Overrides the traffic class that the sender chose for the queue that is being delivered. */
+  /** Sets the traffic class of the queue that is being delivered. This overrides the sender's choice. */
   classify(trafficClass: number): void {
     if (this.#serving !== undefined && this.#options.storm !== undefined) this.#serving.trafficClass = trafficClass
   }
 
-  /** Marks the current message as requested by this node. Requested messages do not count as overload. */
+  /** Records that this node asked for the current message. Such messages do not count toward overload. */
   markRequested(): void {
     this.#isRequested = true
   }
@@ -156,8 +156,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next delivery run lasts only as
-   * long as the yield did. This leaves time to read the UDP socket, so that probes are not lost.
+   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next round of delivery is limited
+   * to the time spent yielding. This leaves time to read the UDP socket, so that probes are not lost.
    */
   #yield(): void {
     const { host } = this.#options

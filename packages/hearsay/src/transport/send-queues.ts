@@ -125,7 +125,10 @@ export class SendQueues {
     }
   }
 
-  /** Credits a queue's flow-control window with `bytes` that the peer has delivered. Call {@link resume} afterwards. */
+  /**
+   * Adds `bytes` of credit to a queue's flow-control window, once the peer has delivered those bytes. Call {@link
+   * resume} afterwards.
+   */
   credit(id: number, bytes: number): void {
     const queue = this.#queues.get(id)
     // the credit may include messages from an earlier connection

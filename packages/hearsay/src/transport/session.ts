@@ -23,13 +23,12 @@ export const TICKS_PER_TIMEOUT = 4
 const IDLE_MS = 60_000
 /** A connection counts as quiet after this long without a write. */
 const QUIET_MS = 20
-/**
- * How long to hold messages whose sender is unknown or was declared failed, in case the sender becomes a live member.
- */
+/** How long to hold messages from an unknown or failed sender. The sender may become a live member in that time. */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
 /**
- * After reading this many bytes, a receiver reports its progress to the sender, unless it has sent something recently.
+ * A receiver reports its progress each time it has read this many bytes. It skips the report if it has recently sent
+ * something.
  */
 const PROGRESS_BYTES = 16_384
 
@@ -38,9 +37,12 @@ const record = new MsgpackWriter()
 
 /** The first record that each side of a connection sends. */
 export interface Hello {
-  /** The receiver's instance id as far as the sender knows, or 0 if the sender does not know it. */
+  /** The instance id that the sender expects the receiver to have, or 0 if unknown. */
   readonly expected: number
-  /** The dialer's id for the connection, used to move it to a relay. 0 if the connection cannot move. */
+  /**
+   * The id that the dialer gave the connection. The id is needed to move the connection to a relay. 0 if the connection
+   * cannot move.
+   */
   readonly token: number
   readonly record: Alive
   readonly instance: number
@@ -52,11 +54,11 @@ export interface PoolListener {
   onPacket(from: PeerId, bytes: Uint8Array, sender: Sender | undefined): void
   /** Handles an encoded message. `from` is known to support the message's protocol. */
   onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader, signer: Signer | undefined): Steps | undefined
-  /** Receives a runtime event. It may be called from inside `send` and `disconnect`. */
+  /** Receives a runtime event. This callback may run synchronously during `send` or `disconnect`. */
   onEvent(event: RuntimeEvent): void
 }
 
-/** The services that a session gets from the pool of its node. */
+/** The services that the node's connection pool provides to a session. */
 export interface SessionPool {
   readonly context: TransportContext
   readonly listener: PoolListener
@@ -74,10 +76,11 @@ export interface SessionPool {
 
 /**
  * Manages the connections and message queues for one peer instance. The queues belong to the session, so they survive
- * when a connection is replaced. They are allocated only while in use.
+ * when a connection is replaced. A queue is allocated only while it is in use.
  *
- * Two rules keep messages in order across connections. No connection is dialed or answered while an earlier connection
- * is closing. When a new connection delivers its first record, all earlier connections are destroyed.
+ * Two rules keep messages in order across connections. First, no connection is dialed or answered while an earlier
+ * connection is closing. Second, when a new connection delivers its first record, all earlier connections are
+ * destroyed.
  */
 export class Session implements ConnectionListener, Recipient {
   readonly peer: PeerId
@@ -92,7 +95,7 @@ export class Session implements ConnectionListener, Recipient {
   #connections: readonly Connection[] = []
   /** The open connection. */
   #current: Connection | undefined
-  /** The connections on which reading is paused until the node has memory for their messages. */
+  /** The connections that have stopped reading because the node has no memory for their messages. */
   #paused: Set<Connection> | undefined
   #sending: SendQueues | undefined
   #receiving: ReceiveQueues | undefined
@@ -100,7 +103,7 @@ export class Session implements ConnectionListener, Recipient {
   #sender: PeerId
   #cancelHold: (() => void) | undefined
   #isClosed = false
-  /** Whether the peer sends its memberlist packets over a connection that it dialed, instead of as datagrams. */
+  /** Whether the peer has dialed a connection to carry its memberlist packets, instead of sending them as datagrams. */
   #isFallback = false
   #wasRelayed = false
   /** If set, the session must dial the peer again over `route`, even if there is nothing to send. */
@@ -111,12 +114,12 @@ export class Session implements ConnectionListener, Recipient {
   #mustPing = false
   #mustPong = false
   #mustCredit = false
-  /** The ticks since the peer last confirmed that it is reading, or -1 if there is nothing to confirm. */
+  /** The number of ticks since the peer last confirmed that it is reading. -1 if no confirmation is expected. */
   #stalledTicks = -1
   #idleTicks = 0
   /**
-   * The number of ticks for which the peer has occupied receive memory without completing a message. Counts only while
-   * other peers wait for memory.
+   * How many ticks the peer has held receive memory without completing a message. A tick counts only if other peers are
+   * waiting for memory.
    */
   #hoardingTicks = 0
   #ticks = 0
@@ -141,12 +144,12 @@ export class Session implements ConnectionListener, Recipient {
     return (this.instance === 0 || instance === this.instance) && signer?.name === (this.signer ?? signer)?.name
   }
 
-  /** Returns whether this session has no connections and belongs to an instance other than `instance`. */
+  /** Returns whether this session belongs to a different instance and has no connections. */
   isLeftOver(instance: number): boolean {
     return this.instance !== instance && this.instance !== 0 && this.#connections.length === 0
   }
 
-  /** Queues a message, and dials if necessary. Returns false if its queue is full. */
+  /** Queues a message, and dials if necessary. Returns false if the queue for this message is full. */
   send(outgoing: Outgoing): boolean {
     this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure, this.#pool.context.sendBudget)
     if (!this.#sending.add(outgoing)) return false
@@ -239,7 +242,7 @@ export class Session implements ConnectionListener, Recipient {
 
   /**
    * Closes the connections and drops the unsent messages. Received messages are still delivered.
-   * @param reason - If given, the layers are notified of the loss.
+   * @param reason - If given, the layers are notified that messages were lost.
    */
   close(code: string, reason?: string): void {
     this.#isClosed = true
@@ -488,8 +491,8 @@ export class Session implements ConnectionListener, Recipient {
   }
 
   /**
-   * Makes `connection` the current connection. Older connections deliver no more records, because the peer has
-   * abandoned them.
+   * Makes `connection` the current connection. Records from older connections are no longer delivered, because the peer
+   * has abandoned those connections.
    */
   #use(connection: Connection): void {
     connection.open()

@@ -1,18 +1,21 @@
 import { checkOptions, numbers, type Overrides, withDefaults } from 'hearsay-common'
 
-/** Per-second rate limits on what a node receives. Each limit allows a burst of one second's worth of traffic. */
+/** Limits on a node's incoming traffic, per second. Each limit allows a burst of one second's worth of traffic. */
 export interface StormOptions {
   /**
-   * The maximum messages per second from one member. A message counts once for each KiB, rounded up. Default:
-   * `Infinity`.
+   * The maximum number of messages per second from one member. A large message counts as several: one per KiB, rounded
+   * up. Default: `Infinity`.
    */
   readonly memberRate: number
   /**
-   * The maximum messages per second from all members together, shared equally among them. A message counts once for
-   * each KiB, rounded up. Default: `Infinity`.
+   * The maximum number of messages per second from all members combined. The members share this limit equally. Each
+   * message counts as its size in KiB, rounded up. Default: `Infinity`.
    */
   readonly totalRate: number
-  /** The maximum packets per second from one member's address, including probes. At least 200. Default: `Infinity`. */
+  /**
+   * The maximum number of packets per second from one member's address, including probes. Must be at least 200.
+   * Default: `Infinity`.
+   */
   readonly packetRate: number
 }
 
@@ -20,15 +23,17 @@ export interface StormOptions {
 export interface StormSource {
   /** A member's name, `(non-members)`, or a message type such as `topics_data`. */
   readonly name: string
-  /** Messages per second, including those that were shed. A batch of topic messages counts as one. */
+  /**
+   * Messages per second, including messages dropped by load shedding. A batch of topic messages counts as one message.
+   */
   readonly rate: number
-  /** The share of this node's time spent on handling these messages, from 0 to 1. */
+  /** The fraction of its time that this node spends handling these messages, from 0 to 1. */
   readonly load: number
 }
 
 /**
- * Describes a storm, in which the node is overloaded by received messages. This object is the argument of the `storm`
- * event and the value of `stats().storm`.
+ * Describes a storm: a period in which incoming messages overload the node. The `storm` event and `stats().storm` both
+ * provide this object.
  */
 export interface Storm {
   /** Whether the node is overloaded now. */

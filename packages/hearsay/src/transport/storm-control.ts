@@ -13,20 +13,20 @@ const WINDOW_MS = 500
  * windows.
  */
 const WINDOWS = { toStart: 2, toEnd: 4 }
-/** A measurement window counts as overloaded if the node spent this fraction of it handling received messages. */
+/** A measurement window counts as overloaded if the node spent this fraction of the time on incoming messages. */
 const MAX_LOAD = 0.7
 /**
- * The milliseconds per second that the node may spend on incoming packets. Beyond that, each sender is limited to an
- * equal share. Handling the messages that were queued from these packets does not count.
+ * The time budget for incoming packets, in milliseconds per second. Once it is used up, each sender is limited to an
+ * equal share. Handling queued messages does not use this budget.
  */
 const PACKET_MS_PER_SECOND = 500
 /**
- * The most time that one packet can count against its sender. Any excess is blamed on a process pause or a slow
- * listener.
+ * The most processing time that is charged to a sender for one packet. Any excess is attributed to a process pause or a
+ * slow listener.
  */
 const MAX_PACKET_MS = 10
 /**
- * The packets per measurement window that each sender may send regardless of their cost. This is ample for failure
+ * Each sender may send this many packets per window, however costly they are to process. This is ample for failure
  * detection.
  */
 const MIN_PACKETS = 50
@@ -44,9 +44,9 @@ class Usage {
 export class Sender extends Usage {
   packets = 0
   packetMs = 0
-  /** Whether the sender has messages in the delivery loop. */
+  /** Whether the delivery loop still has messages from this sender to deliver. */
   isBacklogged = false
-  /** The time left in the sender's current turn in the delivery loop. */
+  /** How much longer the delivery loop may serve this sender before it moves on. */
   creditMs = 0
   readonly queues: ClassScheduler<DeliveryQueue> = new ClassScheduler()
   readonly name: string
@@ -67,7 +67,7 @@ export function bucketFor(rate: number = Number.POSITIVE_INFINITY): TokenBucket 
 }
 
 /**
- * Measures the time that each sender and message type costs, decides which packets to drop, and detects storms. It runs
+ * Measures the processing time per sender and message type, decides which packets to drop, and detects storms. It runs
  * a timer only while the node is overloaded. With `storm: false`, nothing is limited and all senders are counted as
  * one.
  */
@@ -80,7 +80,7 @@ export class StormControl {
   readonly #others: Sender
   readonly #types = new Map<number, Usage>()
   readonly #packetTime = new TokenBucket(PACKET_MS_PER_SECOND)
-  /** The usage record of the current message's type. Handler time is added to it. */
+  /** The usage counters for the type of message that is being handled. The handler's run time is added to them. */
   #type = new Usage()
   #shed = 0
   /** Whether any message was dropped or delayed by a limit in the current measurement window. */
@@ -141,7 +141,7 @@ export class StormControl {
     return false
   }
 
-  /** Records the time that an admitted packet took. */
+  /** Records the time spent handling an admitted packet. */
   chargePacket(sender: Sender, ms: number, now: number): void {
     const cappedMs = Math.min(ms, MAX_PACKET_MS)
     sender.packetMs += cappedMs
@@ -156,7 +156,7 @@ export class StormControl {
     this.#type.messages++
   }
 
-  /** Counts the handler time from now on toward the message type `tag`. */
+  /** Attributes further handler time to the message type `tag`. */
   resume(tag: number): void {
     this.#type = this.#usageOf(tag)
   }

@@ -51,8 +51,8 @@ interface Inbound {
 }
 
 /**
- * memberlist's TCP streams: one request and response per connection. The dialer sends a message and reads the response;
- * the acceptor responds on the same connection and closes it.
+ * Implements memberlist's TCP streams, which carry one request and one response per connection. The dialer sends the
+ * request. The acceptor responds and closes the connection.
  */
 export class StreamExchanges {
   readonly #context: TransportContext
@@ -64,7 +64,7 @@ export class StreamExchanges {
   /** One cancel function per outbound exchange. */
   readonly #dials = new Set<() => void>()
   readonly #durations = { answered: new DurationHistogram(), failed: new DurationHistogram() }
-  /** The stream whose request is being handled and has no response yet. */
+  /** The stream of the request in progress, until its response is sent. */
   #request: Inbound | undefined
 
   constructor(context: TransportContext, codec: StreamCodec, listener: StreamListener) {
@@ -92,7 +92,7 @@ export class StreamExchanges {
     this.#respond(request, this.#codec.encode(message, 'acceptor', request.reader?.responseCipher))
   }
 
-  /** Accepts an inbound socket. Its first byte decides whether it is a stream or a persistent connection. */
+  /** Accepts an inbound socket. The first byte shows whether the socket carries a stream or a persistent connection. */
   accept(socket: Socket, ip: Uint8Array, port: number): SocketListener {
     const { host, counters, drops, timeoutMs, unauthenticated: budget } = this.#context
     const from = host.network.book.intern(ip, port)
@@ -253,7 +253,7 @@ export class StreamExchanges {
     loop.run()
   }
 
-  /** Runs a step of a stream reader. Malformed input is counted and returned as an error. */
+  /** Runs a step of a stream reader. If the input is malformed, counts the error and returns it. */
   #decode<T>(peer: PeerId, step: () => T): T | WireError {
     try {
       return step()
@@ -266,8 +266,8 @@ export class StreamExchanges {
   }
 
   /**
-   * Rejects an inbound stream. Encryption, label and strict mode errors are reported to the dialer. Any other error
-   * closes the connection silently.
+   * Rejects an inbound stream. Tells the dialer if the error concerns encryption, the label or strict mode. Any other
+   * error closes the connection silently.
    */
   #reject(inbound: Inbound, error: WireError): void {
     // a refusal would be encrypted for this node's label, so the dialer could not read it
@@ -312,10 +312,7 @@ export class StreamExchanges {
   }
 }
 
-/**
- * The deadline of a stream exchange. It expires if the exchange is idle for the timeout, or lasts twice the timeout in
- * total.
- */
+/** The deadline of a stream exchange. It expires after one timeout without activity, or after two timeouts in total. */
 class Deadline {
   readonly #host: Host
   readonly #timeoutMs: number
@@ -417,7 +414,7 @@ const MISMATCHES: Readonly<Record<string, string>> = {
   ERR_WRONG_KEY: 'the peer probably has a different key: no installed key decrypts its response',
 }
 
-/** The reason that a peer gives if it has none of this node's keys. */
+/** The error message that a peer sends if it has none of this node's encryption keys. */
 export const WRONG_KEY_REFUSAL = 'No installed keys could decrypt the message'
 
 /** memberlist's exact error messages, so that operators can search for them. */

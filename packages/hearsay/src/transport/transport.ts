@@ -52,11 +52,11 @@ import { TUNNEL_PROTOCOL, type TunnelMessage } from './tunnel-protocol.ts'
 
 /** A node's traffic since it started. */
 export interface TransportStats extends Readonly<TrafficCounters> {
-  /** The number of peers to which a persistent connection is open now. */
+  /** The number of peers that currently have a persistent connection to this node. */
   readonly connections: number
   /** The members that this node can currently reach only through other members. */
   readonly relayed: readonly RelayedMember[]
-  /** The amount of discarded input (messages, packets and connections), by error code. */
+  /** The number of incoming messages, packets and connections that were dropped, by error code. */
   readonly dropped: Readonly<Record<string, number>>
   /** Messages that could not be sent, by error code. A few are normal whenever a member fails. */
   readonly unsent: Readonly<Record<string, number>>
@@ -67,7 +67,7 @@ export interface TransportStats extends Readonly<TrafficCounters> {
   readonly messagesReceived: MessageTotals
   /** Durations of the push-pull exchanges that this node started. */
   readonly exchanges: ExchangeStats
-  /** Whether the node is overloaded by received messages, and which senders cause the load. */
+  /** Whether incoming messages are overloading the node, and which senders cause the load. */
   readonly storm: Storm
 }
 
@@ -83,8 +83,8 @@ const LOW_PRIORITY: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The message tags that are exempt from replay protection. A restarted node accepts these messages even if they were
- * addressed to its previous instance.
+ * The tags of messages that are exempt from replay protection. A restarted node accepts these messages even if they
+ * were addressed to its previous instance.
  */
 const REPEATABLE: ReadonlySet<number> = new Set([
   ...[SWIM_TAGS.ping, SWIM_TAGS.indirectPing, SWIM_TAGS.ack, SWIM_TAGS.nack],
@@ -92,8 +92,8 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 ])
 
 /**
- * In strict mode, the limits on how much is verified at once. Signature checks are spread over time for an envelope
- * larger than `bytes`, or a packet with more than `parts` messages.
+ * The largest input that strict mode verifies at once: an envelope of `bytes` bytes, or a packet of `parts` messages.
+ * Signature checks for larger input are spread over time.
  */
 const MAX_AT_ONCE = { bytes: 4096, parts: 32 }
 
@@ -105,12 +105,12 @@ const slab = new Slab()
 const counter = new ByteCounter()
 let scratch = new MsgpackWriter()
 /**
- * An encoding buffer that a large queued message still occupies. It can be reused once the message has left every send
- * queue.
+ * An encoding buffer that still holds a large queued message. The buffer can be reused once the message has left every
+ * send queue.
  */
 let lent: { readonly writer: MsgpackWriter; readonly to: Outgoing } | undefined
 /**
- * The size of the largest message whose buffer is reused. Allocating large buffers repeatedly makes V8 run full garbage
+ * Buffers are reused for messages up to this size. Repeatedly allocating large buffers makes V8 run full garbage
  * collections.
  */
 const MAX_REUSED_BYTES = 2 * 2 ** 20
@@ -210,7 +210,7 @@ export class NodeTransport {
     return this.#context.control.state.isActive
   }
 
-  /** The members whose connections pass through other members. */
+  /** The members that this node reaches through a relay, which is another member. */
   get relayed(): readonly RelayedMember[] {
     return this.#pool.router.relayed
   }
@@ -242,7 +242,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a message. It is encoded before this returns. A failure is reported later, as `undeliverable`.
+   * Sends a message. The message is encoded synchronously. A failure to deliver it is reported later, as an
+   * `undeliverable` event.
    * @throws RangeError if the message cannot be encoded, or its queue key or traffic class is invalid
    */
   send(to: PeerId, message: Message, channel: Channel): void {
@@ -257,9 +258,9 @@ export class NodeTransport {
   }
 
   /**
-   * Resolves when the selected send queues are no longer above their high-water mark. It also resolves when the signal
-   * is aborted, the transport closes or `timeoutMs` passes, and it never rejects. Unless `options.to` is set, it
-   * ignores peers that make no progress.
+   * Resolves when the selected send queues are no longer above their high-water mark. Also resolves when the signal
+   * aborts, the transport closes or `timeoutMs` passes. Never rejects. Peers that make no progress are ignored, unless
+   * `options.to` is set.
    */
   drained(protocol: Protocol, options?: DrainOptions): Promise<void> {
     return this.#pool.backpressure.drained(protocol.id, options)
@@ -271,16 +272,16 @@ export class NodeTransport {
   }
 
   /**
-   * Closes the connection to an instance that has failed, left or been replaced, and drops its unsent messages.
-   * Messages that a member sent before it left are still read and delivered.
+   * Closes the connection to an instance that has failed, left or been replaced. Messages queued for that instance are
+   * dropped. If it has left, its earlier messages are still read and delivered.
    */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.#pool.disconnect(peer, hasLeft)
   }
 
   /**
-   * Sets the key for datagrams and dials to a peer that lacks the primary key. Pass `undefined` to use the primary key
-   * again.
+   * Sets the key for a peer that lacks the primary key. Datagrams and new connections to the peer use this key. Pass
+   * `undefined` to return to the primary key.
    */
   setPeerKey(peer: PeerId, key: Uint8Array | undefined): void {
     if (key === undefined) this.#peerKeys.delete(peer)
@@ -292,7 +293,7 @@ export class NodeTransport {
     this.#context.drops.count(code)
   }
 
-  /** Adds `ms` to a peer's load, for work that was done after its message's handler returned. */
+  /** Adds `ms` to a peer's load. Use it for work that continues after the message handler has returned. */
   countTime(from: PeerId, tag: number, ms: number): void {
     const { control, host } = this.#context
     if (!this.#isClosed) control.charge(control.senderAt(from), ms, host.elapsed(), tag)
@@ -315,8 +316,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns the transport's lasting problems: drops that have continued for a minute, paths that lose large datagrams,
-   * and broken links.
+   * Returns the transport's persistent problems, such as broken links, paths that lose large datagrams, and drops that
+   * have lasted a minute.
    */
   findings(): Finding[] {
     const { drops, unsent, control } = this.#context
@@ -330,7 +331,7 @@ export class NodeTransport {
     ]
   }
 
-  /** Hands the queued messages to the open sockets and stops. The host closes the sockets. */
+  /** Writes the queued messages to the open sockets, and then stops the transport. The host closes the sockets. */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -398,8 +399,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a packet, split into several if it is too large for the path. If one message alone is too large, it is sent
-   * over the peer's connection, if there is one.
+   * Sends a packet. A packet that is too large for the path is split. A single message that is too large goes over the
+   * peer's connection, if one exists.
    */
   #sendPacket(to: PeerId, message: Message): void {
     const { paddedBytes } = message as Ping
@@ -471,8 +472,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether a message declares this node suspect or dead. A restarted node accepts such a message even if it
-   * was addressed to the previous instance, so that the node can refute it.
+   * Returns whether a message declares this node suspect or dead. A restarted node must refute such a message, even if
+   * it was addressed to the previous instance.
    */
   #accusesThisNode(part: Message): boolean {
     const content = part.tag === SWIM_TAGS.userData ? detachSignature((part as UserData).payload)?.content : undefined
@@ -574,8 +575,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether `signer` is the member at `from`, and the message makes no claims on behalf of other members. The
-   * address `from` is not enough, because it can be forged.
+   * Returns true if `signer` is the member at `from` and makes no claims on behalf of other members. The address alone
+   * proves nothing, because it can be forged.
    */
   #speaksForItself(signer: Signer, from: PeerId, { protocol, message }: Envelope): boolean {
     const { directory } = this.#context

@@ -5,7 +5,7 @@ import { maxOf, minOf } from './measure.ts'
  * Merges independent runs into one set of measurements.
  *
  * Means are averaged. For a minimum or maximum, the most extreme value is kept. A mean's confidence interval is
- * computed from the runs' own intervals, because there are too few runs to estimate it from their spread.
+ * computed from each run's own interval. There are too few runs to use the variation between runs.
  *
  * @throws Error if a measurement from the first run is missing in another run.
  */
@@ -43,8 +43,8 @@ function combineOne(runs: readonly Measurement[]): Measurement {
 }
 
 /**
- * Returns the half-width of a mean's confidence interval, given the half-widths of its independent inputs. Returns
- * `undefined` if any is missing.
+ * Returns the half-width of the confidence interval for a mean of independent inputs. `distances` holds each input's
+ * half-width. Returns `undefined` if a half-width is missing.
  */
 function combinedHalfWidth(distances: readonly (number | undefined)[]): number | undefined {
   let sum = 0

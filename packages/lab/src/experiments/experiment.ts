@@ -22,7 +22,7 @@ export interface Band {
   readonly max?: number
 }
 
-/** A statement from a paper, with the range in which a measurement confirms the statement. */
+/** A statement from a paper, and the range of measured values that would confirm it. */
 export interface Claim {
   /** A kebab-case id that is unique within the experiment. */
   readonly id: string
@@ -42,8 +42,8 @@ export interface Claim {
 export interface RunContext {
   readonly seed: number
   /**
-   * The fraction of the experiment's full size to run, above 0 and at most 1. Claims are expected to pass only at 1.
-   * Tests use smaller values to check that the experiment runs.
+   * Scales down the experiment. The value is above 0 and at most 1, where 1 is the full size. Claims are expected to
+   * pass only at full size. Tests use smaller values to check that the experiment runs.
    */
   readonly scale: number
   readonly signal: AbortSignal

@@ -1,6 +1,6 @@
 import type { Measurement, Measurements } from './measurement.ts'
 
-/** A point of a curve: either a reference to a measurement or a computed value. */
+/** A point on a curve. It is either a computed value or a reference to a measurement. */
 export interface FigurePoint {
   /** A number for a line chart, or a category for a bar chart. A figure cannot mix numbers and categories. */
   readonly x: number | string

@@ -1,8 +1,8 @@
 import type { Band, Measurement } from './experiment.ts'
 
 /**
- * Formats a number with four significant digits, or seven if it is 1000 or more. Very large and very small numbers use
- * exponential notation.
+ * Formats a number with four significant digits. Numbers from 1000 up get seven digits. Very large and very small
+ * numbers use exponential notation.
  */
 export function formatNumber(value: number): string {
   const size = Math.abs(value)
@@ -10,7 +10,7 @@ export function formatNumber(value: number): string {
   return formatRounded(Number(value.toPrecision(size >= 1000 ? 7 : 4)))
 }
 
-/** Formats an already rounded number with all its digits. */
+/** Formats a number without dropping any digits. The number must already be rounded. */
 export function formatRounded(value: number): string {
   return needsExponent(Math.abs(value)) ? value.toExponential().replace('e+', 'e') : String(value)
 }

@@ -30,16 +30,16 @@ export function quantile(values: readonly number[], fraction: number, tie: 'lowe
 }
 
 /**
- * Returns the minimum of a non-empty list. When repeated runs are combined, this measurement takes their minimum
- * instead of their mean.
+ * Returns the minimum of a non-empty list, as a measurement. Repeated runs of this measurement are combined by minimum,
+ * not by mean.
  */
 export function minOf(values: readonly number[]): Measurement {
   return { value: Math.min(...values), n: values.length, extreme: 'min' }
 }
 
 /**
- * Returns the maximum of a non-empty list. When repeated runs are combined, this measurement takes their maximum
- * instead of their mean.
+ * Returns the maximum of a non-empty list as a measurement. Repeated runs are combined by taking the maximum, not the
+ * mean.
  */
 export function maxOf(values: readonly number[]): Measurement {
   return { value: Math.max(...values), n: values.length, extreme: 'max' }

@@ -6,7 +6,7 @@ export interface Measurement {
   readonly high?: number
   /** The number of independent samples. */
   readonly n?: number
-  /** Set if the value is a minimum or a maximum instead of a mean. Claims about hard limits use such values. */
+  /** Present if the value is a minimum or a maximum instead of a mean. Claims about hard limits use such values. */
   readonly extreme?: 'min' | 'max'
 }
 

@@ -5,8 +5,8 @@ import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 
 /**
- * Runs one experiment once, in this thread or a worker thread. It reports a progress of 0 when the experiment starts.
- * It is safe to call concurrently, because it limits how many experiments run at once.
+ * Runs one experiment, either in this thread or in a worker thread. The runner reports a progress of 0 when the
+ * experiment starts. Concurrent calls are safe, because the runner limits how many experiments run at once.
  */
 export type ExperimentRunner = (experiment: Experiment, context: RunContext) => Promise<Measurements>
 
@@ -14,17 +14,17 @@ export type ExperimentRunner = (experiment: Experiment, context: RunContext) => 
 export interface RunExperimentsOptions {
   readonly seed: number
   /**
-   * Scales each experiment down to this fraction of its full size, above 0 and at most 1. Claims may fail at any scale
-   * below 1.
+   * The fraction of its full size at which each experiment runs. The fraction must be above 0 and at most 1. Claims may
+   * fail at any scale below 1.
    */
   readonly scale: number
   /** How many times each experiment is repeated, each time with a different seed. */
   readonly runs: number
   /** Cancels the run. The results of finished experiments are kept. */
   readonly signal: AbortSignal
-  /** Receives the progress of each running experiment, and `done: 1` when it ends. */
+  /** Receives the progress of each running experiment. An experiment reports `done: 1` when it ends. */
   readonly onProgress?: (progress: RunProgress) => void
-  /** Runs each experiment. By default, experiments run one at a time in this thread. */
+  /** The function that runs an experiment. By default, experiments run one at a time in this thread. */
   readonly measure?: ExperimentRunner
 }
 

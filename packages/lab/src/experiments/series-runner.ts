@@ -2,7 +2,7 @@ import { deriveSeed } from 'hearsay-common'
 import type { RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 
-/** The interval between yields to the event loop. It keeps the process responsive at a negligible cost. */
+/** How often to yield to the event loop. Yielding keeps the process responsive at a negligible cost. */
 const YIELD_INTERVAL_MS = 50
 
 /** Runs several series of trials, each trial with its own seed, and reports the progress. */

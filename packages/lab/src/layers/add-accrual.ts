@@ -33,7 +33,10 @@ export function addAccrual(
   return heartbeats
 }
 
-/** Lists the other live members. Read `neighbors` before calling `nameOf`, because that read refreshes the names. */
+/**
+ * Lists the live members, excluding this node. Read `neighbors` before calling `nameOf`, because the getter refreshes
+ * the names.
+ */
 function liveMembers(membership: Membership): MemberSource['peers'] {
   const names = new Map<PeerId, string>()
   return {

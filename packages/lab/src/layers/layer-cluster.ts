@@ -6,21 +6,21 @@ export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {
   /** The number of nodes. Their peer ids are their indexes. */
   readonly nodes: number
   /**
-   * Gives messages and packets the sizes that they have on a real network. `'compressed'` also compresses push/pull
-   * streams, which is slow. By default, every message counts as 50 bytes.
+   * Counts messages and packets at the size that they would have on a real network. `'compressed'` also compresses
+   * push/pull streams, but is slow. By default, every message counts as 50 bytes.
    */
   readonly sizes?: 'real' | 'compressed'
   /** Returns the size of a message in bytes. Overrides `sizes`. */
   sizeOf?(this: void, message: Message, protocol: Protocol): number
   /** Whether every message is encoded and decoded. Implies real sizes. Default: false. */
   readonly encodes?: boolean
-  /** Wraps the codec that is used when `encodes` is set, for example to corrupt a message. */
+  /** Wraps the codec, for example to corrupt a message. It applies only if `encodes` is set. */
   readonly wrapWire?: (wire: Wire) => Wire
 }
 
 /** Options for {@link LayerCluster}. */
 export interface LayerClusterOptions extends LayerSimOptions {
-  /** Puts a layer between each node's stack and the simulator, for example to block the node. */
+  /** Inserts a layer between each node's stack and the simulator. Such a layer can block the node, for example. */
   readonly wrap?: (env: Env, createStack: LayerFactory) => Layer
 }
 
@@ -33,7 +33,7 @@ export type MountLayers<L> = (stack: Stack, env: Env, sim: Simulation) => L
  */
 export class LayerCluster<L> {
   readonly sim: Simulation
-  /** For each node, the value that `mount` returned when the node last started. */
+  /** For each node, the result of its most recent `mount` call. */
   readonly layers: L[] = []
   /** Creates a node's stack. Pass it to `restart()` and `applySchedule()`. */
   readonly createLayer: LayerFactory

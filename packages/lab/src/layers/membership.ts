@@ -31,8 +31,8 @@ export interface SwimSetup {
   /** The protocol versions to advertise. Default: Serf's. */
   readonly versions?: Versions
   /**
-   * Returns the wall-clock time. If this option is set, the node tolerates process pauses, as hearsay does and
-   * memberlist does not.
+   * Returns the wall-clock time. With this option, the node tolerates process pauses, like hearsay. Without it, the
+   * node handles them like memberlist.
    */
   readonly wallClock?: () => number
 }
@@ -47,7 +47,7 @@ export interface MembershipSetup extends SwimSetup {
 }
 
 const LAN = swimOptions('lan')
-/** The default join settings. The retry delays, in milliseconds, are close to those of a real node. */
+/** The default join settings. The retry delays are in milliseconds, and are close to those of a production node. */
 const JOINING: SeedJoinOptions = {
   seeds: [0, 1, 2].map((peer) => peer as PeerId),
   alone: [1500, 2500],

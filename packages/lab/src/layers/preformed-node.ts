@@ -6,14 +6,15 @@ import { initialAlive } from './introduce.ts'
 import type { MountLayers } from './layer-cluster.ts'
 
 /**
- * Returns a function that mounts the nodes of a pre-formed cluster: they run only SWIM, and know all members from the start.
+ * Returns a function that mounts the nodes of a pre-formed cluster. The nodes run only SWIM, and they know all members
+ * from the start.
  *
- * The member tables share their common data (docs/decisions/0009), which allows 10^5 nodes. A restarted node knows only
- * the nodes that are running at that time, as if it had already joined. If it knew crashed nodes, it would gossip them
- * back into the cluster.
+ * The member tables share their common data, so a simulation can hold 10^5 nodes (docs/decisions/0009). A restarted
+ * node starts as if it had already joined, and knows only the running nodes. If it knew crashed nodes, it would gossip
+ * them back into the cluster.
  *
- * @param areHearsay - Whether the nodes tolerate process pauses, as hearsay does. Each node then stores its own list of
- *   all members.
+ * @param areHearsay - Whether the nodes tolerate process pauses, as hearsay does. If so, each node stores its own list
+ *   of all members.
  */
 export function preformedNodes(
   nodes: number,

@@ -18,7 +18,7 @@ export function randomGraph(random: { int(bound: number): number }, size: number
   return links.map((peers) => [...peers])
 }
 
-/** Returns a sampler over a node's fixed neighbors, which model persistent connections. */
+/** Returns a sampler that picks from a node's fixed neighbors. The fixed links model persistent connections. */
 export function staticSampler(graph: Graph, node: PeerId): PeerSampler {
   const neighbors = graph[node] as readonly PeerId[]
   return { neighbors, sample: (count) => neighbors.slice(0, count) }

@@ -3,7 +3,7 @@ import type { Latency, NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from './layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 
-/** A timeout that never fires in a simulation, in milliseconds. */
+/** A timeout in milliseconds, so long that it never fires in a simulation. */
 export const LONG_TIMEOUT_MS = 3_600_000
 
 /** Options for {@link relayNetwork}. */
@@ -12,7 +12,7 @@ export interface RelayNetworkOptions {
   readonly nodes: number
   readonly latency: Latency
   readonly bandwidth?: NetworkOptions['bandwidth']
-  /** Reports the size of each message. It is called only once for a message that has several recipients. */
+  /** Reports the size of each message. A message with several recipients is reported only once. */
   readonly onSize?: (message: Message, bytes: number) => void
 }
 

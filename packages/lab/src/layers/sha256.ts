@@ -6,7 +6,8 @@ export function sha256(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns a SHA-256 function that caches by array identity. Simulated nodes hash the same arrays and never modify them.
+ * Returns a SHA-256 function that caches its results by array identity. This is safe because simulated nodes never
+ * modify the arrays that they share.
  */
 export function memoizedSha256(): (bytes: Uint8Array) => Uint8Array {
   const cache = new WeakMap<Uint8Array, Uint8Array>()

@@ -31,7 +31,7 @@ export interface Envelope {
   readonly body: Body
 }
 
-/** A line that is not a valid message. It says where to send the error reply, if the sender is known. */
+/** A line that is not a valid message. If the sender is known, `replyTo` says where to send the error. */
 export interface MalformedLine {
   readonly reason: string
   readonly replyTo?: { readonly src: string; readonly dest: string | undefined; readonly msgId: number }

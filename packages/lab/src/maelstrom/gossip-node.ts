@@ -54,7 +54,7 @@ export class GossipNode implements Layer {
     this.#updates = this.#stack.add({}, (own) => new UpdateLayer(own, this.#repair, onUpdate))
   }
 
-  /** The hub through which this node receives updates. A hub returns its own id. */
+  /** The hub through which this node receives updates. If this node is a hub, this is its own id. */
   get hub(): PeerId {
     return this.#star.hub
   }

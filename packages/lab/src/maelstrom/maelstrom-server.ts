@@ -21,7 +21,8 @@ const initRequest = v.pipe(
 /** The I/O that a {@link MaelstromServer} depends on. */
 export interface ServerIo {
   /**
-   * Creates the node's `Env`. It must send through `send`, and call {@link MaelstromServer.onTimer} when a timer fires.
+   * Creates the node's `Env`. The `Env` must send messages with `send`, and must call {@link MaelstromServer.onTimer}
+   * when a timer fires.
    */
   environment(self: PeerId, send: (to: PeerId, message: Message) => void): Env
   /** Writes a line to standard output. */
@@ -38,9 +39,9 @@ interface ServerState {
 }
 
 /**
- * Implements Maelstrom's protocol (its doc/protocol.md): one JSON object per line. Replies to client requests, and
- * exchanges updates with other nodes in messages of type `gossip`. Malformed input gets an error reply where possible,
- * and never stops the node.
+ * Implements Maelstrom's protocol, which uses one JSON object per line (see Maelstrom's doc/protocol.md). The server
+ * answers client requests, and exchanges updates with other nodes in messages of type `gossip`. Malformed input gets an
+ * error reply where possible, and never stops the node.
  */
 export class MaelstromServer {
   readonly #workload: WorkloadName

@@ -2,7 +2,7 @@ import { type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
 import { packet } from 'hearsay/unstable'
 import { MAX_PARTS } from './peer-wire.ts'
 
-/** The timer kind of the batcher. It is high, so that it cannot collide with a layer's timer. */
+/** The batcher's timer kind. The number is high, so that it cannot collide with a layer's timer kinds. */
 export const BATCH_TIMER = 0xff00
 
 /** Batches the messages for each peer into one packet, because Maelstrom counts packets, not bytes. */
@@ -13,7 +13,8 @@ export class MessageBatcher extends WrappedEnv {
   readonly #waiting = new Map<PeerId, Message[]>()
 
   /**
-   * @param waitMs - How long the first message to a peer waits for more. 0 disables batching.
+   * @param waitMs - How long to collect messages for a peer before sending them as one batch. A value of 0 disables
+   *   batching.
    * @param onSent - Called for every packet sent.
    */
   constructor(env: Env, waitMs: number, onSent: (to: PeerId) => void) {

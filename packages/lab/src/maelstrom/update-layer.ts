@@ -5,7 +5,7 @@ import type { Json } from './json.ts'
 
 /**
  * The rate limit for publishing: `BURST` messages at once, and then `PER_SECOND`. Repair can recover only the latest
- * 4096 messages. At this rate, 4096 messages last through a six-minute partition.
+ * 4096 messages. At this rate, that covers a six-minute partition.
  */
 const BURST = 50
 const PER_SECOND = 10

@@ -14,8 +14,8 @@ export interface WorkloadContext {
   /** An id that is unique to this instance of the node, even across restarts. */
   readonly instanceId: string
   /**
-   * Delivers an update to {@link Workload.onUpdate} on every node, exactly once and in any order. Local delivery is
-   * synchronous.
+   * Delivers an update exactly once to {@link Workload.onUpdate} on every node. Updates may arrive in any order. Local
+   * delivery is synchronous.
    */
   readonly publish: (update: Json) => void
 }

@@ -28,7 +28,7 @@ export class TimeSeries {
     if (this.#rows.push(values) > WINDOW_SECONDS) this.#rows.shift()
   }
 
-  /** @param labels - One label per series. The series at index `firstTheory` and above are theoretical curves. */
+  /** @param labels - One label per series. The theoretical curves start at index `firstTheory`. */
   toCurve(chart: Omit<Curve, 'x' | 'series'>, labels: readonly string[], firstTheory: number): Curve {
     const rows = this.#rows
     if (rows.length === 0)
@@ -62,11 +62,11 @@ interface SpreadAxis {
   readonly label: string
   readonly unit: string
   readonly note: string
-  /** The distance between two points on the x axis, in the axis unit. Default: 1. */
+  /** The spacing between consecutive points on the x axis, in the axis's unit. Default: 1. */
   readonly step?: number
   /** The expected number of informed nodes at each position on the x axis. */
   readonly theory: readonly number[]
-  /** How far along the x axis the run has progressed. Later positions have no measurements yet. */
+  /** The run's current position on the x axis. Later positions have no measurements yet. */
   readonly current: number
   positionOf(arrival: Arrival): number
 }

@@ -25,10 +25,10 @@ export class DataModel extends NodeModel {
   readonly #stores: Promise<ReplicatedStore>[] = []
   /** How many messages or writes each node has received since it last started. */
   readonly #received: number[] = []
-  /** For each node, the first packet that brought it the latest message: who sent the packet, and when it arrived. */
+  /** For each node, the sender and arrival time of the packet that first delivered the latest message. */
   readonly #carriers = new Map<number, { readonly from: number; readonly dueAt: number }>()
   #theory: { readonly spread: Spread; readonly byRound: readonly number[] } | undefined
-  /** The valid messages or writes that were sent. */
+  /** The ids of the valid messages or writes sent so far. */
   readonly #sent = new Set<number>()
   #rejected = 0
 

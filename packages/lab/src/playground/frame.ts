@@ -1,6 +1,8 @@
-/** The actual states that a node can be in. `Frame.states` holds indexes into this list. */
+/** The possible ground-truth states of a node. `Frame.states` holds indexes into this list. */
 export const NODE_STATES = ['up', 'crashed', 'paused', 'left'] as const
-/** What other nodes believe about a node. `unknown` if the protocol has no member list. */
+/**
+ * The statuses that a node can have in other nodes' views. The status is `unknown` if the protocol has no member list.
+ */
 export const OPINIONS = ['unknown', 'alive', 'suspect', 'failed', 'left', 'quarantined'] as const
 /** Whether a node has the latest message or write. The value `spreading` applies only to rumors. */
 export const HOLDINGS = ['missing', 'spreading', 'has'] as const
@@ -42,8 +44,8 @@ export interface Curve {
   readonly id: 'spread' | 'detection' | 'cost' | 'members' | 'traffic' | 'ownership'
   readonly title: string
   /**
-   * Explains the chart and what its theoretical curve assumes. While `x.values` is empty, it tells the user how to get
-   * data instead.
+   * Explains the chart and the assumptions behind its theoretical curve. While `x.values` is empty, the note tells the
+   * user how to get data.
    */
   readonly note: string
   readonly x: { readonly label: string; readonly unit: string; readonly values: readonly number[] }
@@ -52,7 +54,7 @@ export interface Curve {
   readonly series: readonly {
     readonly label: string
     readonly isTheory: boolean
-    /** One value for each value of `x`. It is `null` for times that the run has not reached yet. */
+    /** One value for each entry of `x`. A value is `null` if the run has not reached that time yet. */
     readonly values: readonly (number | null)[]
   }[]
 }
@@ -70,8 +72,8 @@ export interface Arrivals {
 }
 
 /**
- * A snapshot of a simulation that can be sent with `postMessage()`. The per-node arrays, from `states` to `zones`, are
- * indexed by node.
+ * A snapshot of a simulation. It can be sent with `postMessage()`. The arrays from `states` to `zones` are indexed by
+ * node.
  */
 export interface Frame {
   readonly nowMs: number
@@ -79,9 +81,9 @@ export interface Frame {
   /** Indexes into {@link NODE_STATES}. */
   readonly states: Uint8Array
   /**
-   * Each node's state as other nodes see it, as indexes into {@link OPINIONS}. If an observer is selected, these are
-   * the observer's opinions. Otherwise, a node is `failed` or `left` if a majority of the running nodes say so. It is
-   * `quarantined` or `suspect` if any one of them says so.
+   * How other nodes see each node's state. The values are indexes into {@link OPINIONS}. If an observer is selected,
+   * these are the observer's opinions. Otherwise, a node is `failed` or `left` if a majority of the running nodes say
+   * so. It is `quarantined` or `suspect` if any one of them says so.
    */
   readonly opinions: Uint8Array
   /** Indexes into {@link HOLDINGS}. */
@@ -97,7 +99,7 @@ export interface Frame {
    * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Only the observer's passive links are included.
    */
   readonly edges: { readonly from: Uint16Array; readonly to: Uint16Array; readonly kind: Uint8Array }
-  /** A sample of at most 600 of the packets in flight. */
+  /** A sample of the packets in flight. It holds at most 600 packets. */
   readonly packets: {
     readonly from: Uint16Array
     readonly to: Uint16Array
@@ -109,7 +111,7 @@ export interface Frame {
     readonly lost: Uint8Array
   }
   readonly counters: readonly Counter[]
-  /** The observer's own measurements. Empty without an observer. */
+  /** The measurements of the selected observer node. Empty if no observer is selected. */
   readonly details: readonly Counter[]
   /** The latest 100 entries, oldest first. */
   readonly log: readonly LogEntry[]

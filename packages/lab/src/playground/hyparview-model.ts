@@ -27,7 +27,7 @@ const SETTLING_CYCLES = 8
 /** Plumtree settings as in its paper: every duplicate message prunes a link at once. */
 const PLUMTREE = { settleMs: 0, optimizationThreshold: 1000 }
 
-/** A flood or Plumtree, over a HyParView overlay that has formed before the run starts. */
+/** Models flooding or Plumtree on a HyParView overlay. The overlay is built before the run starts. */
 export class HyParViewModel extends OverlayModel<Layers> implements Model {
   constructor(scene: Scene) {
     const { seed, nodes, protocol, settings } = scene.run

@@ -22,8 +22,8 @@ const STEP_MS = 250
 const MAX_STEPS = 480
 
 /**
- * A member's crash, with each observer's detection times: the milliseconds until suspicion, and until the member was
- * declared failed.
+ * A member's crash. For each observer, it holds the milliseconds until the observer suspected the member, and until it
+ * declared the member failed.
  */
 interface Detection {
   readonly member: number
@@ -58,7 +58,7 @@ export class MemberViews {
     this.#detection = { member, at: now, observers: running.length, suspected: new Map(), failed: new Map() }
   }
 
-  /** Resets a restarted node's opinions, because a new process knows only itself. */
+  /** Resets a restarted node's view of the members, because a new process knows only itself. */
   onRestart(node: number): void {
     this.#rows[node]?.fill(UNKNOWN).fill(ALIVE, node, node + 1)
     this.#quarantines[node]?.clear()
@@ -185,7 +185,7 @@ export class MemberViews {
     log.add('ok', `All running nodes know that ${nodeName(member)} has failed, ${formatMs(now - at)} after its crash.`)
   }
 
-  /** Plots how many nodes have detected the latest crash over time, next to SWIM's theoretical mean. */
+  /** Plots, over time, how many nodes have detected the latest crash. Also shows SWIM's theoretical mean. */
   #detectionCurve(): Curve {
     const { now, run } = this.#scene
     if (this.#detection === undefined)

@@ -77,7 +77,7 @@ export class NodeModel implements Model {
     })
   }
 
-  /** Starts the application on a node that has started. */
+  /** Starts the application. Called after the node has started. */
   protected attach?(node: PlaygroundNode, index: number): void
 
   async start(): Promise<this> {
@@ -104,7 +104,10 @@ export class NodeModel implements Model {
     this.background(node, (this.nodes[node] as PlaygroundNode).leave())
   }
 
-  /** Sends a `dead` message about a random running member. In strict mode, the node signs it as usual. */
+  /**
+   * Sends a false `dead` message about a random member that is still running. In strict mode, the sender signs the
+   * message as usual.
+   */
   accuse(liar: number): void {
     const context = this.#contexts[liar] as PluginContext
     const swim = context.membership.swim.layer
@@ -236,7 +239,7 @@ export class NodeModel implements Model {
   }
 }
 
-/** Returns the bytes of a packet that a full node sent, either as a datagram or on a stream. */
+/** Returns the bytes of a packet from a full node. The packet may be a datagram or part of a stream. */
 export function bytesOf(content: PacketContent): Uint8Array {
   return content instanceof Uint8Array ? content : (content as { tag: number; bytes: Uint8Array }).bytes
 }

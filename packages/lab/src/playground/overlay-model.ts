@@ -11,7 +11,7 @@ import type { Edge, ModelView, Scene } from './scene.ts'
 /** The number of messages shown in the cost chart. */
 const MAX_COSTS = 40
 
-/** An `Env` that forwards no payloads while its node is set to misbehave with `withhold`. */
+/** An `Env` that forwards no payloads while its node's misbehavior is `withhold`. */
 export class WithholdingEnv extends WrappedEnv {
   readonly #scene: Scene
 
@@ -83,8 +83,7 @@ export abstract class OverlayModel<L> extends LayerModel<L> {
   protected abstract linksOf(node: number, isObserver: boolean): Edge[]
 
   /**
-   * Tells `peers` about a change in their connection to `node`. The event arrives ahead of any packet that `node` sends
-   * from now on.
+   * Tells `peers` about a change in their connection to `node`. The event arrives before any later packet from `node`.
    */
   protected notify(node: number, peers: readonly number[], event: LayerEvent): void {
     const { sim, scene } = this

@@ -1,7 +1,7 @@
 import type { Message } from 'hearsay/core'
 import { type Frame, PACKET_KINDS, type PacketKind } from './frame.ts'
 
-/** The content of a packet: a protocol layer's message, or the bytes of a full node's datagram or TCP chunk. */
+/** The content of a packet. A protocol layer sends a message. A full node sends bytes, as a datagram or a TCP chunk. */
 export type PacketContent = Message | Uint8Array
 
 interface Packet {

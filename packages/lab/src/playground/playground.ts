@@ -14,8 +14,8 @@ export interface SeekOptions {
 const SEEK_SLICE_MS = 40
 
 /**
- * An interactive simulation. The same {@link run} and {@link nowMs} always give the same trace hash. Concurrent calls
- * take effect one after the other.
+ * An interactive simulation. The trace hash depends only on {@link run} and {@link nowMs}. Concurrent calls take effect
+ * one after the other.
  *
  * @example
  * import { Playground } from './playground.ts'
@@ -43,12 +43,12 @@ export class Playground {
     this.#simulator = simulator
   }
 
-  /** The run, with its defaults filled in and including the actions added by {@link act}. */
+  /** The description of this run. It includes default values and the actions added by {@link act}. */
   get run(): Run {
     return this.#run
   }
 
-  /** The virtual time in whole milliseconds. All actions up to and including it have been applied. */
+  /** The virtual time in whole milliseconds. All actions up to and including this time have been applied. */
   get nowMs(): number {
     return this.#simulator.scene.now
   }
@@ -58,9 +58,11 @@ export class Playground {
   }
 
   /**
-   * Advances to a virtual time, rounded down to a millisecond, or to the end of the run. Ignores a time in the past.
+   * Advances the run to the virtual time `toMs`, rounded down to a whole millisecond. Never goes past the end of the
+   * run. Ignores a time in the past.
    *
-   * @param budgetMs - A limit in real time. If it runs out, the call stops at the end of a virtual millisecond.
+   * @param budgetMs - How much real time the call may take. If the budget runs out, the call finishes the current
+   *   virtual millisecond and stops.
    * @returns Whether the target time was reached.
    */
   advance(toMs: number, budgetMs: number = Number.POSITIVE_INFINITY): Promise<boolean> {
@@ -114,7 +116,7 @@ export class Playground {
     })
   }
 
-  /** Returns a snapshot. @param observer - The node whose opinions and details to show. */
+  /** Returns a snapshot. @param observer - The node whose opinions and details are included. */
   frame(observer?: number): Frame {
     return this.#simulator.frame(
       observer !== undefined && observer in this.#simulator.scene.zones ? observer : undefined,
@@ -122,9 +124,8 @@ export class Playground {
   }
 
   /**
-   * Returns a matrix of every node's opinion of every node, as indexes into `OPINIONS`. Each row holds one node's
-   * opinions, which are all `unknown` if that node is not running. Returns undefined if the protocol has no member
-   * list.
+   * Returns a matrix of how the nodes see each other. Each row holds one node's opinions, as indexes into `OPINIONS`.
+   * If a node is not running, its whole row is `unknown`. Returns undefined if the protocol has no member list.
    */
   matrix(): Uint8Array | undefined {
     return this.#simulator.model.matrix?.()

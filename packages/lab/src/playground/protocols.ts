@@ -1,6 +1,6 @@
 import type { Command, Lie, ProtocolId } from './run.ts'
 
-/** A setting of a protocol, described so that a form can be generated from it. */
+/** Describes one setting of a protocol. The settings form is generated from these descriptions. */
 export type Setting = { readonly key: string; readonly label: string; readonly help: string } & (
   | { readonly type: 'boolean'; readonly default: boolean }
   /** An integer. */
@@ -26,12 +26,12 @@ export interface ProtocolInfo {
   readonly nodes: { readonly default: number; readonly max: number }
   /** The default of `network.latencyMs`. */
   readonly latencyMs: number
-  /** The maximum total number of messages or writes that a run's actions may send. */
+  /** The limit on the total number of messages or writes sent by the actions of one run. */
   readonly maxMessages: number
   readonly settings: readonly Setting[]
   /** The kinds of action that the protocol supports. */
   readonly actions: readonly Command['kind'][]
-  /** The lies that the protocol supports, besides `none`. */
+  /** The ways in which a node can lie in this protocol. `none` is not listed. */
   readonly lies: readonly Lie[]
 }
 
@@ -117,7 +117,7 @@ const PARTITION_GUARD = flag(
 const OVERLAY = { nodes: { default: 60, max: 1000 }, latencyMs: 100, maxMessages: 200, lies: ['withhold'] } as const
 const WHOLE_NODES = { nodes: { default: 24, max: 200 }, latencyMs: 40, maxMessages: 3000, lies: ['accuse'] } as const
 
-/** The protocols of the playground. All run the code that the library ships. */
+/** The playground's protocols. Each one runs the library's production code. */
 export const PROTOCOLS: Readonly<Record<ProtocolId, ProtocolInfo>> = {
   rumor: {
     label: 'Rumor spreading',

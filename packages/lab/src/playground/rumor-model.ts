@@ -31,7 +31,10 @@ const PAPERS = {
 export class RumorModel extends LayerModel<Rumor> implements Model {
   readonly roundMs: number
   readonly #settings: Settings
-  /** The latest rumor: the id that the layers gave it, the loss rate when it started, and its theoretical curve. */
+  /**
+   * The latest rumor. `id` comes from the layers, `loss` is the loss rate at the rumor's start, and `theory` is the
+   * theoretical curve.
+   */
   #latest: { readonly id: number; readonly loss: number; theory?: readonly number[] } = { id: -1, loss: 0 }
 
   constructor(scene: Scene) {
@@ -105,7 +108,10 @@ export class RumorModel extends LayerModel<Rumor> implements Model {
   }
 }
 
-/** Returns a peer sampler that is weighted by zone. It stores no peer list, to save memory with 5,000 nodes. */
+/**
+ * Returns a peer sampler that is weighted by zone. It stores no peer list, because lists would use too much memory with
+ * 5,000 nodes.
+ */
 function zoneSampler(env: Env, zones: Uint8Array): PeerSampler {
   const everyPeer = {
     get neighbors(): PeerId[] {

@@ -38,22 +38,22 @@ export type Action = Command & { readonly at: number }
 
 /** The network at the start of a run. */
 export interface RunNetwork {
-  /** The mean one-way latency within a zone, in milliseconds. Each packet takes 75% to 125% of it. */
+  /** The mean one-way latency within a zone, in milliseconds. Each packet's latency is 75% to 125% of this mean. */
   readonly latencyMs: number
   /** The share of packets that are lost, from 0 to 1. */
   readonly loss: number
   /** The number of zones, such as data centers. The nodes are divided equally among the zones, in index order. */
   readonly zones: number
-  /** The additional one-way latency between zones, in milliseconds. */
+  /** The one-way latency that is added when a message crosses zones, in milliseconds. */
   readonly zoneLatencyMs: number
 }
 
-/** Everything that determines a simulation. It is plain JSON, and `hearsay-lab sim run` accepts it as a file. */
+/** The complete input of a simulation. It is plain JSON, and `hearsay-lab sim run` accepts it as a file. */
 export interface Run {
   readonly seed: number
   readonly protocol: ProtocolId
   readonly nodes: number
-  /** The virtual time at which the run ends, in milliseconds. It does not affect what happens before. */
+  /** The virtual time at which the run ends, in milliseconds. Changing it does not affect earlier events. */
   readonly durationMs: number
   readonly settings: Readonly<Record<string, SettingValue>>
   readonly network: RunNetwork
@@ -61,13 +61,13 @@ export interface Run {
   readonly actions: readonly Action[]
 }
 
-/** A run in which everything but the protocol may be omitted. */
+/** The settings for a run. Only `protocol` is required. */
 export interface RunInput extends Partial<Omit<Run, 'protocol' | 'network'>> {
   readonly protocol: ProtocolId
   readonly network?: Partial<RunNetwork>
 }
 
-/** The limits that apply to all protocols. `PROTOCOLS` has each protocol's limits on nodes and messages. */
+/** The limits shared by all protocols. See `PROTOCOLS` for the node and message limits of each protocol. */
 export const LIMITS = {
   durationMs: 600_000,
   actions: 500,
@@ -75,7 +75,7 @@ export const LIMITS = {
   zones: 8,
   latencyMs: 2000,
   delayMs: 5000,
-  /** How many node indexes a run's actions may list in total. */
+  /** The maximum total number of node indexes in a run's actions. */
   namedNodes: 20_000,
   linkLength: 200_000,
 } as const

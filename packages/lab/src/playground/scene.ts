@@ -24,7 +24,7 @@ export interface Model {
   readonly sim: Simulation
   /** The length of a protocol round, in milliseconds. */
   readonly roundMs: number
-  /** The packets per second that an idle node sends in theory, if that is known. */
+  /** The theoretical packet rate of an idle node, per second, if known. */
   readonly idleRate?: number
   /** Runs the simulation until `untilMs`. Stops early, at a whole millisecond, if `isDone` returns true. */
   advance(untilMs: number, isDone?: () => boolean): Promise<void> | void
@@ -34,10 +34,7 @@ export interface Model {
   send?(node: number, payload: Uint8Array): void
   /** Called for each packet that is sent. `dueAt` is the packet's arrival time, or `Infinity` if the packet is lost. */
   onSend?(from: number, to: number, content: PacketContent, dueAt: number): void
-  /**
-   * Makes a node send a false accusation. Called every half second for each node that is set to misbehave with
-   * `accuse`.
-   */
+  /** Makes a node send a false accusation. Called every half second for each node whose misbehavior is `accuse`. */
   accuse?(node: number): void
   /** Called every second, to record time series. */
   sample?(): void
@@ -76,7 +73,7 @@ export class Scene {
     return this.sim?.now ?? 0
   }
 
-  /** The network model. It follows changes of `latencyMs`. */
+  /** The network model. Changes to `latencyMs` take effect immediately. */
   get network(): NetworkOptions {
     return { latency: (from, to, random) => this.meanLatency(from, to) * (0.75 + 0.5 * randomFloat(random)) }
   }

@@ -16,7 +16,7 @@ import type { Action, Command, ProtocolId, Run } from './run.ts'
 import { type Model, Scene } from './scene.ts'
 import { Spread } from './spread.ts'
 
-/** The interval between false accusations by a lying node. Charts get a new sample every two intervals. */
+/** How often a lying node makes a false accusation. The charts get a new sample at every second tick. */
 const TICK_MS = 500
 const BURST_MS = 1000
 /** The simulated CPU time that a node needs per packet, unless it is slowed down. */
@@ -36,8 +36,8 @@ const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
 /**
  * Applies a run's actions to a model. It can only move forward in time.
  *
- * Each action is applied after all events and promise callbacks of its millisecond. A replay therefore gives the same
- * result as the interactive run, no matter how the time is split into `advance()` calls.
+ * An action is applied after all events and promise callbacks that are due in the same millisecond. A replay therefore
+ * gives the same result as the interactive run, no matter how the time is split into `advance()` calls.
  */
 export class Simulator {
   readonly scene: Scene

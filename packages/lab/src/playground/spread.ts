@@ -32,7 +32,7 @@ export class Spread {
     this.arrive(origin, sentAt, -1)
   }
 
-  /** Records an arrival, and returns whether it is the first at this node. */
+  /** Records that the message arrived at `node`. Returns whether this was its first arrival there. */
   arrive(node: number, now: number, parent: number): boolean {
     this.holders.add(node)
     if (this.arrivals.has(node)) return false

@@ -6,7 +6,8 @@ import { exp, ln, ln1p, randomFloat53 } from 'hearsay-common'
  * With fewer than 10 expected successes it uses inversion (Kachitvichyanukul and Schmeiser, "Binomial random variate
  * generation", CACM 1988, algorithm BINV). Otherwise it uses transformed rejection with a squeeze (Hörmann, "The
  * generation of binomial random variates", JSCS 1993, algorithm BTRS). Log-factorials are too imprecise at 10^12
- * trials, so probabilities follow Loader, "Fast and accurate computation of binomial probabilities" (2000).
+ * trials, so it computes probabilities with Loader's method ("Fast and accurate computation of binomial probabilities",
+ * 2000).
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @param trials - The number of trials, up to 10^15.
@@ -26,7 +27,7 @@ export function binomial(random: () => number, trials: number, p: number): numbe
   return trials * p < INVERSION_BELOW ? byInversion(random, trials, p) : byRejection(random, trials, p)
 }
 
-/** Below this many expected successes, inversion is used, because the BTRS algorithm needs at least 10. */
+/** The BTRS algorithm needs at least 10 expected successes. Below that, the inversion method is used. */
 const INVERSION_BELOW = 10
 const LN_2PI = 1.8378770664093453
 

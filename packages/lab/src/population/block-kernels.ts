@@ -80,7 +80,8 @@ export class BlockKernels {
   }
 
   /**
-   * Throws `balls` balls uniformly at the `size` bits that start at word `from`, and sets the bits that are hit.
+   * Sets `balls` random bits, chosen uniformly with replacement. The bits are among the `size` bits that start at word
+   * `from`.
    *
    * @param size - At most 2^22.
    * @returns The number of newly set bits.

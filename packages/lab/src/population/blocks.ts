@@ -8,8 +8,9 @@ import { SpreadRecorder, type SpreadResult } from './result.ts'
 /**
  * The `blocks` engine: stores one bit per node, and processes each round in cache-sized blocks.
  *
- * It never visits individual nodes. Successful pulls are sampled as Bernoulli bits, 32 at a time, and pushes as balls
- * thrown into bins. Results have the same distribution as those of `contacts`, but differ for a given seed.
+ * It never visits individual nodes. Successful pulls are sampled as Bernoulli bits, 32 at a time. Pushes are modeled as
+ * balls thrown into bins. The `contacts` engine gives the same distribution of results, but different results for the
+ * same seed.
  *
  * @throws RangeError unless the stop rule is `all-informed`, incoming calls are unlimited and there are at most 2^30
  *   nodes.
@@ -23,15 +24,15 @@ export function spreadByBlocks(options: SpreadOptions): SpreadResult {
 
 /** The largest population that this engine supports: 2^30 nodes, which take 128 MiB. */
 const MAX_NODES = 0x40000000
-/** The words per block: 16 KiB, half of a typical L1 cache. */
+/** The number of words in a block. A block takes 16 KiB, which is half of a typical L1 cache. */
 const BLOCK_WORDS = 4096
 const BLOCK_NODES = BLOCK_WORDS * 32
 /**
- * The probability of reaching a node at which the sampling method changes. At or above this value, a round samples all
- * nodes at once. Below it, a round picks the reached nodes one by one.
+ * Selects the sampling method. If the probability of reaching a node is at least this value, a round samples all nodes
+ * at once. Otherwise, it picks the reached nodes one by one.
  */
 const DENSE = 1 / 8
-/** The number of binary digits after the point that a double in [1/32, 1) can have. */
+/** The maximum number of binary fraction digits in a double from the range [1/32, 1). */
 const DIGITS = 58
 const STREAM = 0x626c6f63
 
@@ -45,14 +46,14 @@ interface Round {
   readonly answer: number
   /** The probability that a caller gets at least one response. */
   readonly pull: number
-  /** The parameters for sampling all nodes at once, or `undefined` while few nodes are reached. */
+  /** The parameters for sampling all nodes at once. Undefined if the round reaches only a few nodes. */
   readonly dense: Dense | undefined
 }
 
 interface Dense {
   /**
-   * The Poisson distribution of pushes per node. Its mean is deliberately a little low, because a sample that exceeds
-   * the real number of pushes must be redrawn.
+   * The Poisson distribution of pushes per node. The mean is deliberately a little low: a sample must be redrawn if it
+   * has more pushes than were actually sent.
    */
   readonly pushes: PoissonLoad
   /** The probability that a node gets a response or a push. */
@@ -65,7 +66,7 @@ class BlockRun {
   readonly #record: SpreadRecorder
   readonly #random: () => number
   readonly #kernels: BlockKernels
-  /** Whether each node is informed, one bit per node. The initially informed nodes are left out. */
+  /** One bit per node, set if the node is informed. Nodes that were informed from the start have no bit. */
   readonly #bits: Int32Array
   readonly #outside: number
   readonly #scratch: Int32Array = new Int32Array(BLOCK_WORDS)
@@ -135,7 +136,7 @@ class BlockRun {
     this.#informed += fresh
   }
 
-  /** Samples a block in which few nodes get a response or a push, by picking those nodes one by one. */
+  /** Samples a block by picking the reached nodes one by one. It is used when few nodes get a response or a push. */
   #fewReached({ pull, answer }: Round, { from, words, size, balls }: Target): number {
     const pulled = this.#scatter(from, words, size, binomial(this.#random, size, pull))
     this.#record.responses += this.#responsesTo(pulled, answer)
@@ -143,8 +144,8 @@ class BlockRun {
   }
 
   /**
-   * Marks `count` distinct random nodes of a block as having received a pull response. Returns how many of them were
-   * uninformed.
+   * Picks `count` distinct random nodes in a block, and marks them as informed by a pull response. Returns how many of
+   * them were uninformed before.
    */
   #scatter(from: number, words: number, size: number, count: number): number {
     if (count === 0) return 0
@@ -168,7 +169,10 @@ class BlockRun {
     }
   }
 
-  /** Samples the total number of responses that `pulled` callers get, given that each caller gets at least one. */
+  /**
+   * Draws a random total for the responses to all callers. `pulled` is the number of callers, and each gets at least
+   * one response.
+   */
   #responsesTo(pulled: number, answer: number): number {
     const { fanout } = this.#options
     let responses = pulled
@@ -188,12 +192,15 @@ interface Target {
   readonly from: number
   readonly words: number
   readonly size: number
-  /** The number of pushes to the block's nodes, including nodes that are already informed. */
+  /** The number of pushes sent to nodes in the block. Pushes to already informed nodes count too. */
   readonly balls: number
   readonly known: number
 }
 
-/** Returns the binary digits of a probability in [1/32, 1) as masks, most significant first, without trailing zeros. */
+/**
+ * Returns the binary digits of a probability in [1/32, 1), most significant first. Each digit is a mask: 0 or -1.
+ * Trailing zeros are omitted.
+ */
 function digitsOf(probability: number): Int32Array {
   const digits = new Int32Array(DIGITS)
   let left = probability

@@ -12,8 +12,8 @@ export function rumorResidue(k: number): number {
 }
 
 /**
- * Returns the fraction that an epidemic with reproduction number `r` never reaches: the root s < 1 of s = e^{-r(1-s)},
- * or 1 if r ≤ 1.
+ * Returns the fraction of the population that an epidemic never reaches. `r` is the reproduction number. The result is
+ * the root s < 1 of s = e^{-r(1-s)}, or 1 if r ≤ 1.
  *
  * @example
  * finalResidue(3) // 0.0595
@@ -37,7 +37,7 @@ export function finalResidue(r: number): number {
  * that the message does not die out early. The result solves x = 1 - e^{-fx} (Kermarrec, Massoulié, Ganesh,
  * "Probabilistic reliable dissemination in large-scale systems", TPDS 2003).
  *
- * @param fanout - With packet loss, multiply it by the fraction of calls that arrive.
+ * @param fanout - To model packet loss, multiply the fanout by the fraction of calls that arrive.
  * @example
  * infectAndDieCoverage(3) // 0.9405
  */
@@ -63,9 +63,9 @@ export interface Bounds {
 }
 
 /**
- * Returns bounds on the mean number of rounds that push gossip needs to reach n nodes from one: floor(log2 n) + ln n -
- * 1.116 to ceil(log2 n) + ln n + 2.765 + o(1) (Doerr and Künnemann, "Tight analysis of randomized rumor spreading in
- * complete graphs", ANALCO 2014).
+ * Returns bounds on the mean number of rounds that push gossip needs to reach all n nodes, starting from one node. The
+ * lower bound is floor(log2 n) + ln n - 1.116, and the upper bound is ceil(log2 n) + ln n + 2.765 + o(1) (Doerr and
+ * Künnemann, "Tight analysis of randomized rumor spreading in complete graphs", ANALCO 2014).
  *
  * @example
  * pushRoundsBounds(1024) // { min: 15.8, max: 19.7 }
@@ -77,10 +77,12 @@ export function pushRoundsBounds(nodes: number): Bounds {
 }
 
 /**
- * Estimates the mean number of rounds needed to reach n nodes from one, up to an additive constant.
+ * Estimates the mean number of rounds needed to spread a rumor from one node to n nodes. The estimate omits an additive
+ * constant.
  *
- * Push takes log2 n + ln n (Pittel, "On spreading a rumor", 1987), pull log2 n + log2 ln n, and push-pull log3 n + log2
- * ln n (Karp et al. 2000: early rounds triple the informed nodes, and late rounds square the uninformed fraction).
+ * Push takes log2 n + ln n (Pittel, "On spreading a rumor", 1987). Pull takes log2 n + log2 ln n, and push-pull takes
+ * log3 n + log2 ln n (Karp et al. 2000: early rounds triple the informed nodes, and late rounds square the uninformed
+ * fraction).
  *
  * @example
  * roundsEstimate('push', 1000) // 16.9

@@ -77,8 +77,8 @@ class ContactRun {
   }
 
   /**
-   * Samples this round's calls. In push mode, only nodes that spread the rumor call. In the other modes, uninformed
-   * nodes call too.
+   * Samples this round's calls. In push mode, the only callers are the nodes that are spreading the rumor. In the other
+   * modes, uninformed nodes also make calls.
    */
   #sampleCalls(round: number): void {
     const { fanout, loss } = this.#options
@@ -107,7 +107,7 @@ class ContactRun {
     for (let i = 0; i < this.#calls; i++) if (randomFloat(this.#random) < loss) this.#peers[i] = LOST
   }
 
-  /** Limits each node to one incoming call in this round, chosen at random. */
+  /** Lets each node accept only one incoming call in this round. The call is chosen at random. */
   #limitIncomingCalls(): void {
     const incoming = new Int32Array(this.#options.nodes)
     const taken = new Int32Array(this.#options.nodes)

@@ -13,9 +13,9 @@ export function isCountable(options: SpreadOptions): boolean {
 }
 
 /**
- * The `counts` engine: tracks how many nodes are informed, not which ones. A round takes a few binomial samples,
- * whatever the population size. Results have the same distribution as with the `contacts` engine, but differ for a
- * given seed.
+ * The `counts` engine: tracks how many nodes are informed, not which ones. Each round needs only a few binomial
+ * samples, regardless of the population size. The results have the same distribution as those of the `contacts` engine,
+ * but the same seed gives a different result.
  *
  * @throws RangeError if {@link isCountable} is false.
  */
@@ -32,7 +32,7 @@ class CountChain {
   readonly #record: SpreadRecorder
   readonly #random: () => number
   #informed: number
-  /** The active nodes, counted by the value of their stop counter. The index is the counter value. */
+  /** The number of active nodes for each value of the stop counter. The index is the counter value. */
   #activeByCounter: number[]
 
   constructor(options: ResolvedSpreadOptions) {
@@ -66,7 +66,7 @@ class CountChain {
     this.#record.round(this.#informed)
   }
 
-  /** Simulates the pulls of the uninformed nodes. A node that calls several peers may get several responses. */
+  /** Simulates a pull by each uninformed node. A node that calls several peers may get several responses. */
   #pull(): number {
     const { nodes, fanout, loss } = this.#options
     const asking = nodes - this.#informed
@@ -119,7 +119,7 @@ class CountChain {
   }
 }
 
-/** A group of active nodes whose stop counters are equal, and the outcome of their calls. */
+/** A group of active nodes with equal stop counters. Also holds the outcome of the group's calls. */
 interface Cohort {
   readonly activeCount: number
   readonly counter: number

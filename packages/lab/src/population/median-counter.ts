@@ -4,23 +4,23 @@ import type { StopPolicy } from './population.ts'
  * The median-counter algorithm (Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS 2000, section
  * 3). An informed node goes through the states B-1, B-2, …, then C, then D.
  *
- * - B-m becomes B-(m+1) after a round in which most of its peers were in C or in B-m' with m' ≥ m. After B-ctrMax comes
- *   C.
+ * - B-m becomes B-(m+1) after a round in which most of the node's peers were in B-m, a later B state, or C. After
+ *   B-ctrMax comes C.
  * - A node in C stays active for ctrMax + 1 more rounds, then enters D and stops.
  * - A node informed by a node in B starts in B-1. A node informed only by nodes in C starts in C.
  */
 export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number
   /**
-   * Each node's state. 0 is uninformed, 1 to ctrMax are the B states, and `SILENT` is D. All other values mean state C,
-   * and encode the rounds spent in it.
+   * Each node's state, named as in the paper. 0 means uninformed, 1 to ctrMax mean state B, and `SILENT` means state D.
+   * Any other value means state C, and encodes how many rounds the node has spent there.
    */
   readonly #state: Uint8Array
   /** Each node's tally for this round: +1 for each peer in the same or a later state, and -1 for any other peer. */
   readonly #ahead: Int32Array
   /** For each uninformed node, whether it received the rumor from a node in state B. */
   readonly #informedByB: Uint8Array
-  /** Whether the first round has ended. Nodes that are activated before then start in state B-1. */
+  /** Whether the first round has ended. Until it ends, an activated node starts in state B-1. */
   #hasBegun = false
 
   constructor(ctrMax: number, nodes: number) {

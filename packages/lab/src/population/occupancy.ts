@@ -2,11 +2,12 @@ import { exp, randomFloat53 } from 'hearsay-common'
 import { binomial } from './binomial.ts'
 
 /**
- * Samples exactly how many distinct bins are hit when `balls` balls are thrown uniformly into `bins` bins.
+ * Simulates throwing `balls` balls uniformly into `bins` bins, and returns the number of bins that are hit. The result
+ * follows the exact distribution.
  *
- * Each step gives every empty bin a Poisson number of balls, which is equivalent to throwing their total uniformly. The
- * step aims for slightly fewer balls than remain, and is redrawn if it uses too many. Steps repeat until few balls
- * remain, and those are thrown one by one.
+ * Each step gives every empty bin a Poisson-distributed number of balls. This is equivalent to throwing the same total
+ * number uniformly. The step aims for slightly fewer balls than remain, and is redrawn if it uses too many. Steps
+ * repeat until few balls remain, and those are thrown one by one.
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @example
@@ -25,7 +26,7 @@ export function distinctHits(random: () => number, balls: number, bins: number):
   return hit + oneByOne(random, left, bins - hit)
 }
 
-/** Up to this many balls are thrown individually. */
+/** If there are at most this many balls, each ball is thrown individually. */
 const FEW = 24
 /**
  * The maximum mean number of balls per bin in one step. A mean of 100 already fills every bin, and a much higher mean
@@ -48,12 +49,12 @@ function poissonHits(random: () => number, balls: number, bins: number): [hit: n
   }
 }
 
-/** Returns a mean for a Poisson distribution, low enough that samples rarely exceed `balls`. */
+/** Returns a Poisson mean that is low enough for samples to rarely exceed `balls`. */
 export function safePoissonMean(balls: number): number {
   return Math.max(0.5 * balls, balls - 4 * Math.sqrt(balls))
 }
 
-/** Bins that each hold a Poisson number of balls. */
+/** The balls-into-bins model, with a Poisson-distributed number of balls in each bin. */
 export class PoissonLoad {
   /** The probability that a bin holds at least one ball. */
   readonly hitProbability: number
@@ -66,7 +67,7 @@ export class PoissonLoad {
     for (let j = 1; j + 1 < tails.length; j++) this.#more.push((tails[j + 1] as number) / (tails[j] as number))
   }
 
-  /** Samples the total number of balls in `hit` bins that are known to be non-empty. */
+  /** Samples the total number of balls in a set of non-empty bins. `hit` is the number of bins. */
   ballsIn(random: () => number, hit: number): number {
     let balls = hit
     let atLeast = hit
@@ -79,7 +80,10 @@ export class PoissonLoad {
   }
 }
 
-/** Returns P(X ≥ j) for j = 0, 1, … until it is negligible. Sums from the smallest term to preserve precision. */
+/**
+ * Returns P(X ≥ j) for j = 0, 1, … until the probability is negligible. The smallest terms are added first, to preserve
+ * precision.
+ */
 function poissonTails(mean: number): number[] {
   const probabilities = [exp(-mean)]
   for (let j = 1; j <= mean || (probabilities[j - 1] as number) > NEGLIGIBLE; j++) {

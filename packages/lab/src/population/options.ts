@@ -22,12 +22,15 @@ export type StopRule =
       readonly cutOff: number
     }
 
-/** Options of `spread`, which spreads one rumor over a complete graph in synchronous rounds. */
+/** The options of `spread()`, which simulates one rumor on a complete graph in synchronous rounds. */
 export interface SpreadOptions {
   /** The population size, from 2 to 10^15. */
   readonly nodes: number
   readonly mode: SpreadMode
-  /** How many random peers each caller calls per round, chosen independently. From 1 to 100; defaults to 1. */
+  /**
+   * The number of random peers that a caller contacts per round, from 1 to 100. Each peer is chosen independently.
+   * Default: 1.
+   */
   readonly fanout?: number
   /** The probability that a call fails in both directions. At least 0 and below 1; defaults to 0. */
   readonly loss?: number
@@ -41,7 +44,7 @@ export interface SpreadOptions {
   readonly maxRounds?: number
   /**
    * Limits each node to one incoming call per round, and rejects the rest (Doerr and Kostrygin, "Randomized rumor
-   * spreading revisited", ICALP 2017). Unlimited by default. Only the `contacts` engine supports it.
+   * spreading revisited", ICALP 2017). Unlimited by default. Only the `contacts` engine supports this option.
    */
   readonly maxIncomingCalls?: 1
 }

@@ -1,5 +1,5 @@
 /**
- * Picks a uniformly random peer for each of many callers. It uses xoshiro128** 1.1 (see base/rng.ts) and Lemire's
+ * Picks a uniformly random peer for each of many callers. It uses xoshiro128** 1.1 (see common/src/rng.ts) and Lemire's
  * method ("Fast random integer generation in an interval", 2019).
  */
 export class PeerBatchSampler {

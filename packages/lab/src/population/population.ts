@@ -1,8 +1,8 @@
 /** Decides when a node stops spreading the rumor. Evaluated once per round, from the node's contacts. */
 export interface StopPolicy {
-  /** Records that `from` sent the rumor to `to`, and whether `to` was uninformed. */
+  /** Records that `from` sent the rumor to `to`. `isNeeded` is true if the rumor was new to the receiver. */
   sent(from: number, to: number, isNeeded: boolean): void
-  /** Called when a node has been informed. It is active from the next round on. */
+  /** Called when a node has been informed. The node becomes active in the next round. */
   activate(node: number): void
   /** Called at the end of a round. Returns whether an active node stays active. */
   staysActive(node: number): boolean

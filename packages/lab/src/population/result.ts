@@ -1,6 +1,6 @@
 /** The messages sent in one run. */
 export interface SpreadMessages {
-  /** Rumors sent by callers, including redundant and lost ones. */
+  /** The number of rumors pushed, including redundant and lost ones. */
   readonly pushes: number
   /** Pull requests, whether or not they got a response. */
   readonly pulls: number
@@ -15,7 +15,7 @@ export interface SpreadResult {
   /** The number of informed nodes after each round. Index 0 is the initial state. */
   readonly informedByRound: readonly number[]
   readonly messages: SpreadMessages
-  /** The fraction of nodes informed at the end. */
+  /** The fraction of nodes that know the rumor at the end. */
   readonly coverage: number
   /** The fraction of nodes never informed: 1 - `coverage`, computed without loss of precision. */
   readonly residue: number
@@ -24,7 +24,7 @@ export interface SpreadResult {
    * the rumor reached no other node.
    */
   readonly tAve: number
-  /** The last round in which a node was informed. Demers' t_last. */
+  /** The last round in which a new node was informed. Demers et al. call it t_last. */
   readonly tLast: number
 }
 

@@ -4,19 +4,22 @@ import type { Membership, Serf } from 'hearsay/unstable'
 /** The range of the delay between attempts, in milliseconds. Each delay is sampled uniformly. */
 export type DelayRange = readonly [min: number, max: number]
 
-/** The seeds of a node and its retry delays. */
+/** A node's seeds, and the delays between its join attempts. */
 export interface SeedJoinOptions {
   /** Well-known peers, which may include this node. */
   readonly seeds: readonly PeerId[]
   /** The delay between join attempts while the node knows no other live member. */
   readonly alone: DelayRange
-  /** The delay between join attempts once the node knows another live member. If omitted, the attempts stop. */
+  /**
+   * The delay between join attempts after the node has found another live member. If omitted, the node stops trying to
+   * join at that point.
+   */
   readonly later?: DelayRange
 }
 
 /**
- * Periodically joins each seed that this node does not list as a live member, so that separate clusters merge. The
- * simulator uses this layer in place of a real node's rejoin logic.
+ * Periodically joins every seed that is not a known live member, so that separate clusters merge. In the simulator,
+ * this layer replaces the production rejoin logic.
  */
 export class SeedJoiner implements Layer {
   readonly #env: Env

@@ -23,8 +23,9 @@ export const FLOOD_PROTOCOL: Protocol<FloodMessage, FloodEvent> = defineProtocol
 })
 
 /**
- * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node forwards each new payload to its neighbors,
- * except those that the payload came from. The layer keeps all payloads forever, so use it only in simulations.
+ * Lightning's staggered broadcast (BOLT 7). At a fixed interval, a node forwards new payloads to its neighbors. It
+ * never sends a payload back to a neighbor that sent it. The layer keeps all payloads forever, so use it only in
+ * simulations.
  */
 export class StaggeredFlood implements Layer<FloodMessage> {
   readonly #env: Env<FloodMessage, FloodEvent>

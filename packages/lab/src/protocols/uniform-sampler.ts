@@ -1,7 +1,7 @@
 import type { PeerId, PeerSampler } from 'hearsay/core'
 import type { Membership } from 'hearsay/unstable'
 
-/** How many random picks are tried per requested peer. If they find too few peers, the sampler scans all members. */
+/** The number of random picks per requested peer. If the picks yield too few peers, the sampler scans all members. */
 const TRIES = 4
 
 /**
@@ -14,7 +14,7 @@ export class UniformSampler implements PeerSampler {
     this.#membership = membership
   }
 
-  /** Every other live member. Takes time linear in the number of members. */
+  /** All live members except this node. Takes O(n) time for n members. */
   get neighbors(): readonly PeerId[] {
     const peers: PeerId[] = []
     for (const { node, peer, state } of this.#membership.members()) {

@@ -6,25 +6,25 @@ export interface ChromeTraceOptions {
   /** Faults to show on their own track, with their actual start times. */
   readonly schedule?: FaultSchedule
   /**
-   * The maximum number of trace entries; the rest are omitted and counted. Default: 200,000, which viewers still open
-   * quickly.
+   * The maximum number of trace entries. Further entries are omitted and counted. Default: 200,000. Trace viewers still
+   * open a file of that size quickly.
    */
   readonly maxEntries?: number
   /** Omits entries before this virtual time. */
   readonly fromMs?: number
   /** Omits entries after this virtual time. */
   readonly toMs?: number
-  /** Includes only the entries that involve these nodes. */
+  /** Limits the trace to entries that involve these nodes. */
   readonly nodes?: readonly number[]
   /** Names a node's track. Default: `node 3`. */
   readonly nodeName?: (node: number) => string
-  /** Names a message by its tag. Default: `message 7`. */
+  /** Returns the display name for a message tag. Default: `message 7` for tag 7. */
   readonly tagName?: (tag: number) => string
 }
 
 /**
- * Serializes a trace in Chrome's Trace Event Format, for Perfetto (ui.perfetto.dev) or chrome://tracing. Nodes are
- * tracks and messages are flows. Faults, and the periods in which a node is down or paused, are slices.
+ * Serializes a trace in Chrome's Trace Event Format, for Perfetto (ui.perfetto.dev) or chrome://tracing. Each node
+ * becomes a track, and each message a flow. Slices show faults and the periods when a node is down or paused.
  */
 export function toChromeTrace(trace: readonly TraceEntry[], options: ChromeTraceOptions = {}): string {
   const maxEntries = integer(options.maxEntries ?? 200_000, 1, 'maxEntries')
@@ -54,7 +54,7 @@ type ChromeEvent = Readonly<Record<string, unknown>>
 
 const NODES_PROCESS = 1
 const FAULTS_PROCESS = 2
-/** The node state that begins with each kind of trace entry. */
+/** Maps a kind of trace entry to the state that the node enters. */
 const STATES: Readonly<Partial<Record<TraceKind, string>>> = { crash: 'down', pause: 'paused', hold: 'messages held' }
 const STATE_ENDS: Readonly<Partial<Record<TraceKind, string>>> = {
   start: 'down',
@@ -86,8 +86,8 @@ class ChromeWriter {
   }
 
   /**
-   * Records a node's state change without exporting the trace entry. This lets a node that crashed before the exported
-   * time range still appear as down.
+   * Records a node's state change without exporting the trace entry. A node then appears as down even if it crashed
+   * before the exported time range.
    */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]
@@ -115,7 +115,9 @@ class ChromeWriter {
     return [...processes, ...names, ...this.#events]
   }
 
-  /** Writes a message as a flow between two short slices, because the format requires a slice at each end of a flow. */
+  /**
+   * Writes a message as a flow event between two short slices. The trace format requires a slice at each end of a flow.
+   */
   #message({ kind, node, peer, tag, size, at }: TraceEntry, sentAt: number): void {
     const name = (this.#options.tagName ?? ((number) => `message ${number}`))(tag)
     const flow = { cat: 'message', name, id: ++this.#flows }

@@ -4,8 +4,8 @@ import type { Invariant, InvariantKind } from 'hearsay/unstable'
 /**
  * Creates an invariant that requires `predicate` to be true at every check.
  *
- * @param everyMs - The check interval in virtual milliseconds. Default: after every event in which a node emitted
- *   something.
+ * @param everyMs - The check interval in virtual milliseconds. By default, the check runs after every simulation step
+ *   in which a node emitted an event.
  */
 export function always<S>(name: string, predicate: (sim: S) => boolean, everyMs?: number): Invariant<S> {
   return invariant('always', name, (sim) => (predicate(sim) ? undefined : 'the condition is false'), everyMs)
@@ -23,7 +23,8 @@ export type Deadline = number | { readonly healedAtMs: number; readonly withinMs
  * Creates an invariant that requires `predicate` to be true at least once by a deadline. Checks before `healedAtMs` do
  * not count. If the run ends before the deadline, the invariant holds. State is kept per simulation.
  *
- * @param everyMs - The check interval in virtual milliseconds, which also limits the precision. Default: 10.
+ * @param everyMs - The check interval, in virtual milliseconds. The interval also limits the timing precision. Default:
+ *   10.
  * @throws {RangeError} If the deadline is negative or not finite.
  */
 export function eventually<S extends { readonly now: number }>(

@@ -2,10 +2,11 @@ import type { MemberView, Message, PeerId } from 'hearsay/core'
 import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 
 /**
- * The initial member list that all nodes of a simulated cluster share, with every member alive.
+ * The initial member list, shared by all nodes of a simulated cluster. Every member in it is alive.
  *
  * Each member has a row in this list. A node that changes a row stores the change in its own typed arrays. The row's
- * index in those arrays is called its slot. The slot is assigned at the row's first change, and all nodes share it.
+ * index in those arrays is called its slot. A row gets its slot when any node first changes it. All nodes use the same
+ * slot for that row.
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
@@ -19,8 +20,8 @@ export class MemberBase {
   /** Caches member views by slot and state, so that nodes can share them. */
   readonly #lastViews: (MemberView | undefined)[] = []
   /**
-   * The number assigned to each membership update. The message object is the key, because all simulated receivers share
-   * it.
+   * The number of each membership update. All simulated receivers share one message object, so that object can be the
+   * key.
    */
   readonly #updateNumbers = new WeakMap<Message, number>()
   #updateCount = 0
@@ -45,7 +46,7 @@ export class MemberBase {
     return this.#names.length
   }
 
-  /** Returns the row of a member that any node knows, or `NO_ROW`. */
+  /** Returns a member's row, or `NO_ROW` if no node knows the member. */
   find(node: string): Row {
     return this.#rows.get(node) ?? NO_ROW
   }
@@ -77,7 +78,7 @@ export class MemberBase {
     return row < 0 ? NO_SLOT : (this.#cells[CELLS * row + SLOT] as number)
   }
 
-  /** Returns a row's slot, creating it if needed. */
+  /** Returns a row's slot. Creates the slot if needed. */
   slotFor(row: Row): number {
     const known = this.slotOf(row)
     if (known !== NO_SLOT) return known
@@ -122,7 +123,9 @@ export class MemberBase {
   }
 }
 
-/** Returns a frozen copy of a view. Do not use spread here: V8 would give every frozen copy its own hidden class. */
+/**
+ * Returns a frozen copy of a view. Do not use object spread here: V8 would give every frozen copy its own hidden class.
+ */
 function frozen({ node, peer, meta, incarnation, state, versions }: MemberView): MemberView {
   return Object.freeze({ node, peer, meta, incarnation, state, versions })
 }
@@ -133,5 +136,5 @@ const INCARNATION = 2
 const MAX_VERSION = 3
 const CELLS = 4
 
-/** The slot of a row that no node has changed. */
+/** Marks a row that has no slot, because no node has changed it. */
 const NO_SLOT = -1

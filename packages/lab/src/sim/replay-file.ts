@@ -10,9 +10,7 @@ export interface ReplayFile {
   /** The commit that produced the run. Other versions may behave differently. */
   readonly commit: string
   readonly seed: number
-  /**
-   * All options of the run, with defaults written out so that later changes to the defaults do not affect the replay.
-   */
+  /** All options of the run, including defaults. Later changes to the defaults therefore do not affect the replay. */
   readonly options: { readonly [key: string]: Json }
   readonly schedule: FaultSchedule
   /** The fingerprint of the violated invariant, or null if the run passed. */

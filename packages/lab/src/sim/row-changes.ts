@@ -7,7 +7,7 @@ export class RowChanges {
   #changedAt: Float64Array = new Float64Array(0)
   readonly #suspicions: (Suspicion | undefined)[] = []
 
-  /** The capacity in slots. Slots outside this range are unchanged. */
+  /** The number of allocated slots. A slot beyond this length counts as unchanged. */
   get length(): number {
     return this.#codes.length
   }
@@ -35,7 +35,7 @@ export class RowChanges {
     this.#suspicions[slot] = suspicion
   }
 
-  /** Updates the code of a slot that has already been set. */
+  /** Updates a slot's code. The slot must already be set. */
   setCode(slot: number, code: number): void {
     this.#codes[slot] = code
   }

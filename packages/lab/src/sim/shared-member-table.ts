@@ -52,8 +52,8 @@ interface Identity {
 }
 
 /**
- * A simulated node's member table. It stores only its differences from a member list that all nodes share. As a result,
- * 100,000 nodes need megabytes instead of a hundred gigabytes.
+ * A simulated node's member table. All nodes share one member list, and each table stores only its differences from
+ * that list. As a result, 100,000 nodes need megabytes instead of a hundred gigabytes.
  *
  * Unlike {@link MemberTable}, it computes a random probe order instead of storing one. New members come last in that
  * order.
@@ -64,8 +64,8 @@ export class SharedMemberTable implements Members {
   #changes: RowChanges | undefined
   #identities: Map<Row, Identity> | undefined
   /**
-   * The updates that this node has seen. The set is cleared when a member becomes alive or is removed, because a
-   * repeated update may then have an effect.
+   * The updates that this node has seen. The set is cleared when a member becomes alive or is removed. After such a
+   * change, an update that was already seen may have an effect again.
    */
   #seen: SeenUpdates | undefined
   #order: Permutation | undefined
@@ -73,7 +73,7 @@ export class SharedMemberTable implements Members {
   #size: number
   #live: number
   #alive: number
-  /** The number of members that are not in the base. */
+  /** The number of members that are not in the shared `MemberBase`. */
   #added = 0
 
   constructor(base: MemberBase) {
@@ -87,7 +87,7 @@ export class SharedMemberTable implements Members {
     return this.#size
   }
 
-  /** Always false, because a simulation may exceed a real node's member limit. */
+  /** Always false, because the production limit on members does not apply to simulations. */
   get isFull(): boolean {
     return false
   }
@@ -336,7 +336,7 @@ export class SharedMemberTable implements Members {
 }
 
 /**
- * The member state for each state code. Code 0 means unchanged. `suspect` appears twice: the second code, `SETTLED`,
+ * The member state for each state code. Code 0 means unchanged. `suspect` has two codes. The second one (`SETTLED`)
  * means that further suspect messages have no effect.
  */
 const STATES: readonly (MemberState | undefined)[] = [undefined, 'alive', 'suspect', 'suspect', 'dead', 'left']

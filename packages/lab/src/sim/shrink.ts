@@ -11,8 +11,8 @@ function withDuration(fault: Fault, change: (ms: number) => number): Fault | und
 }
 
 /**
- * Returns simpler variants of a fault, simplest first: without its trigger, without repetition, with fewer repetitions,
- * and without jitter.
+ * Returns simpler variants of a fault, simplest first. Each variant removes the trigger, removes or reduces the
+ * repetition, or removes the jitter.
  */
 function simplerFaults(fault: Fault): Fault[] {
   const { when, ...untriggered } = fault
@@ -23,7 +23,7 @@ function simplerFaults(fault: Fault): Fault[] {
     : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** An endlessly repeating fault is shrunk by trying finite repetition counts below this limit. */
+/** To shrink a fault that repeats forever, the shrinker tries repetition counts below this limit. */
 const MAX_TIMES = 1024
 
 function lessFrequent(every: Repetition): Repetition[] {
@@ -52,7 +52,7 @@ type LinkFault = Extract<Fault, { from?: readonly number[]; to?: readonly number
 
 /**
  * Removes nonexistent nodes from a link fault's `from` and `to`. Returns undefined if either list becomes empty. An
- * omitted list matches all nodes, and stays omitted.
+ * omitted list means all nodes and is left as is.
  */
 function withoutEnds(fault: LinkFault, exists: (node: number) => boolean): Fault | undefined {
   const from = fault.from?.filter(exists)
@@ -64,11 +64,11 @@ function withoutEnds(fault: LinkFault, exists: (node: number) => boolean): Fault
 /** The overridden settings and their values. Other settings keep their defaults. */
 export type Tunables = Readonly<Record<string, Json>>
 
-/** The inputs of a run that can be shrunk. */
+/** A run's inputs that shrinking can reduce. */
 export interface ShrinkCase {
   readonly schedule: FaultSchedule
   readonly nodes: number
-  /** Overridden settings. Shrinking resets as many as possible. */
+  /** Overrides of the default settings. Shrinking removes as many overrides as possible. */
   readonly tunables?: Tunables
 }
 
@@ -100,7 +100,7 @@ export interface ShrinkResult extends ShrinkCase {
   readonly traceHash: string
   /** The number of runs used. */
   readonly runs: number
-  /** Whether removing any single fault makes the run pass. False if `maxRuns` was reached first. */
+  /** True if every remaining fault is needed to make the run fail. False if shrinking stopped at `maxRuns`. */
   readonly isMinimal: boolean
   /** The number of candidates that were discarded because their failure did not reproduce. */
   readonly flaky: number
@@ -109,9 +109,9 @@ export interface ShrinkResult extends ShrinkCase {
 /**
  * Minimizes a failing run with delta debugging.
  *
- * Removes faults first, then overridden settings and nodes, then simplifies and shortens the remaining faults, and
- * repeats until nothing changes. A candidate is accepted only if it violates the same invariant twice with identical
- * traces.
+ * Each pass first removes faults, then setting overrides and nodes. It then simplifies and shortens the remaining
+ * faults. Passes repeat until nothing changes. A candidate is accepted only if two runs of it violate the original
+ * invariant and have identical traces.
  *
  * @throws {RangeError} If an option is invalid.
  * @throws {Error} If the original case does not reproduce the violation.
@@ -196,7 +196,10 @@ class Shrinker {
     }
   }
 
-  /** Removes a fault's trigger or reduces its repetitions. Returns whether a simpler variant still fails. */
+  /**
+   * Tries to remove a fault's trigger or reduce its repetitions. Returns whether the run still fails with the simpler
+   * fault.
+   */
   *#simplify(index: number): Steps<boolean> {
     for (const simpler of simplerFaults(this.#best.schedule[index] as Fault)) {
       if (yield* this.#tryFault(index, simpler)) return true

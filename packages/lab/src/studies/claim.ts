@@ -1,8 +1,8 @@
 import type { StudyClaim } from './study.ts'
 
 /**
- * Creates a claim about the measurement `id`. An `unsourced` claim gets the prefix "The notes claim, without a source,
- * " before its `text`.
+ * Creates a claim about the measurement `id`. If the claim is `unsourced`, its `text` is prefixed with "The notes
+ * claim, without a source, ".
  */
 export function claim(
   provenance: StudyClaim['provenance'],

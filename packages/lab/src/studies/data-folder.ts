@@ -3,7 +3,10 @@ import { join } from 'node:path'
 import { CsvError, parse } from 'csv-parse/sync'
 import { errorMessage } from 'hearsay-common'
 
-/** A data file is missing, truncated or malformed. The message starts with the file and, if there is one, the line. */
+/**
+ * Thrown if a data file is missing, truncated or malformed. The message starts with the file name, followed by the line
+ * number if there is one.
+ */
 export class DataError extends Error {
   override readonly name = 'DataError'
   readonly code = 'ERR_BAD_DATA'
@@ -43,7 +46,7 @@ export class CsvRow {
 
 /**
  * The folder given with `--data`. If no folder was given, every read returns `undefined`, and the study generates its
- * input instead. A parser's error is rethrown as a {@link DataError} with the file and line.
+ * input instead. If a parser throws, the error becomes a {@link DataError} that gives the file and line.
  */
 export class DataFolder {
   /** The files that were read. */
@@ -84,7 +87,7 @@ export class DataFolder {
     return bytes && this.#at(file, undefined, () => parseBytes(bytes))
   }
 
-  /** Creates an error for a problem that shows only after the whole file has been read. */
+  /** Creates an error for a problem that is detected only after reading the whole file. */
   error(file: string, problem: string, line?: number): DataError {
     return new DataError(`${join(this.#directory ?? '', file)}${line === undefined ? '' : `:${line}`}: ${problem}`)
   }

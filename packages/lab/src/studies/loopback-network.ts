@@ -10,7 +10,7 @@ import { NetworkClock, type NetworkModel, type StudyNetwork, type StudyNodeOptio
 const JOIN_TIMEOUT_MS = 60_000
 const SEED_COUNT = 3
 
-/** A study's network on loopback sockets. All nodes run in this process, behind a packet filter for partitions. */
+/** A study's network on loopback sockets. All nodes run in this process. A packet filter simulates partitions. */
 export class LoopbackNetwork extends NetworkClock implements StudyNetwork {
   readonly virtual = undefined
   readonly #startedAt = performance.now()

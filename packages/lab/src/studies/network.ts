@@ -11,7 +11,7 @@ export type StudyNodeOptions<P extends readonly AnyPlugin[] = []> = Omit<
   'transport' | 'sourceAddress' | 'disk'
 >
 
-/** The operations of a scenario that work both in virtual time and on loopback sockets. */
+/** The operations available to a scenario. They work both in virtual time and on loopback sockets. */
 export interface StudyNetwork {
   /** Milliseconds since the network was created. */
   readonly now: number
@@ -22,22 +22,25 @@ export interface StudyNetwork {
   readonly virtual: VirtualNetwork | undefined
   /** Starts a node. To join a cluster, pass another node's `address` as the `join` option. */
   createNode<const P extends readonly AnyPlugin[] = []>(options?: StudyNodeOptions<P>): Promise<HearsayNode<P>>
-  /** Starts nodes, and resolves when all of them list each other. */
+  /** Starts nodes, and resolves once every node has all the others in its member list. */
   createCluster<const P extends readonly AnyPlugin[] = []>(
     size: number,
     options?: (index: number) => StudyNodeOptions<P>,
   ): Promise<HearsayNode<P>[]>
   /** Stops a node without a graceful leave. Its port refuses connections, as after SIGKILL. */
   crash(node: BaseNode): void
-  /** Stops a node without a graceful leave. Its address stays silent, as after a power failure. */
+  /** Stops a node without a graceful leave. Its address stops responding, as after a power failure. */
   cutPower(node: BaseNode): void
   /** Starts a stopped node again, with the same options, address and files. */
   restart<N extends BaseNode>(node: N): Promise<N>
   /** Blocks all traffic between two groups, and returns a function that heals the partition. */
   partition(a: readonly BaseNode[], b: readonly BaseNode[]): () => void
-  /** Returns the path of a file or folder that survives a node's restart. Use a different name for each node. */
+  /**
+   * Returns a path for a file or folder. Data at this path survives a node's restart. Use a different name for each
+   * node.
+   */
   path(name: string): string
-  /** Returns the `strict` option of the node with this name. */
+  /** Returns the `strict` option for the node called `name`. */
   identity(name: string): StrictOptions
   sleep(ms: number): Promise<void>
   /**

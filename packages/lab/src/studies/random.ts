@@ -37,7 +37,7 @@ export class Random {
     return items[this.int(items.length)] as T
   }
 
-  /** Returns an index into `weights`, with a probability proportional to its weight. Takes linear time. */
+  /** Picks a random index into `weights`. An index's probability is proportional to its weight. Takes linear time. */
   weighted(weights: readonly number[]): number {
     let left = this.float() * weights.reduce((sum, weight) => sum + weight, 0)
     const index = weights.findIndex((weight) => (left -= weight) < 0)

@@ -3,8 +3,8 @@ import type { DataFolder } from './data-folder.ts'
 const FILE = 'azure-rtt-ms.csv'
 
 /**
- * Cloud regions with their approximate latitude and longitude. They are ordered so that the first N regions are always
- * spread over the world.
+ * Cloud regions with their approximate latitude and longitude. They are ordered so that, for any N, the first N regions
+ * are spread around the world.
  */
 const LOCATIONS: Readonly<Record<string, readonly [number, number]>> = {
   'East US': [37, -79],
@@ -32,15 +32,18 @@ const LOCATIONS: Readonly<Record<string, readonly [number, number]>> = {
 /** Cloud regions and the latency between them. */
 export interface Regions {
   /**
-   * The region names, such as `east-us`, for a node's `region` option. With more than 20 regions, locations repeat, as
-   * in `east-us.2`.
+   * The names to use for the `region` option, such as `east-us`. Beyond 20 regions, locations are reused with a suffix,
+   * as in `east-us.2`.
    */
   readonly names: readonly string[]
   /** The one-way latency, for the `regionLatencyMs` option of a network. */
   latencyMs(this: void, from: string, to: string): number
 }
 
-/** Returns `count` regions with measured latencies. Without real data, the latencies are estimated from distances. */
+/**
+ * Returns `count` regions and their latencies. Uses measured latencies if `data` has them, and otherwise estimates them
+ * from distances.
+ */
 export function loadRegions(data: DataFolder, count: number): Regions {
   const places = Object.keys(LOCATIONS)
   const rows = data.csv(FILE, places.length, (row) => [row.text('from'), places.map((to) => row.number(to))] as const)

@@ -18,7 +18,7 @@ const MIB = 2 ** 20
  */
 const MAX_REAL_NODES = 64
 
-/** The unit for each suffix of a measurement's name. The first match applies, and counts have no unit. */
+/** Maps the suffix of a measurement's name to its unit. The first matching suffix wins. Plain counts have no unit. */
 const UNITS = Object.entries({
   '-kb-per-s': 'KB/s',
   '-bytes-per-s': 'B/s',
@@ -47,7 +47,7 @@ export interface RunStudyOptions {
   readonly parameters?: Readonly<Record<string, number>>
   /** Default: 1. */
   readonly seed?: number
-  /** The folder of real data. Default: none, which means generated input. */
+  /** The folder that holds real-world input data. By default, the input is generated. */
   readonly data?: string | undefined
   readonly signal?: AbortSignal
   readonly onProgress?: (done: number, step: string) => void
@@ -59,7 +59,7 @@ export interface StudyRun {
   readonly seed: number
   readonly isReal: boolean
   readonly parameters: StudyParameters
-  /** The data files that were read (`real`), and the files whose data was generated instead (`generated`). */
+  /** `real` lists the data files that were read. `generated` lists the files that were replaced by generated data. */
   readonly data: { readonly real: readonly string[]; readonly generated: readonly string[] }
   readonly seconds: number
   readonly summary: readonly string[]
@@ -187,8 +187,8 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
 }
 
 /**
- * Makes a claim informative, so that it cannot fail, if its accepted range was chosen for different parameters than
- * this run's.
+ * Marks a claim as informative if its accepted range does not apply to this run's parameters. An informative claim
+ * cannot fail.
  */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
   const isFromNotes = claim.provenance === 'unsourced'

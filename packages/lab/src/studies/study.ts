@@ -40,17 +40,20 @@ export interface StudyContext<P extends string = string> {
   /** Yields to the event loop, so that a long computation can be cancelled. @throws The signal's reason */
   checkpoint(this: void): Promise<void>
   /**
-   * Runs a scenario on a new network, and closes its nodes afterwards. Time passes while the scenario waits, so a plain
-   * `await` works in both virtual and real time.
+   * Runs a scenario on a new network, and then closes the network's nodes. The clock advances while the scenario waits,
+   * so a plain `await` works in both virtual and real time.
    *
    * @param model - Latency, loss and bandwidth of the virtual network. Loopback sockets ignore them.
    */
   withNetwork<T>(this: void, model: NetworkModel, scenario: (net: StudyNetwork) => Promise<T>): Promise<T>
 }
 
-/** A statement that a study checks. With non-default parameters, a claim is only reported, unless it is a guarantee. */
+/**
+ * A statement that a study checks. If the study runs with non-default parameters, only guarantees must pass. Other
+ * claims are just reported.
+ */
 export interface StudyClaim extends Claim {
-  /** What a run needs in order to take this measurement: virtual time or real data. Unset if every run takes it. */
+  /** The kind of run that this measurement needs: a simulation, or a run on real data. Unset if any run will do. */
   readonly needs?: 'simulation' | 'real data'
 }
 
@@ -59,11 +62,11 @@ export interface StudyResult {
   /** The answer to the study's question, in one to five sentences built from the measurements. */
   readonly summary: readonly string[]
   /**
-   * The measurements, by name. A name is in kebab-case and ends in the unit, such as `detection-p99-s`. All values must
-   * be finite.
+   * The measurements, by name. Names use kebab-case and end with the unit, as in `detection-p99-s`. All values must be
+   * finite.
    */
   readonly measurements: Readonly<Record<string, number | Measurement>>
-  /** The first figure is the plot in the study's README. */
+  /** The study's figures. The first one is plotted in the study's README. */
   readonly figures: readonly Figure[]
 }
 
@@ -75,7 +78,7 @@ export interface Study<P extends string = string> {
   readonly name: string
   readonly title: string
   readonly question: string
-  /** The approximate duration of a run with the default parameters on one core. */
+  /** The approximate duration of a run on one core, with the default parameters. */
   readonly seconds: number
   readonly parameters: Readonly<Record<P | 'nodes', StudyParameter>>
   /**
@@ -84,7 +87,7 @@ export interface Study<P extends string = string> {
    */
   readonly sizes: Readonly<Record<'small' | 'real' | 'full', Partial<StudyParameters<NoInfer<P>>>>>
   readonly claims: readonly StudyClaim[]
-  /** Estimates the peak heap size of a run. It must not decrease when `nodes` grows. */
+  /** Estimates the peak heap size of a run. The estimate must not decrease when `nodes` grows. */
   memoryBytes(parameters: StudyParameters<P>): number
   run(context: StudyContext<P>): Promise<StudyResult>
 }

@@ -2,14 +2,14 @@ import { availableParallelism } from 'node:os'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 
-/** Upper limit on the number of worker threads, to catch typos. */
+/** The maximum number of worker threads. A higher setting is probably a typo. */
 export const MAX_THREADS = 1024
 
 /** The argument that a worker module's default export receives. */
 export interface WorkerTask<Input> {
   readonly input: Input
   /**
-   * The port on which the worker reports its completed fraction, from 0 to 1. Present only if the caller wants progress
+   * The worker reports its progress on this port, as a fraction from 0 to 1. Present only if the caller wants progress
    * reports.
    */
   readonly progressPort?: MessagePort
@@ -19,7 +19,9 @@ export interface WorkerTask<Input> {
 export interface WorkerPoolOptions {
   /** Defaults to one per CPU core. */
   readonly threads?: number | undefined
-  /** How many tasks each thread is sent at a time. Defaults to 1, so that no task waits behind a long one. */
+  /**
+   * The maximum number of tasks assigned to a thread at once. Defaults to 1, so that no task waits behind a long one.
+   */
   readonly tasksPerThread?: number
   /** Terminates the threads. All tasks then reject with the signal's reason. */
   readonly signal?: AbortSignal

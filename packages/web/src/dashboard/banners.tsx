@@ -5,7 +5,7 @@ import { isReadOnly } from './request.ts'
 import { signOut } from './session.ts'
 import { token } from './token.ts'
 
-/** Names the observing node in the top bar. */
+/** Shows the name of the observing node in the top bar. */
 export function Observer() {
   const name = cluster.value?.name
   return (
@@ -24,7 +24,7 @@ export function Observer() {
   )
 }
 
-/** Warns while updates do not arrive, and gives the age of the data. */
+/** Shows a warning and the age of the data while no updates arrive. */
 export function ConnectionBanner() {
   if (!isStale.value) return null
   const problem = feedError.value?.message.replace(/\.?$/, '.') ?? 'The agent’s response is overdue.'

@@ -14,7 +14,7 @@ export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
 
 /** The tone of each verdict, worst verdict first. */
 const TONES: Readonly<Record<Verdict, Tone>> = { failed: 'bad', warning: 'warn', ok: 'ok', unknown: 'muted' }
-/** The checks whose failure is shown as a banner, because it would not be visible in any other panel. */
+/** The checks that show a banner when they fail. No other panel would reveal these failures. */
 const BANNERS: Readonly<Record<string, string>> = {
   keys: 'The members’ encryption keys differ.',
   clocks: 'The members’ clocks differ.',
@@ -26,7 +26,7 @@ function isProblem({ verdict }: CheckResult): boolean {
   return verdict !== 'ok' && verdict !== 'unknown'
 }
 
-/** Shows the most serious findings across the page. */
+/** Shows the most serious findings as page-wide banners. */
 export function DoctorBanners({ checks }: { readonly checks: readonly CheckResult[] }) {
   const serious = checks.filter((result) => isProblem(result) && Object.hasOwn(BANNERS, result.check))
   return serious.map(({ check, verdict, advice }) => (
@@ -76,7 +76,7 @@ export function DoctorCard({ poll }: { readonly poll: Poll<LatestDoctorResponse>
   )
 }
 
-/** Renders a check's advice. Advice to run `hearsay why` becomes a link to the member's page. */
+/** Renders a check's advice. If the advice suggests `hearsay why`, it links to the member's page. */
 function linkAdvice(advice: string) {
   const [, name, rest] = /^hearsay why (.+?)(, and likewise for the others)?$/.exec(advice) ?? []
   return name === undefined ? advice : ['See the explanation for ', <MemberLink name={name} />, rest]

@@ -5,7 +5,7 @@ import { ByteBudget, now, repeat, visibleSince } from './polling.ts'
 import { type ApiError, request } from './request.ts'
 import { token } from './token.ts'
 
-/** The observing node's view of the cluster. `name` and `address` are those of the observing node. */
+/** The cluster as one node sees it. `name` and `address` identify that node. */
 export interface Cluster
   extends Pick<FeedResponse, 'name' | 'address' | 'version' | 'uptimeMs' | 'partition' | 'counts' | 'hasMore'> {
   /** The members, sorted by name. The same array object is reused until a member changes. */
@@ -38,7 +38,7 @@ export const isStale = computed(
 
 const budget = new ByteBudget()
 
-/** Follows the agent's feed, and starts again whenever the token changes. */
+/** Polls the agent's feed. Polling restarts whenever the access token changes. */
 export function followFeed(): void {
   effect(() => {
     if (token.value === '') cluster.value = undefined

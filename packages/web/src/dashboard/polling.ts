@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 
-/** `Date.now()`, updated every second while the tab is visible. */
+/** The current time, from `Date.now()`. It is updated every second while the tab is visible. */
 export const now = signal(Date.now())
 /** When the tab last became visible. Polls pause while it is hidden. */
 export const visibleSince = signal(Date.now())
@@ -15,7 +15,7 @@ const BURST_BYTES = 1_000_000
 
 /** A token bucket that limits the download rate of polling. A large response delays the next request. */
 export class ByteBudget {
-  /** When all bytes received so far would have finished downloading at `BYTES_PER_SECOND`. */
+  /** The time at which the downloads so far would finish if they ran at `BYTES_PER_SECOND`. */
   #paidAt = 0
 
   readonly spend = (bytes: number): void => {

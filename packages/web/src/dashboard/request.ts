@@ -19,7 +19,7 @@ export class ApiError extends Error {
 export interface RequestOptions {
   /** Default: `GET`, or `POST` if there is a body. */
   readonly method?: string
-  /** A string is sent as it is, and an object as JSON. */
+  /** The request body. A string is sent unchanged, and an object is sent as JSON. */
   readonly body?: string | object
   readonly signal?: AbortSignal
   /** Default: the session token. */

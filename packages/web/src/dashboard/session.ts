@@ -9,8 +9,8 @@ const SESSION = '/v1/hearsay/session'
 export const signInError = signal<ApiError | undefined>(undefined)
 
 /**
- * Exchanges the agent's token for a session token. Never store the agent's token, which may be permanent: the page
- * could later send it to another program that has taken over the agent's port.
+ * Exchanges the agent's token for a session token. Never store the agent's token, because it may never expire. If
+ * another program took over the agent's port, the page could send the stored token to that program.
  */
 export async function signIn(agentToken: string): Promise<void> {
   try {
@@ -22,8 +22,8 @@ export async function signIn(agentToken: string): Promise<void> {
 }
 
 /**
- * Forgets the session token and revokes it on the agent. Every tab that uses the token is signed out too, even a closed
- * tab or one in another browser.
+ * Forgets the session token and revokes it on the agent. This signs out every tab that uses the token, including closed
+ * tabs and tabs in other browsers.
  */
 export function signOut(): void {
   const revoked = token.value

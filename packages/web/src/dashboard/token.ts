@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 
-/** The token's storage key. It includes the path, because agents behind one proxy share an origin. */
+/** The storage key for the token. The key includes the URL path, because agents behind one proxy share an origin. */
 const KEY = `hearsay-token:${location.pathname}`
 const otherTabs = new BroadcastChannel(KEY)
 
@@ -12,7 +12,7 @@ otherTabs.addEventListener('message', ({ data }: MessageEvent<unknown>) => {
   else if (token.value !== '') send(token.value)
 })
 
-/** Sets the token in all tabs of this dashboard. */
+/** Sets the token in all browser tabs that show this dashboard. */
 export function setToken(value: string): void {
   keep(value)
   send(value)

@@ -4,7 +4,7 @@ import { type ApiError, request, type RequestOptions } from './request.ts'
 
 /** The latest result of a route. */
 export interface Poll<T> {
-  /** The last response. It is kept when a later request fails, and is undefined until the first one arrives. */
+  /** The last response, or undefined until the first one arrives. A failed request does not clear it. */
   readonly data: T | undefined
   /** Why the last request failed, if it did. */
   readonly error: ApiError | undefined
@@ -22,8 +22,8 @@ interface Result<T> {
 }
 
 /**
- * The polling budget that all screens share. The members feed has a separate budget, so a large response here cannot
- * delay the feed.
+ * The polling budget that all screens share. The feed of members has its own budget, so a screen's large response
+ * cannot delay it.
  */
 const budget = new ByteBudget()
 const RETRY_MS = 5000
@@ -31,7 +31,7 @@ const RETRY_MS = 5000
 /**
  * Polls a route while the component is mounted and the tab is visible. Large responses make it poll less often.
  *
- * @param path - As for `request()`. Undefined sends no request.
+ * @param path - As for `request()`. If it is undefined, no request is sent.
  * @param everyMs - The pause between requests. With `Infinity`, the request is repeated only by `refresh()` or after a
  *   lost connection.
  */

@@ -2,7 +2,7 @@ import { type Action, checkRun, PROTOCOLS, type ProtocolId, type Run, type RunIn
 
 const MESSAGES = 8
 
-/** The settings of the example runs, by protocol. They slow packets down enough to follow by eye. */
+/** The settings of each protocol's example run. They make packets slow enough to follow by eye. */
 const PACE: Partial<Record<ProtocolId, Omit<RunInput, 'protocol'>>> = {
   rumor: { network: { latencyMs: 450 }, settings: { roundMs: 600, stop: 'feedback-counter', k: 5 } },
   hyparview: { network: { latencyMs: 400 } },

@@ -21,12 +21,9 @@ export type Request = (Task & Viewpoint) | { readonly kind: 'cancel' }
 export interface Result {
   readonly kind: 'result'
   readonly frame: Frame
-  /**
-   * A node-by-node matrix, stored row by row, of how each node sees each other node's status. Present only if
-   * requested.
-   */
+  /** How each node sees the status of every other node, as a matrix stored row by row. Present only if requested. */
   readonly matrix: Uint8Array | undefined
-  /** The run, if an action has changed it. */
+  /** The updated run. Present only if an action has changed the run. */
   readonly run?: Run
   /** The reason why an action was rejected. */
   readonly rejection?: string

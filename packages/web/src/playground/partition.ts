@@ -1,8 +1,8 @@
 import { act, frame, notice } from './state.ts'
 
 /**
- * Moves nodes to one side of a network partition. By default, it creates a new side. If only one side remains, the
- * partition heals.
+ * Moves nodes to one side of a network partition. If `side` is omitted, they form a new side. If only one side remains,
+ * the partition heals.
  */
 export function moveToSide(nodes: readonly number[], side = Number.MAX_SAFE_INTEGER): void {
   const current = frame.peek()?.groups ?? []

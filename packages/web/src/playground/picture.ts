@@ -20,7 +20,7 @@ const NODES = {
   liar: { label: 'Liar', tone: 'violet' },
 } as const
 
-/** How a node is drawn in another node's view of the cluster, by status. */
+/** The drawing style for each status that a node can have in another node's view. */
 export const BELIEFS = {
   alive: { label: 'Alive', tone: 'ok' },
   suspect: { label: 'Suspect', tone: 'warn' },
@@ -52,7 +52,7 @@ const PACKETS = {
   lost: { label: 'Lost packet', tone: 'bad' },
 } as const
 
-/** All looks, in the order of the legend. */
+/** Every {@link Look}, in the order of the legend. */
 export const LOOKS: readonly Look[] = [NODES, BELIEFS, HALOS, EDGES, PACKETS].flatMap((looks) => Object.values(looks))
 
 /** Decodes an element of one of a frame's arrays. */
@@ -65,7 +65,7 @@ export function hasOpinions(frame: Frame): boolean {
   return frame.opinions.some((code) => OPINIONS[code] !== 'unknown')
 }
 
-/** Returns the look of a node's true state. */
+/** Returns the style in which to draw a node, based on its actual state. */
 export function lookOf(frame: Frame, node: number): Look {
   const state = decode(NODE_STATES, frame.states, node)
   if (state !== 'up') return NODES[state]
@@ -75,13 +75,13 @@ export function lookOf(frame: Frame, node: number): Look {
   return run.peek().protocol === 'rumor' ? NODES.missing : NODES.up
 }
 
-/** Returns the name of a side of a partition. */
+/** Returns the label for one side of a partition, such as "Side A". */
 export function sideName(group: number): string {
   return `Side ${String.fromCodePoint(65 + group)}`
 }
 
 /**
- * Converts a frame into the data for the topology view. Adds each legend entry that it needs to `used`. If `observer`
+ * Converts a frame into the data for the topology view. Collects the required legend entries in `used`. If `observer`
  * is given, shows the cluster as that node sees it.
  */
 export function toPicture(frame: Frame, observer: number | undefined, used: Set<Look>) {

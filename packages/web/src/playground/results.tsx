@@ -56,7 +56,7 @@ export function Counters() {
   )
 }
 
-/** The event log, and the charts other than the main one. */
+/** Shows the event log and all charts except the main chart. */
 export function LogAndCurves() {
   return (
     <div class="columns">

@@ -21,7 +21,7 @@ const latencyMs = computed(
   () => pastActions.value.findLast((action) => action.kind === 'latency')?.latencyMs ?? run.value.network.latencyMs,
 )
 
-/** Chooses the protocol, and starts an example of it. */
+/** Lets the user choose a protocol, and starts an example of that protocol. */
 export function ProtocolChooser() {
   return (
     <select
@@ -36,7 +36,7 @@ export function ProtocolChooser() {
   )
 }
 
-/** The conditions of the network, which change during a run. */
+/** The controls that change network conditions during a run. */
 export function NetworkControls() {
   return (
     <Card title="Network">

@@ -6,7 +6,7 @@ import { virtualTime } from './transport.tsx'
 
 const CONFIRMATION_MS = 2000
 
-/** The buttons that copy a link to the run and export it. */
+/** Two buttons: one copies a link to the run, and the other exports the run. */
 export function Share() {
   const dialog = useRef<HTMLDialogElement>(null)
   const [isOpen, setOpen] = useState(false)

@@ -4,9 +4,9 @@ import { DEFAULT_RUN } from './examples.ts'
 import type { Result, Task } from './messages.ts'
 import { WorkerClient } from './worker-client.ts'
 
-/** How far the simulation may fall behind and still try to catch up, in real milliseconds. */
+/** The largest lag that the simulation still tries to make up, in real milliseconds. */
 const MAX_BACKLOG_MS = 500
-/** The real time over which the speed is measured. */
+/** The speed is measured over this much real time. */
 const WINDOW_MS = 2000
 /** The simulation counts as too slow if it runs below this fraction of the requested speed. */
 const TOLERANCE = 0.85
@@ -32,8 +32,8 @@ class Pacer {
   }
 
   /**
-   * Returns the virtual time that the simulation should have reached at `realMs`, and how much real time it may spend
-   * getting there.
+   * Returns `toMs`, the virtual time that the simulation should reach by `realMs`. Also returns `budgetMs`, the real
+   * time that it may spend on this step.
    */
   tick(realMs: number, virtualMs: number): { readonly toMs: number; readonly budgetMs: number } {
     const elapsedMs = realMs - this.#lastRealMs
@@ -51,24 +51,27 @@ class Pacer {
 
 const SNAPSHOT_INTERVAL_MS = 250
 
-/** The current run, including the actions that lie in the future. Change it with {@link load} and {@link act}. */
+/** The current run, including actions that have not happened yet. Change it with {@link load} and {@link act}. */
 export const run = signal<Run>(DEFAULT_RUN)
 /** The latest frame of the run. Undefined until the run has started. */
 export const frame = signal<Frame | undefined>(undefined)
-/** The same as {@link frame}, but updated only a few times per second during playback. Use it for text and charts. */
+/**
+ * A throttled copy of {@link frame}. During playback, it is updated only a few times per second. Use it for text and
+ * charts.
+ */
 export const snapshot = signal<Frame | undefined>(undefined)
 /**
- * A node-by-node matrix, stored row by row, of how each node sees each other node's status. Filled only while {@link
+ * How each node sees every other node's status, as a square matrix stored row by row. Filled only while {@link
  * wantsMatrix} is set.
  */
 export const matrix = signal<Uint8Array | undefined>(undefined)
-/** Set it to keep {@link matrix} up to date. */
+/** While this is true, {@link matrix} is kept up to date. */
 export const wantsMatrix = signal(false)
 /** Set it to play or pause. */
 export const playing = signal(false)
 /** Virtual seconds per real second. */
 export const speed = signal(1)
-/** The measured speed while the simulation cannot keep up with {@link speed}. */
+/** The actual simulation speed. Set only while the simulation cannot keep up with {@link speed}. */
 export const reducedSpeed = signal<number | undefined>(undefined)
 /** The node to which the controls apply. */
 export const selected = signal(0)
@@ -76,11 +79,11 @@ export const selected = signal(0)
 export const observer = signal<number | undefined>(undefined)
 /** The latest virtual time that the run has reached with its current actions. */
 export const furthestMs = signal(0)
-/** The start-up or seek in progress. `done` is from 0 to 1, if it is known. */
+/** The startup or seek that is in progress. `done` is the completed fraction, if known. */
 export const work = signal<{ readonly task: Task; readonly done?: number } | undefined>(undefined)
 /** Why the simulation has failed. After a failure, only {@link load} starts a new simulation. */
 export const failure = signal<string | undefined>(undefined)
-/** A message about a link or an action that was rejected. */
+/** A message that explains why a link or an action was rejected. */
 export const notice = signal<string | undefined>(undefined)
 /** Whether the simulation accepts commands. */
 export const isReady = computed(() => frame.value !== undefined && failure.value === undefined)
@@ -88,7 +91,7 @@ export const isReady = computed(() => frame.value !== undefined && failure.value
 let client: WorkerClient | undefined
 let pacer: Pacer | undefined
 let snapshotAt = 0
-/** Whether the current task's resulting frame should also be stored in `snapshot`. */
+/** Whether to also store the current task's frame in `snapshot`. */
 let carriesSnapshot = false
 /** Maps the end time of each forward step to its start time, so that the step can be undone. */
 const steps = new Map<number, number>()
@@ -128,18 +131,21 @@ export function load(input: RunInput, options: LoadOptions = {}): Promise<void> 
   })
 }
 
-/** Applies a command now. This discards the actions that lie in the future. A rejection is shown as a {@link notice}. */
+/**
+ * Applies a command at the current time, and discards all later actions. If the command is rejected, a {@link notice}
+ * is shown.
+ */
 export function act(command: Command): Promise<void> {
   return perform({ kind: 'act', command })
 }
 
-/** Selects a node. If the cluster is shown as one node sees it, switches to the selected node's view. */
+/** Selects a node. If the page is showing one node's view of the cluster, switches to the selected node's view. */
 export function select(node: number): void {
   selected.value = node
   if (observer.peek() !== undefined) observer.value = node
 }
 
-/** Goes to a virtual time. The actions after it are kept. */
+/** Jumps to a virtual time. Actions scheduled after that time are kept. */
 export function seek(toMs: number): Promise<void> {
   return perform({ kind: 'seek', toMs })
 }
@@ -151,8 +157,8 @@ export function stepForward(): Promise<void> {
 }
 
 /**
- * Pauses, and undoes the last forward step. If there is no step to undo, goes back to the previous log entry or whole
- * second.
+ * Pauses, and undoes the last forward step. If there is no step to undo, goes back to the previous log entry or the
+ * previous whole second.
  */
 export function stepBack(): Promise<void> {
   playing.value = false

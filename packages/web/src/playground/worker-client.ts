@@ -1,6 +1,6 @@
 import type { Reply, Request, Result, Task, Viewpoint } from './messages.ts'
 
-/** The time for which the worker may stay silent during a task. */
+/** How long the worker may stay silent during a task. */
 const TIMEOUT_MS = 120_000
 
 /** The callbacks of a {@link WorkerClient}. None is called after `close()`. */
@@ -35,8 +35,8 @@ export class WorkerClient {
   }
 
   /**
-   * Queues a task, and resolves when it has ended for any reason. A seek that directly follows another seek cancels the
-   * earlier ones.
+   * Queues a task, and resolves when it has ended for any reason. If two seeks are queued in a row, the second cancels
+   * all earlier seeks.
    */
   perform(task: Task): Promise<void> {
     if (this.#isClosed) return Promise.resolve()
@@ -47,7 +47,7 @@ export class WorkerClient {
     })
   }
 
-  /** Aborts the current seek, and skips those that are waiting. */
+  /** Aborts the current seek, and drops the queued seeks. */
   cancelSeeks(): void {
     for (const entry of this.#queue.slice(1)) if (entry.task.kind === 'seek') entry.task = { kind: 'look' }
     if (this.#queue[0]?.task.kind === 'seek') this.#send({ kind: 'cancel' })

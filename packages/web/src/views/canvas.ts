@@ -34,7 +34,7 @@ export function useSize(element: RefObject<HTMLElement | null>): Size {
   return size
 }
 
-/** Clears a canvas, and returns a context that draws sharply in CSS pixels. */
+/** Clears a canvas and returns its context. The context uses CSS pixels, and is scaled so that drawings look sharp. */
 export function clearCanvas(canvas: HTMLCanvasElement, { width, height }: Size): CanvasRenderingContext2D {
   const [pixelsWide, pixelsHigh] = [Math.ceil(width * devicePixelRatio), Math.ceil(height * devicePixelRatio)]
   if (canvas.width !== pixelsWide) canvas.width = pixelsWide
@@ -47,7 +47,7 @@ export function clearCanvas(canvas: HTMLCanvasElement, { width, height }: Size):
   return context
 }
 
-/** Shortens text until it fits a width in the context's font. */
+/** Shortens `text` to fit in `maxWidth`, as measured in the context's font. */
 export function fitText(context: CanvasRenderingContext2D, text: string, maxWidth: number): string {
   let fitted = text.slice(0, 80)
   while (fitted.length > 2 && context.measureText(fitted).width > maxWidth) fitted = `${fitted.slice(0, -2)}…`

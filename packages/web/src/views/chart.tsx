@@ -7,14 +7,14 @@ import type { Tone } from './status.ts'
 import { Table, TableView } from './table.tsx'
 import { palette } from './theme.ts'
 
-/** A line of a {@link Chart}, with one value per x value. `null` leaves a gap. */
+/** One line in a {@link Chart}. It has one y value for each x value. `null` leaves a gap. */
 export interface Series {
   readonly label: string
   readonly values: readonly (number | null)[]
   readonly tone?: Tone
   /** Draws a dashed line. Use it for a prediction or a limit, as opposed to a measurement. */
   readonly dashed?: boolean
-  /** Draws steps. Use it for a value that holds until the next value, such as a count of events. */
+  /** Draws the line as steps. Use it for a value that stays constant between data points, such as a count of events. */
   readonly stepped?: boolean
 }
 
@@ -121,5 +121,5 @@ function Plot({ label, x, unit, series, max = 0 }: ChartProps) {
 }
 
 const COMPACT = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })
-/** The distances between ticks on a time axis, whose labels show whole seconds. */
+/** The possible distances between tick marks on a time axis. They are whole seconds, to match the labels. */
 const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400].map((seconds) => seconds * 1000)

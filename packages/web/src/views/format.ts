@@ -2,7 +2,7 @@ const THREE_DIGITS = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 
 const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 })
 const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 
-/** Formats a number with three significant digits, but keeps all digits before the point. */
+/** Rounds a number to three significant digits for display. Digits before the decimal point are never dropped. */
 export function number(value: number): string {
   if (typeof value !== 'number' || Number.isNaN(value)) return '–' // a field that a newer agent no longer sends
   return (Math.abs(value) >= 100 ? WHOLE : THREE_DIGITS).format(Math.abs(value) < 1e-6 ? 0 : value)
@@ -33,7 +33,7 @@ export function count(value: number, noun: string, plural = `${noun}s`): string 
   return quantity(value, value === 1 ? noun : plural)
 }
 
-/** Formats a fraction from 0 to 1, such as "99.5%". */
+/** Formats a fraction from 0 to 1 as a percentage, such as "99.5%". */
 export function percent(fraction: number): string {
   return `${number(fraction * 100)}%`
 }

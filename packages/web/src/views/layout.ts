@@ -1,8 +1,8 @@
 import type { Size } from './canvas.ts'
 
 /**
- * `ring` is a circle, or a disc for many nodes. `groups` has one circle or disc per group. `force` pulls linked nodes
- * together.
+ * How nodes are arranged. `ring` places them on a circle, or in a disc if there are many. `groups` does the same for
+ * each group. `force` pulls linked nodes together.
  */
 export type LayoutKind = 'ring' | 'groups' | 'force'
 
@@ -12,7 +12,7 @@ export interface Box extends Size {
   readonly y: number
 }
 
-/** The places of the nodes, in CSS pixels. */
+/** The positions of the nodes, in CSS pixels. */
 export interface Layout {
   readonly x: Float32Array
   readonly y: Float32Array
@@ -21,17 +21,14 @@ export interface Layout {
   readonly boxes: readonly (Box & { readonly label: string })[]
 }
 
-/**
- * The largest graph that gets a force layout, whose cost is quadratic in the number of nodes. Larger graphs are drawn
- * as a disc.
- */
+/** The maximum number of nodes for a force layout, which takes quadratic time. Larger graphs are drawn as a disc. */
 export const MAX_FORCE_NODES = 400
 
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 const GROUP_GAP = 10
 const TITLE_HEIGHT = 20
 
-/** Places each group of nodes in its own cell of a grid. `groups` has the group of each node. */
+/** Places each group of nodes in its own cell of a grid. `groups[i]` is the group of node `i`. */
 export function layOut(groups: readonly string[], size: Size): Layout {
   const members = new Map<string, number[]>()
   for (const group of groups) if (!members.has(group)) members.set(group, [])
@@ -74,13 +71,13 @@ function place(nodes: readonly number[], box: Box, x: Float32Array, y: Float32Ar
   return isCircle ? Math.min(onCircle, box.width) : Math.sqrt((Math.PI * radiusX * radiusY) / nodes.length) * 0.85
 }
 
-/** The bends to try for a line, as fractions of its length. */
+/** The curvatures to try when drawing a line. Each is a fraction of the line's length. */
 const BENDS = [0, 0.05, -0.05, 0.1, -0.1, 0.15, -0.15, 0.2, -0.2]
 const MAX_BENT_NODES = 24
 
 /**
- * Returns the control point of a quadratic curve between two nodes. The curve bends around other nodes so that it does
- * not seem to connect them. If possible, it also avoids their names.
+ * Returns the control point of a quadratic curve between two nodes. The curve avoids all other nodes, so that they do
+ * not look connected. If possible, it also avoids their labels.
  */
 export function controlPoint({ x, y, boxes }: Layout, from: number, to: number, radius: number): [number, number] {
   const [a, b] = from < to ? [from, to] : [to, from]

@@ -9,8 +9,8 @@ import { palette } from './theme.ts'
 export interface Cell {
   readonly tone: Tone
   /**
-   * The cell's label, such as "1.2 ms" or "failed". If any numeric label (a cell with a `level`) is too wide, all
-   * numeric labels are hidden. Status labels are hidden together in the same way.
+   * The cell's label, such as "1.2 ms" or "failed". Labels form two groups: numbers (cells with a `level`) and
+   * statuses. If one label is too wide, its whole group is hidden.
    */
   readonly text: string
   /** The strength of the color, from 0 to 1. Omit it for a cell that shows a status rather than a number. */

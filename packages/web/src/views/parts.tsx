@@ -97,7 +97,7 @@ function ToneSymbol({ tone }: { readonly tone: Tone }) {
   )
 }
 
-/** A status in a word or two. For long text without a status, use `<span class="tag">`. */
+/** Shows a status of one or two words. For long text that is not a status, use `<span class="tag">`. */
 export function Badge({ tone, children }: { readonly tone: Tone; readonly children: Content }) {
   return (
     <span class={`badge ${tone}`}>
@@ -107,7 +107,7 @@ export function Badge({ tone, children }: { readonly tone: Tone; readonly childr
   )
 }
 
-/** A message across the page. Screen readers announce the title when it appears or changes. */
+/** A full-width message. Screen readers announce the title when it appears or changes. */
 export function Banner({ tone, title, children }: { tone: Tone; title?: Content; children?: Content }) {
   return (
     <div class={`banner ${tone}`} role={tone === 'bad' || tone === 'warn' ? 'alert' : 'status'}>
@@ -120,7 +120,7 @@ export function Banner({ tone, title, children }: { tone: Tone; title?: Content;
   )
 }
 
-/** Explains why a panel has no content, and how to get some. */
+/** Explains why a panel is empty, and what the user can do to fill it. */
 export function Empty({ title, children }: { readonly title?: string; readonly children?: Content }) {
   return (
     <div class="empty">
@@ -156,7 +156,7 @@ export function Field({ label, hint, children }: { label: Content; hint?: Conten
   )
 }
 
-/** A bar that is filled to a fraction from 0 to 1. Show the number beside it. */
+/** A bar that is filled to `fraction`, from 0 to 1. The caller should show the number beside the bar. */
 export function Meter({ fraction, tone = 'info' }: { readonly fraction: number; readonly tone?: Tone }) {
   return (
     <span class={`meter ${tone}`} aria-hidden="true">
@@ -188,7 +188,7 @@ export function Timeline({ label, entries }: { readonly label: string; readonly 
   )
 }
 
-/** An entry of a {@link Legend}. Without `mark`, it shows the tone's shape. */
+/** An entry of a {@link Legend}. `mark` defaults to the shape that belongs to `tone`. */
 export interface LegendItem {
   readonly label: Content
   readonly tone: Tone

@@ -8,7 +8,7 @@ export interface Route {
 
 type Query = Readonly<Record<string, string>>
 
-/** The current location. It is kept in the fragment, so that the page works from any folder of any server. */
+/** The current location. It is stored in the URL fragment, so the page can be served from any path. */
 export const route = signal(parse())
 
 addEventListener('hashchange', () => (route.value = parse()))

@@ -14,7 +14,7 @@ export interface NavItem {
 interface ShellProps {
   /** The name of the app, shown after "hearsay". */
   readonly name: string
-  /** The navigation links. Up to four are shown in the top bar, and a longer list is shown in a sidebar. */
+  /** The navigation links. They appear in the top bar, or in a sidebar if there are more than four. */
   readonly nav: readonly NavItem[]
   /** Shown on the right of the top bar. */
   readonly status?: ComponentChildren

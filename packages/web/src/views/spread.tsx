@@ -16,7 +16,7 @@ export interface Arrival {
    * hops.
    */
   readonly hops: number | null
-  /** The member that the message came from. Null at the publisher, or if the sender is unknown. */
+  /** The member that the message came from. Null for the publisher itself, and if the sender is unknown. */
   readonly via: string | null
   readonly duplicates?: number
 }
@@ -31,7 +31,7 @@ interface SpreadProps {
   readonly hasCurve?: boolean
 }
 
-/** The maximum number of members in a labeled tree. A larger tree has no labels, and has a fixed height. */
+/** A tree with more members than this is drawn without labels and at a fixed height. */
 const MAX_LABELED = 32
 const REPLAY = { totalMs: 4000, maxStepMs: 600, maxSteps: 50 }
 const HOPS: readonly { readonly label: string; readonly tone: Tone }[] = [
@@ -129,7 +129,7 @@ const COLUMNS: readonly Column<Row>[] = [
 ]
 
 /**
- * A slider that selects how many arrivals are shown. Its last position reports `Infinity`, so that arrivals added later
+ * A slider that selects how many arrivals are shown. At its right end it reports `Infinity`, so that future arrivals
  * are shown too.
  */
 function Scrubber(props: { arrivals: readonly Arrival[]; shown: number; onChange: (shown: number) => void }) {
@@ -236,8 +236,8 @@ function inTreeOrder(arrivals: readonly Arrival[]): { index: number; parentRow: 
 }
 
 /**
- * Returns the path to the arrival with the most hops, as far back as its senders are known. In a tie, the latest
- * arrival wins.
+ * Returns the path to the arrival with the most hops. In a tie, it picks the latest arrival. The path is traced
+ * backwards until a sender is unknown.
  */
 function longestPath(arrivals: readonly Arrival[]): Arrival[] {
   const byName = new Map<string | null, Arrival>(arrivals.map((arrival) => [arrival.member, arrival]))

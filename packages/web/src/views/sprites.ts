@@ -2,7 +2,7 @@ import type { Layout } from './layout.ts'
 import { pathOf, type Tone } from './status.ts'
 import type { Palette } from './theme.ts'
 
-/** A shape as a square image, which is several times faster to draw than a path. */
+/** A shape, prerendered as a square image. Drawing an image is several times faster than drawing a path. */
 interface Sprite {
   readonly side: number
   readonly image: ImageBitmap
@@ -11,10 +11,13 @@ interface Sprite {
 }
 
 const sprites = new Map<string, Sprite>()
-/** For each layout, caches the combined image of all nodes, and the sprite last drawn for each node. */
+/** A cache per layout. It holds one image of all nodes, and the last sprite drawn for each node. */
 const crowds = new WeakMap<Layout, { readonly canvas: OffscreenCanvas; readonly data: ImageData; drawn: Sprite[] }>()
 
-/** Returns a function that draws a tone's shape around a point. It rounds to device pixels, which keeps shapes sharp. */
+/**
+ * Returns a function that draws a sprite centered on a point. Positions are rounded to device pixels to keep the
+ * sprites sharp.
+ */
 export function createStamp(context: CanvasRenderingContext2D) {
   const scale = devicePixelRatio // slow to read
   return (shape: Tone, color: string, radius: number, x: number, y: number): void => {

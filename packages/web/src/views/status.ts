@@ -14,7 +14,7 @@ export const SHAPES: Readonly<Record<Tone, string>> = {
   teal: 'M0 5.8 6-4.8H-6z',
 }
 
-/** Returns the shape of a tone for drawing on a canvas. */
+/** Returns the shape that represents a status tone, as a canvas path. */
 export function pathOf(tone: Tone): Path2D {
   return new Path2D(SHAPES[tone])
 }

@@ -6,7 +6,7 @@ import { Empty } from './parts.tsx'
 /** A column of a {@link Table}. It needs `value`, `render` or both. */
 export interface Column<Row> {
   readonly label: string
-  /** The value to sort and filter by. It is shown unless the column has `render`. */
+  /** The value used for sorting and filtering. It is also displayed, unless the column has a `render` function. */
   readonly value?: (row: Row) => string | number | null | undefined
   readonly render?: (row: Row) => ComponentChildren
   /** Aligns the column to the right. */
@@ -19,7 +19,7 @@ interface TableProps<Row> {
   readonly rows: readonly Row[]
   readonly columns: readonly Column<Row>[]
   readonly rowKey?: (row: Row) => string | number
-  /** Adds a box that filters the rows by the columns' values. */
+  /** Adds a search box that filters the rows by their cell values. */
   readonly filter?: boolean
   /** Explains why there are no rows. */
   readonly empty?: ComponentChildren

@@ -3,7 +3,7 @@ import type { Tone } from './status.ts'
 
 const prefersDark = matchMedia('(prefers-color-scheme: dark)')
 
-/** The current theme. It follows the system until the reader switches it. */
+/** The current theme. It follows the system setting until the user chooses a theme. */
 export const theme = signal(storedTheme() ?? (prefersDark.matches ? 'dark' : 'light'))
 
 prefersDark.addEventListener('change', ({ matches }) => (theme.value = storedTheme() ?? (matches ? 'dark' : 'light')))

@@ -14,19 +14,19 @@ import { createStamp, drawCrowd } from './sprites.ts'
 import type { Tone } from './status.ts'
 import { type Palette, palette, reducedMotion } from './theme.ts'
 
-/** A node of a {@link Topology}. Its tone gives it a color and a shape. */
+/** A node of a {@link Topology}. `tone` sets its color and shape. */
 export interface TopologyNode {
   readonly name: string
   readonly tone: Tone
   /** The title of the box that holds this node in the `groups` layout. */
   readonly group?: string | undefined
-  /** Draws a halo around the node in this tone. `true` selects the tone `info`. */
+  /** Draws a halo around the node. The value selects the halo's tone, and `true` means `info`. */
   readonly marked?: boolean | Tone | undefined
   /** The status in words, for the tooltip and for screen readers. */
   readonly status?: string | undefined
 }
 
-/** A link between two nodes, by index. Without a tone it is gray. */
+/** A link between two nodes, which are given by index. The link is gray unless `tone` is set. */
 export interface TopologyEdge {
   readonly from: number
   readonly to: number
@@ -53,7 +53,10 @@ interface TopologyProps {
   readonly layout: LayoutKind
   /** The index of the selected node. */
   readonly selected?: number | undefined
-  /** Called on a click or an arrow key. The index is undefined for a click on the background, and for Escape. */
+  /**
+   * Called when a click or an arrow key changes the selection. The index is undefined after Escape or a click on the
+   * background.
+   */
   readonly onSelect?: ((index: number | undefined) => void) | undefined
   /** If set, dragging draws a lasso, and this callback receives the nodes inside it. */
   readonly onLasso?: ((indexes: number[]) => void) | undefined
@@ -62,7 +65,7 @@ interface TopologyProps {
 type Point = readonly [number, number]
 
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }
-/** How many frames a force layout keeps moving after its links have changed. */
+/** The number of frames for which a force layout keeps moving after its links change. */
 const RELAX_FRAMES = 90
 /** The maximum number of nodes for which names are drawn. More names would hide the packets. */
 const MAX_NAMED_NODES = 100

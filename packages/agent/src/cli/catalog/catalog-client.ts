@@ -39,7 +39,7 @@ interface ConsulInstance {
 /** The health statuses, from best to worst. */
 export const HEALTH_STATUSES: readonly HealthStatus[] = ['passing', 'warning', 'critical']
 
-/** Returns the path of a service's instances and their health. */
+/** Returns the URL path for querying a service's instances and their health. */
 export function healthPath(service: string): string {
   return `/v1/health/service/${encodeURIComponent(service)}`
 }

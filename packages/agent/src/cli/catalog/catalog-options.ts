@@ -12,7 +12,7 @@ export interface CatalogOptions extends ClientOptions {
 /** The flag and help text of `--dc`. */
 export const DC_OPTION = ['--dc <NAME>', "the datacenter to ask (default: the agent's own)"] as const
 
-/** Adds the options shared by the commands that list parts of the catalog. */
+/** Adds the common options of the catalog listing commands. */
 export function addCatalogOptions(command: Command): Command {
   return addClientOptions(command.option(...DC_OPTION).option('--watch', 'refresh every second'))
 }
@@ -23,7 +23,7 @@ export interface InstanceFilters {
   readonly tag: readonly string[]
 }
 
-/** Adds the options that select instances of a service. */
+/** Adds the options for filtering a service's instances. */
 export function addInstanceFilters(command: Command): Command {
   return command
     .option('--passing', 'only instances whose checks all pass')

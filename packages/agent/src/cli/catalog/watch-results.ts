@@ -1,13 +1,17 @@
 import type { ConsulReply } from '../consul-reply.ts'
 
-/** Turns a watch's reply into the JSON text to pass to the user's command. Returns undefined if nothing has changed. */
+/**
+ * Converts the reply to a watch request into JSON text for the user's command. Returns undefined if nothing has
+ * changed.
+ */
 export type ChangeFilter = (reply: ConsulReply) => string | undefined
 
 /** The number of event ids that are remembered: twice the number of events that an agent retains. */
 const MAX_SEEN_EVENTS = 512
 
 /**
- * Returns a filter that drops a result if it equals the previous one, ignoring index fields and check output.
+ * Returns a filter that drops a result if it equals the previous one. The comparison ignores index fields and the
+ * output of health checks.
  *
  * @param toJson - Transforms the response body. It takes and returns JSON text, so that 64-bit flags stay exact.
  */
@@ -25,7 +29,7 @@ function withoutNoise(this: object, field: string, value: unknown): unknown {
   return isIndex || (field === 'Output' && 'CheckID' in this) ? undefined : value
 }
 
-/** Returns a filter that passes on only new events. */
+/** Returns a filter that drops the events that it has already seen. */
 export function newEvents(): ChangeFilter {
   let seen: readonly string[] = []
   return (reply) => {

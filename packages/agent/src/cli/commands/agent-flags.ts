@@ -18,7 +18,7 @@ export function settingOptions(): Option[] {
   })
 }
 
-/** Returns the values of the flags on the command line, by setting key. */
+/** Returns the values of the command-line flags, keyed by setting. */
 export function flagsBySetting(collected: CollectedFlags): Record<string, readonly string[]> {
   const entries = SETTINGS.map((setting): [string, readonly string[] | undefined] => [
     setting.key,

@@ -63,7 +63,9 @@ function hideSecretTags(name: string, value: unknown): unknown {
   return name === 'tags' && typeof value === 'object' && value !== null ? redactTags(value) : value
 }
 
-/** Creates an archive that only this user can read, with the system `tar`, which Linux, macOS and Windows include. */
+/**
+ * Creates an archive that only this user can read. Runs the system's `tar`, which ships with Linux, macOS and Windows.
+ */
 async function pack(folder: string, file: string): Promise<void> {
   try {
     const archive = join(folder, 'archive.tgz')

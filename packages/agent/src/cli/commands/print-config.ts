@@ -12,7 +12,10 @@ import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
 
-/** Validates and prints the configured settings without secrets, optionally with their origins. @throws {CliError} */
+/**
+ * Validates the configured settings, and prints them with secrets hidden. Can also print where each setting comes from.
+ * @throws {CliError}
+ */
 export async function printConfig({
   config,
   origins = false,

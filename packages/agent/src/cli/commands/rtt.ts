@@ -38,7 +38,7 @@ async function run(a: string | undefined, b: string | undefined, { all, ...optio
   else printPairs(output, [response])
 }
 
-/** Prints a matrix on a terminal, otherwise one row per pair. */
+/** Prints all round-trip times: as a matrix on a terminal, and otherwise as a list of pairs. */
 async function printAll(output: Output, known: CoordinatesResponse['coordinates']): Promise<void> {
   const { distance } = await import('./rtt-distance.ts')
   if (output.mode !== 'human') {

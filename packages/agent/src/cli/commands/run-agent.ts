@@ -100,8 +100,8 @@ function stopWithParent(agent: Agent): void {
  * Installs signal handlers: the first signal leaves the cluster gracefully, and the second exits immediately. The
  * handlers also work while the agent is still starting.
  *
- * After SIGTERM, the agent's services stay in the catalog, because the agent may only be restarting. They are removed
- * if the host is shutting down.
+ * After SIGTERM, the agent's services stay in the catalog, because the agent may only be restarting. If the host is
+ * shutting down, however, the services are removed.
  */
 function leaveOnSignals(
   starting: Promise<Agent>,

@@ -32,8 +32,8 @@ const MAX_NODES = 50
 const REDRAW_INTERVAL_MS = 200
 const STATE_INTERVAL_MS = 1000
 /**
- * Roughly how long the demo needs to kill an agent and show its recovery. If `--seconds` is shorter, this step is
- * skipped.
+ * The approximate duration of the demo step that kills an agent and shows its recovery. The step is skipped if
+ * `--seconds` is shorter.
  */
 const DRILL_MS = 15_000
 
@@ -146,7 +146,7 @@ async function drill(supervisor: AgentSupervisor, { seconds }: UpOptions, signal
   }
 }
 
-/** @throws {Error} If an agent fails to start before the signal aborts. */
+/** @throws {Error} If an agent fails to start. Failures are ignored once the signal has aborted. */
 async function startUnlessAborted(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
   const starting = cluster.start().catch((error: unknown) => {
     if (!signal.aborted) throw error

@@ -26,7 +26,10 @@ async function run(files: readonly string[], { json = false }: { readonly json?:
   if (invalid > 0) throw new CliError(EXIT.usage, `${invalid} of ${files.length} files are invalid`)
 }
 
-/** Returns a file's error message, or null if it is valid. Flags and environment variables are ignored. */
+/**
+ * Validates a file, and returns the error message, or null if the file is valid. Flags and environment variables are
+ * ignored.
+ */
 async function findError(file: string): Promise<string | null> {
   const { checkConfig, ConfigError, loadConfig } = await import('../../index.ts')
   try {

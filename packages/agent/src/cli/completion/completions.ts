@@ -14,7 +14,7 @@ export interface CommandCompletions extends Candidates {
   readonly values: ReadonlyMap<string, Candidates>
 }
 
-/** Arguments with this placeholder are completed with member names. */
+/** If an argument has this placeholder, shell completion suggests member names. */
 const MEMBER_ARGUMENT = 'NODE'
 const MEMBER_FLAG = 'node'
 

@@ -23,7 +23,8 @@ function paths(commands: readonly CommandCompletions[]): string {
 }
 
 /**
- * Returns the branches of the shell script's `case` statement: one per flag that takes a value, and one per command.
+ * Returns the branches of the shell script's `case` statement. Each command has a branch, and so does each flag that
+ * takes a value.
  */
 function branches(
   commands: readonly CommandCompletions[],

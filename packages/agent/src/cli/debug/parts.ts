@@ -6,7 +6,7 @@ export interface BundlePart {
   read(): Promise<unknown>
 }
 
-/** The maximum number of other members whose membership views are included in the debug archive. */
+/** The debug archive includes the membership views of at most this many other members. */
 const MAX_VIEWS = 3
 
 /** Returns the files of the debug archive. */

@@ -36,7 +36,7 @@ export class ConsulLock {
     return this.#session
   }
 
-  /** Aborts, with a {@link CliError}, when the lock is lost or may be lost. */
+  /** A signal that aborts when the lock is lost or may have been lost. The abort reason is a {@link CliError}. */
   get signal(): AbortSignal {
     return this.#end.signal
   }
@@ -117,8 +117,8 @@ export class ConsulLock {
   }
 
   /**
-   * Sends a request to the Consul-compatible API. If the agent or its strong store is unreachable, pauses and returns
-   * undefined.
+   * Sends a request to the Consul-compatible API. If the agent or its strong store is unreachable, this method waits
+   * briefly and returns undefined.
    */
   async #tryCall(path: string, options: ConsulRequestOptions): Promise<ConsulReply | undefined> {
     const reply = await this.#client

@@ -12,8 +12,8 @@ export function losslessJson(): typeof LosslessJson {
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
- * Parses JSON in which all numbers are integers, and returns them as bigints. Does not use `lossless-json`, which is
- * too slow for large values.
+ * Parses JSON whose numbers are all integers. The numbers become bigints. The `lossless-json` package is too slow for
+ * large values.
  */
 export function parseWithBigints(json: string): unknown {
   const marked = json.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `{"#":"${token}"}`))

@@ -8,13 +8,16 @@ export interface TreeRow {
 
 interface TreeNode {
   readonly arrival: ArrivalLine
-  /** The tree-drawing characters before this member's name. Its children's lines start with `indent`. */
+  /**
+   * The tree-drawing characters before this member's name. The lines for the member's children start with `indent`
+   * instead.
+   */
   readonly prefix: string
   readonly indent: string
 }
 
 /**
- * Lays out a message's propagation tree. Each member appears below the peer that sent it the message. Siblings are
+ * Lays out a message's propagation tree. A member's parent is the peer from which it received the message. Siblings are
  * sorted by arrival time.
  */
 export function arrivalTree(arrivals: readonly ArrivalLine[]): TreeRow[] {

@@ -125,8 +125,8 @@ export function timeOfDay(at: number): string {
 }
 
 /**
- * Formats the top senders or message types during a traffic overload. Each is shown with its rate and the percentage of
- * the node's time that it uses.
+ * Formats the top senders or message types during a traffic overload. Each entry shows its rate and its share of the
+ * node's time, as a percentage.
  */
 export function describeSources(sources: readonly StormSource[]): string {
   const describe = ({ name, rate, load }: StormSource): string =>

@@ -32,7 +32,8 @@ export class Output {
   }
 
   /**
-   * Writes a table with a header, or tab-separated rows without one. Control characters in cells are escaped.
+   * Writes rows as a table with a header. In TSV mode, writes tab-separated rows and omits the header. Control
+   * characters in cells are escaped.
    * @param style - Decorates cells, for example with colors. Applies to tables only.
    */
   rows(header: readonly string[], rows: readonly (readonly string[])[], style: CellStyle = plain): void {

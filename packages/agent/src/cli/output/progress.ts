@@ -30,7 +30,7 @@ export class ProgressBar implements Disposable {
     else this.#bar.update({})
   }
 
-  /** Erases the line. Must be called before anything else is printed; later updates are ignored. */
+  /** Erases the progress line, and ignores any later updates. Call it before printing anything else. */
   [Symbol.dispose](): void {
     this.#isDisposed = true
     this.#bar.stop()

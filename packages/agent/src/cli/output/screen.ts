@@ -4,7 +4,7 @@ import { type TerminalSize, terminalSize } from './terminal-size.ts'
 /**
  * Creates a terminal region that can be redrawn in place.
  *
- * Sets a default size on a terminal that reports none. Otherwise, `log-update` would draw nothing.
+ * If the terminal does not report its size, a default size is set. Otherwise, `log-update` would draw nothing.
  */
 export function createScreen(
   terminal: NodeJS.WritableStream & Partial<TerminalSize>,

@@ -15,7 +15,7 @@ interface RepairOptions extends StoreCommandOptions {
 interface RepairProgress {
   /** The number of records that the agent was missing. */
   fetched: number
-  /** The number of members that the current repair pass has found to be in sync with the agent. */
+  /** The number of members that are in sync with the agent, as found so far in this repair pass. */
   equal: number
   members: number
 }
@@ -90,8 +90,8 @@ async function repair(
 }
 
 /**
- * Compares the agent's replica with a member's, and counts the records that each one lacks. A member that does not
- * respond counts as out of sync.
+ * Compares the agent's replica with a member's replica, and counts the records that each side lacks. A member that does
+ * not respond is considered out of sync.
  */
 async function countMissing(
   client: AgentClient,

@@ -11,7 +11,7 @@ export function valueCell({ text, payload }: Pick<EntryLine, 'text' | 'payload'>
   return text ?? `(${payload})`
 }
 
-/** Returns a table cell with the name of the entry's writer. Returns no cell outside strict mode. */
+/** Returns a table cell that shows who wrote the entry. The cell exists only in strict mode. */
 export function writerCell({ writer }: Pick<EntryLine, 'writer'>, { mode }: Output): string[] {
   return writer === undefined ? [] : [mode === 'tsv' ? writer : `(by ${writer})`]
 }

@@ -17,7 +17,7 @@ import type { LocalCluster } from './local-cluster.ts'
 /** `POST /v1/demo/NAME/ACTION`. */
 export type DemoAction = 'kill' | 'pause' | 'resume' | 'restart' | 'observe'
 
-/** `GET /v1/demo`, and the response to an action. */
+/** The response to `GET /v1/demo`, and to every demo action. */
 export interface DemoResponse {
   readonly agents: readonly { readonly name: string; readonly process: ProcessState }[]
 }

@@ -55,7 +55,7 @@ export class DemoServices {
     void this.#poll(signal)
   }
 
-  /** Switches a node's `web` instance between failing with status 503 and responding normally. */
+  /** Toggles whether a node's `web` instance fails with status 503. */
   toggleFailure({ name }: LocalAgent): void {
     if (!this.#broken.delete(name)) this.#broken.add(name)
   }
@@ -88,7 +88,7 @@ export class DemoServices {
     this.#broken.delete(node)
   }
 
-  /** Polls an agent for the health of the services. Keeps using the same agent for as long as it runs. */
+  /** Polls an agent for the health of the services. It switches to another agent only when that agent stops. */
   async #poll(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const running = this.#cluster.agents.filter(({ state }) => state === 'running')

@@ -11,8 +11,8 @@ const ORDER_INTERVAL_MS = 2000
 export const WORKLOAD_OPTIONS: AgentOptions = { plugins: [ring()] as never, stores: { inventory: {} } }
 
 /**
- * Simulates a small online shop inside an agent of `hearsay up`. This gives the demo a topic, a store and a hash ring
- * to show.
+ * Simulates a small online shop inside an agent of `hearsay up`. The shop uses a topic, a store and a hash ring, so
+ * that the demo can show them.
  */
 export async function runWorkload(agent: Agent): Promise<void> {
   const node = agent.node as unknown as HearsayNode<[ReturnType<typeof ring>]>

@@ -48,7 +48,7 @@ export class KeyboardControls {
   }
 }
 
-/** Reads key presses from the terminal until the returned function is called. */
+/** Reads key presses from the terminal. Returns a function that stops reading. */
 export function readKeys(onKey: (key: Key) => void): () => void {
   const { stdin } = process
   const listener = (_text: string | undefined, key: Key): void => onKey(key)

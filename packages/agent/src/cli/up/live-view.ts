@@ -72,7 +72,10 @@ function memberTable({ members, selected }: ViewModel): string {
   return table(titles, rows)
 }
 
-/** Returns the screen lines that list each service's healthy and critical instances, with example commands. */
+/**
+ * Returns the screen lines about services. They show each service's healthy and critical instances, and example
+ * commands.
+ */
 function serviceLines(view: ServicesView | undefined): string[] {
   if (view === undefined) return []
   const { name: agent, http, dns } = view.by

@@ -12,7 +12,7 @@ export interface LocalAgentListener {
   onExit(agent: LocalAgent): void
 }
 
-/** The polling timeout, in milliseconds. A paused agent never responds. */
+/** The polling timeout, in milliseconds. It is needed because a paused agent never responds. */
 const POLL_TIMEOUT_MS = 1000
 
 /** An agent that runs as a child process on the loopback interface. */

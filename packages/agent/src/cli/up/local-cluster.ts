@@ -56,7 +56,10 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     return this.#isConverged
   }
 
-  /** Starts the first agent, then the others, which join it. @throws {Error} If an agent fails to start. */
+  /**
+   * Starts the first agent. Then starts the other agents, which join the first. @throws {Error} If an agent fails to
+   * start.
+   */
   async start(): Promise<void> {
     const [first, ...others] = this.agents as [LocalAgent, ...LocalAgent[]]
     await this.#startAgent(first, [])
@@ -93,7 +96,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     )
   }
 
-  /** Sends a user event from an agent. Each arrival is emitted as a line. */
+  /** Sends a user event from an agent. A line is emitted each time the event reaches an agent. */
   async sendEvent(agent: LocalAgent): Promise<void> {
     if (agent.state !== 'running') return
     const id = `up-${++this.#eventCount}`

@@ -3,7 +3,7 @@ import type { LocalAgent } from './local-agent.ts'
 
 /** A member's status according to the other agents. */
 export interface MemberState {
-  /** The status that the most agents report for the member. In a tie, the worst status wins. */
+  /** The member's status, as reported by the largest number of agents. In a tie, the worst status wins. */
   readonly status: MemberStatus | 'unknown'
   /** The number of agents that report this status. */
   readonly agree: number
@@ -13,7 +13,7 @@ export interface MemberState {
 
 const WORST_FIRST: readonly (MemberStatus | 'unknown')[] = ['failed', 'left', 'leaving', 'suspect', 'unknown', 'alive']
 
-/** Returns a member's status according to the majority of the other running agents. */
+/** Returns the status that a majority of the other running agents report for a member. */
 export function memberState(name: string, agents: readonly LocalAgent[]): MemberState {
   const others = agents.filter((agent) => agent.name !== name && agent.state === 'running')
   const votes = new Map<MemberStatus | 'unknown', number>()

@@ -13,7 +13,7 @@ export interface AgentAddresses {
 /** A spawned agent. */
 export interface AgentProcess {
   readonly child: ChildProcess
-  /** Resolves when the agent is listening. Rejects with its standard error output if it exits first. */
+  /** Resolves when the agent is listening. If the agent exits first, rejects with the agent's stderr output. */
   readonly started: Promise<AgentAddresses>
   /** Resolves when the process has exited. */
   readonly exited: Promise<void>
@@ -57,7 +57,7 @@ function parentDeathWrapper(): readonly string[] {
 let wrapper: readonly string[] | undefined
 const WRAPPER = ['setpriv', '--pdeathsig', 'KILL', '--']
 
-/** Returns this process's environment without the HEARSAY_* variables, except for the token directory. */
+/** Returns this process's environment without the HEARSAY_* variables. Only HEARSAY_TOKEN_DIR is kept. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_(?!TOKEN_DIR$)/.test(name)))
 }

@@ -19,7 +19,7 @@ export interface MemberLine {
   readonly packetsReceivedPerSecond: number
 }
 
-/** A demo service, with the names of the nodes that run it, grouped by health. */
+/** A demo service and the nodes that run it. The node names are grouped by health. */
 export interface ServiceLine {
   readonly name: string
   readonly passing: readonly string[]
@@ -36,7 +36,7 @@ export type UpLine = { readonly schema: 1; readonly at: number } & (
       readonly http: string
       readonly dns: string
     }
-  /** The dashboard is listening. `url` contains a token that controls the cluster. */
+  /** The dashboard is listening. `url` contains a token that grants control of the cluster. */
   | { readonly type: 'dashboard'; readonly url: string }
   | { readonly type: 'agent-exited'; readonly name: string }
   | { readonly type: 'agent-killed' | 'agent-paused' | 'agent-resumed'; readonly name: string }
@@ -63,7 +63,7 @@ export type UpLine = { readonly schema: 1; readonly at: number } & (
 /** An {@link UpLine} without the fields common to all lines. */
 export type UpEvent = UpLine extends infer L ? (L extends UpLine ? Omit<L, 'schema' | 'at'> : never) : never
 
-/** Formats a line as text, without its time. */
+/** Formats a line as text, without the timestamp. */
 export function describeLine(line: UpLine): string {
   switch (line.type) {
     case 'agent-started':

@@ -48,8 +48,8 @@ function keyChangeCommand(
 }
 
 /**
- * Handles the `ERR_UNSUPPORTED` that key operations throw when encryption is off. Returns a report that lists `message`
- * as the error of every live member. Rethrows any other error.
+ * Handles `ERR_UNSUPPORTED`, which a key operation throws if encryption is off. Returns a report in which every live
+ * member has the error `message`. Rethrows any other error.
  */
 function unencryptedReport(node: HearsayNode, message: string, error: unknown): KeyReport {
   if (!(error instanceof HearsayError) || error.code !== 'ERR_UNSUPPORTED') throw error

@@ -8,10 +8,10 @@ type StatsSection = ReadonlyMap<string, string>
 /** Statistics by section. Serf clients expect a map of maps. */
 const STATS: GoCodec<ReadonlyMap<string, StatsSection>> = mapOf(mapOf(text))
 
-/** Go's names for platforms and architectures, where they differ from those of Node.js. */
+/** Maps Node.js platform and architecture names to Go's names, where they differ. */
 const PLATFORMS: Readonly<Record<string, string>> = { win32: 'windows', x64: 'amd64', ia32: '386' }
 
-/** Returns the agent's statistics as strings, under Serf's names. */
+/** Returns the agent's statistics as strings, with the same keys as in Serf. */
 export const stats: RpcCommand<object, ReadonlyMap<string, StatsSection>> = {
   body: STATS,
   run: ({ agent }) => {

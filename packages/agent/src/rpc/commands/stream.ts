@@ -8,7 +8,9 @@ interface StreamRequest {
   Type: string
 }
 
-/** The number of events buffered per stream, as in Serf. Beyond it, the oldest are dropped. */
+/**
+ * The maximum number of events buffered per stream, as in Serf. When the buffer is full, the oldest events are dropped.
+ */
 const MAX_BUFFERED = 512
 
 /** Streams events to the client. Bursts of events are coalesced, as in Serf. */

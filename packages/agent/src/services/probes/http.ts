@@ -6,8 +6,8 @@ import { CHECK_HEADER, type CheckResult, failure, MAX_OUTPUT_BYTES, socketOption
 const MAX_REDIRECTS = 10
 const REDIRECTS = [301, 302, 303, 307, 308]
 /**
- * The default headers of an HTTP check. The user agent is Consul's, because firewalls and log filters recognize health
- * checks by it.
+ * The default headers of an HTTP check. The user agent matches Consul's, because firewalls and log filters use it to
+ * recognize health checks.
  */
 const DEFAULT_HEADERS = { 'user-agent': 'Consul Health Check', accept: 'text/plain, text/*, */*' }
 /**
@@ -64,7 +64,7 @@ async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<In
 }
 
 /**
- * Sends one request of a redirect chain. The check's headers may hold credentials, so they are sent only if
+ * Sends one request in a redirect chain. The health check's headers may hold credentials, so they are sent only if
  * `isSameOrigin` is true.
  */
 function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal): Promise<IncomingMessage> {

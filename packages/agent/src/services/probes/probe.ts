@@ -10,14 +10,14 @@ export interface CheckResult {
   readonly output: string
 }
 
-/** Runs a check once. It must settle promptly, and release its sockets, when the signal aborts. */
+/** Runs a check once. When the signal aborts, the probe must settle promptly and release its sockets. */
 export type Probe = (check: Check, signal: AbortSignal) => Promise<CheckResult>
 
 /** The most output that a check keeps, in bytes. */
 export const MAX_OUTPUT_BYTES = 4096
 
 /**
- * The header that marks a request from an HTTP check. Agents never treat such a request as a trusted loopback client.
+ * The header that marks a request sent by an HTTP health check. Agents never trust such a request, even from loopback.
  */
 export const CHECK_HEADER = 'x-hearsay-check'
 
@@ -29,7 +29,7 @@ export function truncate(text: string, maxBytes: number): string {
   return Buffer.from(text.slice(0, read) + mark).toString() // a copy, which does not retain the long text
 }
 
-/** Returns a critical result that says why a probe failed, or that it timed out. */
+/** Returns a `critical` check result whose output describes the probe's error or timeout. */
 export function failure(what: string, error: unknown, signal: AbortSignal): CheckResult {
   const cause: unknown = signal.aborted ? signal.reason : error
   const errors: unknown[] = cause instanceof AggregateError ? cause.errors : [cause]
@@ -40,8 +40,8 @@ export function failure(what: string, error: unknown, signal: AbortSignal): Chec
 const lookups = new Map<string, Parameters<LookupFunction>[2][]>()
 
 /**
- * A DNS lookup function that merges concurrent lookups of the same host. Lookups cannot be cancelled, so they would
- * otherwise pile up while the name server hangs.
+ * A DNS lookup function that merges concurrent lookups of the same host. Without merging, lookups would pile up while
+ * the name server hangs, because they cannot be cancelled.
  */
 const sharedLookup: LookupFunction = (host, _options, callback) => {
   const waiting = lookups.get(host) ?? []

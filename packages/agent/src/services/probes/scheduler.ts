@@ -10,7 +10,7 @@ const MIN_INTERVAL_MS = 100
 const STARTS_PER_TURN = 8
 const LIMITS = { name: 'running checks', maxSockets: 10_000, maxSocketsPerHost: 10_000, maxBytes: 0 }
 
-/** A loader for each check type's probe, so that its modules are imported on first use. */
+/** Maps each check type to a function that imports its probe. A probe's modules are thus loaded only on first use. */
 const PROBES: Partial<Record<Check['type'], () => Promise<Probe>>> = {
   http: async () => (await import('./http.ts')).probeHttp,
   tcp: async () => (await import('./tcp.ts')).probeTcp,
@@ -30,8 +30,8 @@ export class ProbeScheduler {
   readonly #ownerOf: (check: Check) => string
 
   /**
-   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the service with the
-   * most running probes loses its oldest probe.
+   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler picks
+   *   the service with the most running probes, and cancels its oldest probe.
    */
   constructor(ownerOf: (check: Check) => string = () => '') {
     this.#ownerOf = ownerOf

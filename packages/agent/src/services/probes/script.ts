@@ -2,7 +2,7 @@ import { runProgram } from 'hearsay-common/node'
 import type { Check } from '../definitions.ts'
 import { type CheckResult, failure } from './probe.ts'
 
-/** Runs a program. Exit code 0 is passing, and 1 is a warning. */
+/** Runs a program. Exit code 0 means passing, and 1 means warning. */
 export async function probeScript({ args = [] }: Check, signal: AbortSignal): Promise<CheckResult> {
   const result = await runProgram({ command: args, timeoutMs: 0x7fffffff, signal }) // the signal carries the timeout
   const output = Buffer.from(result.output).toString() + result.stderr

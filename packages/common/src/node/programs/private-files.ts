@@ -1,8 +1,8 @@
 import { openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 
 /**
- * Maps file descriptor to path for each open file that child processes must not inherit. The map is global, in case
- * this module is loaded twice.
+ * The open files that child processes must not inherit, as a map from file descriptor to path. The map is global, in
+ * case this module is loaded twice.
  */
 const files = ((globalThis as Record<symbol, Map<number, string>>)[Symbol.for('hearsay.privateFiles')] ??= new Map())
 let nullDevice: number | undefined

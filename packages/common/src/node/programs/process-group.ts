@@ -15,7 +15,7 @@ export class ProcessGroup {
     this.#id = id
   }
 
-  /** Resolves to whether any process is still running after `ms` milliseconds. Resolves early if all have exited. */
+  /** Waits up to `ms` milliseconds for all processes to exit. Resolves to `true` if any process is still running. */
   async isRunningAfter(ms: number): Promise<boolean> {
     const deadline = performance.now() + ms
     while (this.#send(0)) {

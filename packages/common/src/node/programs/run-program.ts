@@ -6,7 +6,7 @@ import { RunningProgram } from './running-program.ts'
 
 /**
  * Runs a program in its own process group. Never rejects, and resolves only after the whole group has been terminated.
- * Retained output is limited as described in {@link ProgramResult}.
+ * See {@link ProgramResult} for the limit on captured output.
  */
 export async function runProgram(options: ProgramOptions): Promise<ProgramResult> {
   const startedAt = performance.now()

@@ -40,11 +40,12 @@ interface PeerState {
 }
 
 /**
- * How far an endpoint's generation may exceed this node's generation: one year in seconds, as in Cassandra. Higher
- * generations are ignored as corrupt. Accepting one would make all of that endpoint's real updates look outdated.
+ * How far an endpoint's generation may exceed this node's generation: one year in seconds, as in Cassandra. A
+ * generation beyond this limit is ignored as corrupt. Accepting it would make the endpoint's later updates look
+ * outdated.
  */
 const MAX_GENERATION_SKEW = 31_536_000
-/** The upper bound of the random generation that a node uses by default. It is far below `MAX_GENERATION_SKEW`. */
+/** By default, a node picks a random generation below this bound. The bound is far below `MAX_GENERATION_SKEW`. */
 const RANDOM_GENERATIONS = 0x100000
 
 /** The number of peers that a leaving node notifies directly. */
@@ -68,7 +69,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #random: () => number
   readonly #table: EndpointTable
   readonly #peerStates = new Map<PeerId, PeerState>()
-  /** The seeds that have asked for the cluster state because they are still starting. */
+  /** The seeds that are still starting and have asked for the cluster state. */
   readonly #shadows = new Set<PeerId>()
   #hasStarted = false
   #rejected = 0
@@ -78,9 +79,10 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
    * @param seeds - Well-known peers, which may include this node.
    * @param createDetector - Creates the failure detector for an endpoint.
    * @param generation - A number that increases with each restart, such as the start time in seconds or a counter. All
-   *   nodes must use the same scheme. Defaults to a random number, which is raised if peers remember a higher one.
-   * @param members - An external membership protocol that replaces heartbeats. With it, only each member's current
-   *   generation is accepted, and a `member-gone` event removes an endpoint.
+   *   nodes must use the same scheme. Defaults to a random number. The node raises that number if peers remember a
+   *   higher one.
+   * @param members - An external membership protocol that replaces heartbeats. If given, only the current generation of
+   *   each member is accepted, and a `member-gone` event removes that member's endpoint.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
@@ -253,8 +255,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   /**
-   * Handles a state request that arrives while this node is still starting. If this node is a seed and all seeds are
-   * starting, it begins to gossip. Otherwise the seeds would keep waiting for each other's state.
+   * Handles a state request that arrives while this node is still starting. If all seeds are starting and this node is
+   * one of them, it begins to gossip. Otherwise the seeds would wait for each other forever.
    */
   #onOtherShadow(from: PeerId): void {
     if (this.#seeds.includes(from)) this.#shadows.add(from)
@@ -274,7 +276,10 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     else if (requests.length > 0) this.#send(from, { tag: ENDPOINT_TAGS.ack2, deltas: this.#table.deltasFor(requests) })
   }
 
-  /** Refutes a peer's claim that this node is gone or has newer state, by raising this node's generation or version. */
+  /**
+   * Raises this node's generation or version. This refutes a peer's claim that this node is gone, or that its state has
+   * a higher version.
+   */
   #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
     const ours = own.digest
@@ -359,7 +364,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
 
 const TIMER = { round: 0, alone: 1 } as const
 
-/** The remote endpoints, grouped by status. A seed may also be listed as live or unreachable. */
+/** The remote endpoints, grouped by status. A seed can also appear in the live or the unreachable group. */
 export interface Contacts {
   readonly live: readonly PeerId[]
   readonly unreachable: readonly PeerId[]

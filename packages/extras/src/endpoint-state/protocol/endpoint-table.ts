@@ -47,8 +47,8 @@ export class EndpointTable {
   }
 
   /**
-   * Compares a peer's digests with the table. Returns requests for the state that this node lacks, and deltas with the
-   * state that the peer lacks.
+   * Compares a peer's digests with the table. Returns `requests` for the state that is missing here, and `deltas` with
+   * the state that is missing on the peer.
    */
   compare(digests: readonly EndpointDigest[]): {
     readonly requests: EndpointDigest[]
@@ -67,7 +67,7 @@ export class EndpointTable {
     return { requests, deltas: withinLimit(deltas) }
   }
 
-  /** Returns the deltas for the requested endpoints that are known. */
+  /** Returns a delta for each requested endpoint. Skips unknown endpoints. */
   deltasFor(requests: readonly EndpointDigest[]): EndpointDelta[] {
     const unique = new Map(requests.map((request) => [request.peer, request]))
     const deltas = [...unique.values()].flatMap(({ peer, generation, version }) => {
@@ -99,8 +99,8 @@ export class EndpointTable {
   }
 
   /**
-   * Compares a peer's digest with the table. This node lacks the updates above the returned version. Returns
-   * `undefined` if there is nothing to request.
+   * Compares a peer's digest with the table. Returns the version after which this node lacks updates, or `undefined` if
+   * there is nothing to request.
    */
   #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
@@ -121,8 +121,8 @@ function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
 }
 
 /**
- * Compares an endpoint with a peer's digest of it. The peer lacks the updates above the returned version. Returns
- * `undefined` if there is nothing to send.
+ * Compares an endpoint with a peer's digest. Returns the version after which the peer needs updates, or `undefined` if
+ * there is nothing to send.
  */
 function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
   if (theirs === undefined) return isGone ? undefined : 0

@@ -24,7 +24,7 @@ export interface EndpointDigest {
   readonly version: number
 }
 
-/** The updates to one endpoint that a peer lacks. */
+/** One endpoint's updates that a peer does not have yet. */
 export interface EndpointDelta {
   readonly peer: PeerId
   readonly generation: number
@@ -43,13 +43,13 @@ export const GONE = 0x10000000000000
 export interface Syn extends Message {
   readonly tag: typeof ENDPOINT_TAGS.syn
   readonly digests: readonly EndpointDigest[]
-  /** Set by a starting node that requests the cluster state without joining yet. */
+  /** Set by a node during startup, to request the cluster state without joining. */
   readonly isShadow: boolean
 }
 
 /**
- * The response to a {@link Syn}. It carries the updates that the initiator lacks, and requests the updates that the
- * responder lacks.
+ * The response to a {@link Syn}. It contains the updates that the initiator lacks, and a request for the updates that
+ * the responder lacks.
  */
 export interface Ack extends Message {
   readonly tag: typeof ENDPOINT_TAGS.ack

@@ -100,8 +100,8 @@ export class ControlReader {
   }
 
   /**
-   * Selects the announced ids to request from the peer. Tracks one of them at random, to check that the peer really
-   * sends the message.
+   * Selects which announced ids to request from the peer. Tracks one random id, to check that the peer really sends
+   * that message.
    */
   #trackPromise(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
     const { options, promises, random, env } = this.#router
@@ -188,8 +188,8 @@ export class ControlReader {
   }
 
   /**
-   * Returns whether the mesh has no room for a peer. There is always room for a peer that this node dialed. Otherwise
-   * an attacker could fill the mesh with inbound connections.
+   * Returns whether the mesh is too full to accept a peer. Peers that this node dialed are always accepted, so that an
+   * attacker cannot fill the mesh with inbound connections.
    */
   #isFull(from: PeerId, mesh: Mesh): boolean {
     return mesh.peers.size >= this.#router.options.dHigh && this.#router.sources.isOutbound?.(from) !== true
@@ -253,7 +253,7 @@ function bounded<T>(list: readonly T[] | undefined): readonly T[] {
 
 /** The maximum number of entries read from each list in an RPC. A node with more topics sends several RPCs. */
 export const MAX_ENTRIES = 2048
-/** Requested messages are sent in RPCs of about this many bytes. */
+/** The approximate size of each RPC that returns requested messages. */
 const MAX_RESPONSE_BYTES = 262_144
 const MAX_UNKNOWN_GRAFTS = 16
 const MAX_CORRECTIONS = 64

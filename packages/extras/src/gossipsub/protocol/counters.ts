@@ -20,19 +20,19 @@ export interface GossipSubCounters {
   queued: number
   /** Messages that violated the message policy or were rejected by the application. */
   invalid: number
-  /** Messages with a known id but different data. */
+  /** Messages that reuse a known id with different data. */
   conflicts: number
-  /** Messages on topics that this node is not subscribed to. */
+  /** The number of messages received for topics that this node does not subscribe to. */
   unwanted: number
   /** Messages dropped because too many were awaiting validation. */
   throttled: number
-  /** Messages, topics and lists that exceeded a limit. */
+  /** The number of messages, topics and lists that exceeded a limit. */
   tooLarge: number
   /** IHAVE announcements ignored because of the rate limit or a low score. */
   ihavesIgnored: number
   /** Requested ids that were not in the cache. */
   unknownWants: number
-  /** Grafts on topics that this node is not subscribed to. */
+  /** The number of grafts received for topics that this node does not subscribe to. */
   unknownGrafts: number
   /** Grafts received during a backoff. */
   earlyGrafts: number

@@ -35,7 +35,7 @@ export interface GossipSubConfig {
   /** Default: accept every message. */
   readonly validate?: Validate
   /**
-   * Whether every member is a neighbor. If so, neighbors are tracked by `member-joined` and `member-gone` events.
+   * Whether every member is a neighbor. If so, `member-joined` and `member-gone` events update the neighbor list.
    * Default: `false`.
    */
   readonly isFullMembership?: boolean
@@ -62,13 +62,11 @@ export class GossipSub implements Layer<Rpc>, PubSub {
   readonly #control: ControlReader
   readonly #receiver: MessageReceiver
   readonly #publisher: GossipSubPublisher
-  /**
-   * Subscriptions from peers that are not neighbors yet. `tick` is the number of the heartbeat at which they arrived.
-   */
+  /** Subscriptions from peers that are not neighbors yet. `tick` is the heartbeat count when they arrived. */
   readonly #pendingPeers = new Map<PeerId, { readonly tick: number; readonly subscriptions: Subscription[] }>()
 
   /**
-   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param sampler - Its neighbor links must be symmetric, and it must emit an event when they change.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(env: Env<Rpc>, sampler: PeerSampler, config: GossipSubConfig = {}) {
@@ -230,7 +228,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     peers.remove(peer)
   }
 
-  /** Buffers the subscriptions of a peer that this node does not know as a neighbor yet. */
+  /** Buffers a peer's subscriptions until the peer becomes a neighbor. */
   #onPendingPeer(from: PeerId, { subscriptions }: Rpc): void {
     if (subscriptions === undefined) return
     const known = this.#pendingPeers.get(from)
@@ -293,10 +291,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     mesh?.links.remove(from)
   }
 
-  /**
-   * Fills a new mesh immediately. Prefers the topic's fanout peers, which already receive the messages that this node
-   * publishes.
-   */
+  /** Fills a new mesh immediately. Prefers the topic's fanout peers, because this node already publishes to them. */
   #fill(mesh: Mesh): void {
     const { options, fanouts, random, counters } = this.#router
     const candidates = this.#router.candidates(mesh)

@@ -113,7 +113,7 @@ export class Heartbeat {
     this.#rpcFor(peer).prune.push(this.#router.createPrune(mesh.topic, peer, pruneBackoffMs, withPeerExchange))
   }
 
-  /** Maintains the peer list of a topic that this node publishes to without subscribing. */
+  /** Maintains a topic's fanout peers. This node publishes to the topic, but does not subscribe to it. */
   #maintainFanout(topic: string, now: number): void {
     const { fanouts, options, peers, thresholds, scoreOf, random } = this.#router
     const fanout = fanouts.get(topic)
@@ -133,8 +133,8 @@ export class Heartbeat {
   }
 
   /**
-   * Announces cached messages to some of the peers outside the mesh. It picks a fraction `gossipFactor` of those peers,
-   * but at least `dLazy`.
+   * Announces cached messages to some peers outside the mesh. `gossipFactor` is the fraction of peers chosen, and
+   * `dLazy` is the minimum number.
    */
   #gossip(topic: string, exclude: ReadonlySet<PeerId>): void {
     const { cache, peers, options, thresholds, scoreOf, random, counters } = this.#router
@@ -150,7 +150,7 @@ export class Heartbeat {
     }
   }
 
-  /** Returns a random subset of `ids` if there are too many for one announcement. */
+  /** Returns the ids for one announcement. If there are too many, returns a random subset. */
   #sampleIds(ids: readonly MessageId[]): readonly MessageId[] {
     const { options, random } = this.#router
     if (ids.length <= options.maxIHaveIds) return ids

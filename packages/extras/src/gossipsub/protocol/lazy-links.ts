@@ -2,13 +2,13 @@ import type { PeerId } from 'hearsay/core'
 
 /**
  * Tracks which links of a topic's mesh are lazy, as in Plumtree. A lazy link carries only message ids, in both
- * directions. The mesh has several broadcast trees, and a link can be lazy in some of them only. Each publisher is
- * assigned to one tree by hash.
+ * directions. The mesh has several broadcast trees. A link can be lazy in one tree but not in another. Each publisher
+ * is assigned to one tree by hash.
  */
 export class LazyLinks {
-  /** For each peer, the broadcast trees in which the link to that peer is lazy. */
+  /** Maps each peer to the broadcast trees in which this node has a lazy link to it. */
   readonly #lazy = new Map<PeerId, Set<number>>()
-  /** The choke messages sent since the last heartbeat, as a set of broadcast tree numbers per peer. */
+  /** The choke messages sent since the last heartbeat. Maps each peer to the numbers of the choked broadcast trees. */
   readonly #chokesSent = new Map<PeerId, Set<number>>()
   readonly #trees: number
 
@@ -16,7 +16,7 @@ export class LazyLinks {
     this.#trees = trees
   }
 
-  /** Returns the number of the broadcast tree that carries a publisher's messages. */
+  /** Returns the index of the broadcast tree that carries a publisher's messages. */
   treeFor(publisher: Uint8Array | undefined): number {
     let hash = 0x811c9dc5 // FNV-1a
     for (const byte of publisher ?? []) hash = Math.imul(hash ^ byte, 0x01000193)

@@ -31,8 +31,8 @@ export class LazyMesh implements AnnouncementHandler {
   }
 
   /**
-   * Sends a message to a mesh: only its id over lazy links, and in full over the rest. Returns the number of full
-   * copies.
+   * Sends a message to a mesh. Lazy links get only the id, and the other links get the full message. Returns the number
+   * of full copies.
    */
   send(mesh: Mesh, id: MessageId, message: PubSubMessage, exclude: readonly PeerId[]): number {
     if (!this.#isEnabled) return this.#router.sendMessage(id, message, mesh.peers, exclude)
@@ -84,7 +84,7 @@ export class LazyMesh implements AnnouncementHandler {
     this.#router.scores.deliverDuplicate(announcer, topic, this.#router.env.now() - seen.acceptedAt)
   }
 
-  /** Requests a missing message from the next announcer. */
+  /** Requests a missing message from the next peer that announced it. */
   requestMissing(key: number): void {
     const missing = this.#missing.at(key)
     if (missing === undefined) return

@@ -13,7 +13,10 @@ export interface MeshState {
   readonly scoreOf: (peer: PeerId) => number
   /** Returns whether this node dialed the peer. `undefined` if connection direction is unknown. */
   readonly isOutbound: ((peer: PeerId) => boolean) | undefined
-  /** If set, better peers are added when the mesh's median score is below `threshold`. Only some heartbeats set it. */
+  /**
+   * If set, better peers are added when the mesh's median score is below `threshold`. This field is set only on some
+   * heartbeats.
+   */
   readonly opportunisticGraft: { readonly threshold: number } | undefined
 }
 
@@ -29,7 +32,7 @@ export interface MeshPlan {
 /**
  * Plans the maintenance of a mesh (gossipsub v1.1, "Mesh maintenance"). Peers with a negative score are removed. A
  * small mesh is grown to `d` peers. A large mesh is pruned to `d`, keeping the best `dScore` peers and `dOut` outbound
- * peers. A mesh with a low median score grafts better peers.
+ * peers. If the median score is low, better peers are added.
  */
 export function planMesh(state: MeshState, options: GossipSubOptions, random: () => number): MeshPlan {
   const expel = [...state.peers].filter((peer) => state.scoreOf(peer) < 0)
@@ -47,7 +50,7 @@ export function planMesh(state: MeshState, options: GossipSubOptions, random: ()
   return { graft, prune, expel }
 }
 
-/** Randomly selects the peers to prune. The best-scoring peers and the outbound peers are spared. */
+/** Selects random peers to prune. The best-scoring peers and the outbound peers are kept. */
 function surplus(peers: PeerId[], state: MeshState, options: GossipSubOptions, random: () => number): PeerId[] {
   shuffle(peers, random)
   const ranked = peers.sort((a, b) => state.scoreOf(b) - state.scoreOf(a))
@@ -87,7 +90,7 @@ function missingOutbound(
   )
 }
 
-/** Selects better peers to add to the mesh if its median score is too low. */
+/** If the mesh's median score is too low, selects better peers to add. */
 function opportunisticGrafts(
   mesh: readonly PeerId[],
   { scoreOf, candidates }: MeshState,

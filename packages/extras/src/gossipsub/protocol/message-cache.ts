@@ -25,8 +25,8 @@ export class MessageCache {
   #bytes = 0
 
   /**
-   * @param length - For how many heartbeats a message is kept.
-   * @param gossip - For how many heartbeats a message is announced.
+   * @param length - How long a message is kept, in heartbeats.
+   * @param gossip - How long a message is announced, in heartbeats.
    */
   constructor(length: number, gossip: number, maxBytes: number) {
     this.#gossip = gossip

@@ -8,7 +8,7 @@ import type { MessageId, PubSubMessage } from './messages.ts'
 export interface MessagePolicy {
   /** Creates a local message. `seqno` is unique. */
   compose(topic: string, data: Uint8Array, seqno: Uint8Array): PubSubMessage
-  /** Returns a message's id. Two messages have the same id if and only if they are equal. */
+  /** Returns a message's id. Equal messages have the same id, and different messages have different ids. */
   messageId(message: PubSubMessage): MessageId
   /** Returns the reason why a message is invalid, or `undefined` if it is valid. */
   validate(message: PubSubMessage): string | undefined

@@ -13,7 +13,7 @@ import { MAX_SENDERS, type Seen } from './seen-messages.ts'
  */
 export type Verdict = 'accept' | 'reject' | 'ignore'
 
-/** Validates a received message. After returning `'defer'`, the application must call {@link GossipSub.report}. */
+/** Validates a received message. If it returns `'defer'`, the application must call {@link GossipSub.report} later. */
 export type Validate = (message: PubSubMessage, id: MessageId, via: PeerId) => Verdict | 'defer'
 
 /** A message awaiting asynchronous validation. */
@@ -169,7 +169,7 @@ function looksEqual(a: Uint8Array = EMPTY, b: Uint8Array = EMPTY): boolean {
 
 const EMPTY = new Uint8Array(0)
 const COMPARED_BYTES = 256
-/** Maximum size of a signature and its public key together. An 8192-bit RSA pair takes about 2100 bytes. */
+/** The maximum combined size of a signature and its public key. With 8192-bit RSA, they take about 2100 bytes. */
 const MAX_PROOF_BYTES = 4096
 /** The maximum total size of the messages that wait for validation. */
 const MAX_PENDING_BYTES = 64 * 1024 * 1024

@@ -63,7 +63,9 @@ export interface Prune {
   readonly backoffS?: number
 }
 
-/** Lists some of a topic's broadcast trees by number; see {@link LazyLinks}. A hearsay extension. */
+/**
+ * Identifies some of a topic's broadcast trees by their numbers; see {@link LazyLinks}. This is a hearsay extension.
+ */
 export interface TreeLink {
   readonly topic: string
   readonly trees: readonly number[]
@@ -77,8 +79,8 @@ export interface Control {
   readonly prune?: readonly Prune[]
   readonly dontWant?: readonly IdList[]
   /**
-   * Asks the receiver to send message ids instead of full messages on the listed broadcast trees. The sender cancels
-   * this by requesting a message.
+   * The broadcast trees on which the receiver should send only message ids, not full messages. The sender can undo this
+   * by requesting a message.
    */
   readonly choke?: readonly TreeLink[]
 }

@@ -28,7 +28,7 @@ export class MissingMessages {
     return this.#byKey.get(key)
   }
 
-  /** Adds an announcer to a missing message. Returns `false` if the message is not being tracked. */
+  /** Records that a peer has announced a missing message. Returns `false` if the message is not being tracked. */
   addAnnouncer(id: MessageId, peer: PeerId): boolean {
     const announcers = this.get(id)?.announcers
     if (announcers === undefined) return false

@@ -23,13 +23,13 @@ export interface GossipSubOptions {
   readonly heartbeatMs: number
   /** Number of heartbeats for which messages are cached. Default: 5. */
   readonly historyLength: number
-  /** Number of heartbeats for which messages are announced. Default: 3. */
+  /** How long a message keeps being announced, in heartbeats. Default: 3. */
   readonly historyGossip: number
   /** How many times a peer may request the same message. Default: 3. */
   readonly retransmissions: number
   /**
-   * If this node publishes to a topic without subscribing, it keeps a list of peers to send to. The list expires this
-   * many milliseconds after the last publish. Default: 60000.
+   * The time to live of a fanout list, in milliseconds since the last publish. A fanout list holds the peers to send to
+   * when this node publishes to a topic without subscribing. Default: 60000.
    */
   readonly fanoutTtlMs: number
   /** Minimum time for which message ids are kept for deduplication, in milliseconds. Default: 120000. */
@@ -53,7 +53,7 @@ export interface GossipSubOptions {
    * Default: 60.
    */
   readonly opportunisticTicks: number
-  /** Peers added by each opportunistic graft. Default: 2. */
+  /** The number of peers that each opportunistic graft adds to the mesh. Default: 2. */
   readonly opportunisticPeers: number
   /** Maximum IHAVE messages accepted from one peer per heartbeat. Default: 10. */
   readonly maxIHaves: number
@@ -64,7 +64,9 @@ export interface GossipSubOptions {
   readonly maxIHaveIds: number
   /** How long a peer has to deliver a requested message before it is penalized, in milliseconds. Default: 3000. */
   readonly followUpMs: number
-  /** Messages with at least this many bytes of data trigger IDONTWANT. Default: 1024 (go-libp2p-pubsub). */
+  /**
+   * The minimum size of a message's data, in bytes, that triggers an IDONTWANT. Default: 1024, as in go-libp2p-pubsub.
+   */
   readonly dontWantBytes: number
   /** Maximum IDONTWANT ids accepted from one peer per heartbeat. Default: 512 (js-libp2p). */
   readonly maxDontWants: number
@@ -72,26 +74,29 @@ export interface GossipSubOptions {
   readonly dontWantTicks: number
   /** Maximum data size of a message, in bytes. Default: 1 MiB (go-libp2p-pubsub). */
   readonly maxMessageBytes: number
-  /** Maximum length of a topic name, in characters. Default: 256 (hearsay). */
+  /** Maximum length of a topic name, in characters. Default: 256 (hearsay's own choice). */
   readonly maxTopicLength: number
   /** Maximum subscriptions per peer. Default: 1024 (hearsay). */
   readonly maxTopicsPerPeer: number
-  /** Maximum message ids kept for deduplication. Default: 200000 (hearsay). */
+  /** Maximum number of message ids kept for deduplication. Default: 200000 (hearsay). */
   readonly maxSeenIds: number
-  /** Maximum size of the message cache, in bytes. Default: 64 MiB (hearsay). */
+  /** Maximum size of the message cache, in bytes. Default: 64 MiB (hearsay's own choice). */
   readonly maxCachedBytes: number
   /**
-   * How long a published message is queued while its topic has no subscriber, in milliseconds. Default: 60000
-   * (hearsay).
+   * How long a published message is queued while its topic has no subscriber, in milliseconds. Default: 60000. This
+   * option is specific to hearsay.
    */
   readonly queueTtlMs: number
   /** Maximum total size of the messages waiting for a subscriber, in bytes. Default: 4 MiB (hearsay). */
   readonly maxQueuedBytes: number
-  /** Maximum messages awaiting asynchronous validation. Default: 4096 (hearsay). */
+  /**
+   * The maximum number of messages that may await asynchronous validation. Default: 4096. This option is not in the
+   * specification.
+   */
   readonly maxPendingValidations: number
   /**
-   * How often subscriptions and grafts are re-sent to each peer, in heartbeats. Default: 0 (never), because libp2p's
-   * connections are reliable. Use 10 if RPCs are sent as datagrams.
+   * The interval for resending subscriptions and grafts to each peer, counted in heartbeats. Default: 0 (never),
+   * because libp2p's connections are reliable. Use 10 if RPCs are sent as datagrams.
    */
   readonly refreshTicks: number
   /** With `lazyMesh`: how long announcements are batched, in milliseconds. Default: 50, as in Plumtree. */
@@ -106,8 +111,8 @@ export interface GossipSubOptions {
    */
   readonly requestRetryMs: number
   /**
-   * With `lazyMesh`: the number of broadcast trees per topic. Default: 1024 (hearsay), so that publishers rarely share
-   * a tree.
+   * With `lazyMesh`: the number of broadcast trees per topic. Default: 1024, which hearsay chose so that publishers
+   * rarely share a tree.
    */
   readonly trees: number
 }
@@ -179,12 +184,12 @@ export interface GossipSubModes {
    */
   readonly floodPublish: boolean
   /**
-   * Whether a mesh peer that delivers duplicates is asked to send only message ids; see `README.md`. Default: `false`.
+   * Whether to ask a mesh peer to send only message ids when it delivers duplicates. See `README.md`. Default: `false`.
    */
   readonly lazyMesh: boolean
-  /** Whether messages carry a hop count, which libp2p does not have. Default: `false`. */
+  /** Whether messages carry a hop count. The hop count is not part of libp2p. Default: `false`. */
   readonly countHops: boolean
-  /** Whether this node receives its own messages on the topics that it subscribes to. Default: `false`. */
+  /** Whether this node receives the messages that it publishes, if it is subscribed to the topic. Default: `false`. */
   readonly emitSelf: boolean
 }
 

@@ -2,7 +2,7 @@ import type { PeerId } from 'hearsay/core'
 import type { PeerScoreOptions, TopicScoreOptions } from './score-options.ts'
 import { decayed, TopicScore } from './topic-score.ts'
 
-/** Supplies the inputs to peer scoring that the protocol cannot observe itself. */
+/** Supplies the scoring inputs that the protocol cannot observe by itself. */
 export interface ScoreSources {
   /** Returns a topic's score options, or `undefined` if the topic is not scored. The result is cached. */
   readonly topicScoreOf?: (topic: string) => TopicScoreOptions | undefined
@@ -83,7 +83,8 @@ export class PeerScores {
   }
 
   /**
-   * Records a duplicate that arrived `afterMs` after the first copy. The peer gets credit only if the delay is short.
+   * Records a duplicate message. `afterMs` is its delay since the first copy. The peer gets credit only if the delay is
+   * short.
    */
   deliverDuplicate(peer: PeerId, topic: string, afterMs: number): void {
     const score = this.#topic(peer, topic)
@@ -97,7 +98,7 @@ export class PeerScores {
     ;(this.#entries.get(peer) as Entry).known = undefined
   }
 
-  /** Adds `times` behavior penalties to a peer (P7 in the specification). */
+  /** Penalizes a peer's behavior `times` times (P7 in the specification). */
   penalize(peer: PeerId, times: number): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined || times === 0) return

@@ -11,11 +11,11 @@ export interface Peer {
   requestedBy: number
   dontWants: number
   unknownGrafts: number
-  /** The ids from the peer's IDONTWANT messages, with the heartbeat at which each expires. */
+  /** Maps each id from the peer's IDONTWANT messages to the heartbeat at which that entry expires. */
   readonly unwanted: Map<MessageId, number>
-  /** The peer wrongly believes that this node subscribes to these topics. The next heartbeat corrects the peer. */
+  /** The topics that the peer wrongly lists as this node's subscriptions. The next heartbeat corrects the peer. */
   readonly corrections: Set<string>
-  /** The topics whose prune message did not reach the peer. */
+  /** The topics for which a prune message to this peer was lost. */
   readonly lostPrunes: Set<string>
   /** Whether subscriptions and grafts must be re-sent to the peer, because an RPC was lost. */
   isStale: boolean

@@ -2,13 +2,14 @@ import type { PeerId } from 'hearsay/core'
 import type { MessageId } from './messages.ts'
 
 /**
- * Checks that peers deliver the messages that they announce (gossipsub v1.1, "Spam protection measures"). A promise is
- * one requested message that this node waits for. The promise is broken if no peer delivers the message in time.
+ * Checks that peers deliver the messages that they announce (gossipsub v1.1, "Spam protection measures"). When this
+ * node requests an announced message, it records a promise. The promise is broken if no peer delivers the message in
+ * time.
  */
 export class GossipPromises {
   readonly #byId = new Map<MessageId, Map<PeerId, number>>()
 
-  /** The number of messages with an open promise. */
+  /** The number of messages that a peer has promised but not yet delivered. */
   get size(): number {
     return this.#byId.size
   }
@@ -24,7 +25,7 @@ export class GossipPromises {
     this.#byId.delete(id)
   }
 
-  /** Removes the requests that were not answered in time, and returns their count per peer. */
+  /** Removes the overdue requests. Returns how many were removed for each peer. */
   takeBroken(now: number): Map<PeerId, number> {
     const broken = new Map<PeerId, number>()
     for (const [id, peers] of this.#byId) {
@@ -45,5 +46,5 @@ export class GossipPromises {
 }
 
 const MAX_PROMISES = 10_000
-/** The maximum number of peers that are tracked as owing the same message. */
+/** The maximum number of peers whose promises are tracked for one message. */
 const MAX_PEERS = 64

@@ -29,7 +29,7 @@ import {
   type TreeLink,
 } from './messages.ts'
 
-/** Upper limits for the options that determine the size of an RPC. */
+/** Upper limits for the options that affect RPC size. */
 export const PUBSUB_WIRE_LIMITS = {
   maxMessageBytes: 2_097_152,
   maxIHaveIds: 16_384,

@@ -57,11 +57,11 @@ export interface Fanout {
   publishedAt: number
 }
 
-/** Information about peers that a runtime can supply. */
+/** Callbacks through which a runtime can supply information about peers. */
 export interface PeerSources extends ScoreSources {
   /** Returns whether this node dialed the peer. */
   readonly isOutbound?: (peer: PeerId) => boolean
-  /** Returns a peer's contact record. Prune messages include these records to suggest replacement peers. */
+  /** Returns a peer's contact record. The records are sent in PRUNE messages, to suggest replacement peers. */
   readonly describe?: (peer: PeerId) => PeerInfo | undefined
   /** Called when a trusted peer suggests other peers for a topic, so that the runtime can connect to them. */
   readonly onPeerExchange?: (topic: string, peers: readonly PeerInfo[], by: PeerId) => void
@@ -158,7 +158,7 @@ export class GossipSubRouter {
     return count
   }
 
-  /** Sends an RPC, over a stream if it is large or must not be lost. */
+  /** Sends an RPC. Uses a stream if the RPC is large or must not be lost. */
   send(peer: PeerId, rpc: Rpc): void {
     const { control } = rpc
     const mustArrive =

@@ -24,9 +24,9 @@ export interface TopicScoreOptions {
   /**
    * The weight of the penalty for a mesh peer that delivers too few messages (P3). Default: -1. A peer must deliver
    * `meshDeliveriesThreshold` messages (default: 20), and the penalty is the square of the shortfall. The penalty
-   * applies once the peer has been in the mesh for `meshDeliveriesActivationMs` (5000). A duplicate within
-   * `meshDeliveriesWindowMs` (10) counts as a delivery. The delivery count decays by `meshDeliveriesDecay` (0.5) and is
-   * limited to `meshDeliveriesCap` (100).
+   * applies once the peer has been in the mesh for `meshDeliveriesActivationMs` (default: 5000). A duplicate counts as
+   * a delivery if it arrives within `meshDeliveriesWindowMs` (default: 10). The delivery count decays by
+   * `meshDeliveriesDecay` (default: 0.5) and is limited to `meshDeliveriesCap` (default: 100).
    */
   readonly meshDeliveriesWeight: number
   readonly meshDeliveriesDecay: number
@@ -36,7 +36,7 @@ export interface TopicScoreOptions {
   readonly meshDeliveriesActivationMs: number
   /**
    * The weight of the penalty for leaving the mesh with too few deliveries (P3b). Default: -1. The penalty is the
-   * square of the number of missing deliveries, and decays by `meshFailureDecay` (default: 0.5).
+   * delivery deficit squared. It decays by `meshFailureDecay` (default: 0.5).
    */
   readonly meshFailureWeight: number
   readonly meshFailureDecay: number
@@ -48,7 +48,7 @@ export interface TopicScoreOptions {
   readonly invalidDecay: number
 }
 
-/** Score parameters that apply across topics, and the score thresholds. The defaults are those of js-libp2p. */
+/** The score thresholds, and the score parameters that apply across topics. The defaults are those of js-libp2p. */
 export interface PeerScoreOptions {
   /** The cap on the sum of topic scores, or 0 for no cap. Default: 10. */
   readonly topicScoreCap: number
@@ -62,8 +62,8 @@ export interface PeerScoreOptions {
   readonly colocationThreshold: number
   /**
    * The weight of the penalty for misbehavior (P7). Default: -10. Each offense raises a counter, which decays by
-   * `behaviorDecay` (default: 0.2). The penalty is the square of how far the counter is above `behaviorThreshold`
-   * (default: 0).
+   * `behaviorDecay` (default: 0.2). If the counter exceeds `behaviorThreshold` (default: 0), the penalty is the square
+   * of the excess.
    */
   readonly behaviorWeight: number
   readonly behaviorThreshold: number
@@ -74,7 +74,7 @@ export interface PeerScoreOptions {
   readonly decayToZero: number
   /** How long a departed peer's negative score is retained, in milliseconds. Default: one hour. */
   readonly retainMs: number
-  /** Maximum number of retained scores. Default: 10000 (not from js-libp2p). */
+  /** The maximum number of retained scores. Default: 10000. This default does not come from js-libp2p. */
   readonly maxRetained: number
   /** No gossip is exchanged with a peer whose score is below this value. Default: -10. */
   readonly gossipThreshold: number
@@ -82,7 +82,7 @@ export interface PeerScoreOptions {
   readonly publishThreshold: number
   /** All RPCs from a peer whose score is below this value are ignored. Default: -80. */
   readonly graylistThreshold: number
-  /** The minimum score that a peer needs for this node to accept its peer suggestions. Default: 10. */
+  /** This node accepts peer suggestions only from peers with at least this score. Default: 10. */
   readonly peerExchangeThreshold: number
   /** If a mesh's median score is below this value, better peers are added to the mesh. Default: 20. */
   readonly opportunisticThreshold: number

@@ -11,8 +11,8 @@ export interface Seen {
 }
 
 /**
- * Stores up to `maxEntries` ids of recently received messages. Ids expire in batches, between `ttlMs` and twice `ttlMs`
- * after they were added.
+ * Stores the ids of recently received messages, up to `maxEntries`. Ids expire in batches, so each id is kept for one
+ * to two times `ttlMs`.
  */
 export class SeenMessages {
   readonly #ttlMs: number

@@ -39,7 +39,7 @@ export class TopicScore {
     this.deliver()
   }
 
-  /** Records that the peer delivered a message first, or shortly after the first copy. */
+  /** Records that the peer was the first to deliver a message, or delivered it shortly after the first peer. */
   deliver(): void {
     if (this.#graftedAt === undefined) return
     this.#meshDeliveries = Math.min(this.#options.meshDeliveriesCap, this.#meshDeliveries + 1)

@@ -19,9 +19,9 @@ const SYMBOL_BYTES = ID_BYTES + 9
 /**
  * Selects the cheapest reconciliation method.
  *
- * It starts with rateless coded symbols, and estimates the size of the difference from their counts. Coded symbols are
- * cheapest if less than half of the items differ. If a full list or ranges would be cheaper, it switches methods, which
- * wastes at most 5 kB of symbols.
+ * It starts with rateless coded symbols, and uses the symbols' counts to estimate how many items differ. Coded symbols
+ * are cheapest if less than half of the items differ. The initiator switches to a full list or to ranges if that would
+ * be cheaper. A switch wastes at most 5 kB of symbols.
  *
  * @example
  * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))
@@ -60,7 +60,10 @@ export class AutoInitiator implements Initiator {
     return this.#chosen === this.#rateless ? message : this.#chosen.first()
   }
 
-  /** Decodes a reply of coded symbols. Switches to range-based reconciliation if decoding would exceed a limit. */
+  /**
+   * Decodes a reply that contains coded symbols. Switches to range-based reconciliation if decoding would exceed a
+   * limit.
+   */
   #decode(reply: Uint8Array): Uint8Array | undefined {
     try {
       return this.#rateless.next(reply)

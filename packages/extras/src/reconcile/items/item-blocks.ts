@@ -5,8 +5,8 @@ import { addId } from './sums.ts'
 export const BLOCK_SIZE = 64
 
 /**
- * Stores blocks of sorted items in contiguous memory. Removing a block's only item must not erase the item's data,
- * because `ItemTree` reads that data to find and unlink the empty block.
+ * Stores blocks of sorted items in contiguous memory. When a block's only item is removed, its data must stay in place.
+ * `ItemTree` reads that data to find and unlink the empty block.
  */
 export class ItemBlocks {
   #lengths = new Uint8Array(INITIAL_CAPACITY)
@@ -28,7 +28,7 @@ export class ItemBlocks {
     this.#view = new DataView(this.#ids.buffer)
   }
 
-  /** Returns the number of items in a block that precede `bound`. */
+  /** Returns how many of a block's items sort before `bound`. */
   indexIn(block: number, bound: Bound): number {
     let [low, high] = [0, this.length(block)]
     while (low < high) {
@@ -68,12 +68,12 @@ export class ItemBlocks {
     return { time: this.#times[cell] as number, id: this.#ids.subarray(cell * ID_BYTES, (cell + 1) * ID_BYTES) }
   }
 
-  /** Returns the ids [from, to) of a block without copying them. */
+  /** Returns a block's ids in the index range [from, to), without copying them. */
   ids(block: number, from: number, to: number): Uint8Array {
     return this.#ids.subarray((block * BLOCK_SIZE + from) * ID_BYTES, (block * BLOCK_SIZE + to) * ID_BYTES)
   }
 
-  /** Adds the ids [from, to) of a block to a sum. */
+  /** Adds a block's ids at positions [from, to) to a sum. */
   addIds(sum: Uint32Array, block: number, from: number, to: number): void {
     for (let index = from; index < to; index++) addId(sum, this.#view, (block * BLOCK_SIZE + index) * ID_BYTES)
   }
@@ -91,7 +91,7 @@ export class ItemBlocks {
     this.#lengths[block] = this.length(block) - 1
   }
 
-  /** Moves the items from `index` onward into the empty block `to`. */
+  /** Moves the item at `index` and all later items into the empty block `to`. */
   moveTail(block: number, index: number, to: number): void {
     const [start, end] = [block * BLOCK_SIZE + index, block * BLOCK_SIZE + this.length(block)]
     this.#times.copyWithin(to * BLOCK_SIZE, start, end)

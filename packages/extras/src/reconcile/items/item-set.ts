@@ -9,8 +9,8 @@ export interface ItemWatcher {
 }
 
 /**
- * The sorted set on which all reconciliation methods operate. Updates, range counts and range sums take O(log n) time.
- * Each item takes about 60 bytes.
+ * The sorted set that all reconciliation methods use. It takes O(log n) time to update the set, or to count or sum a
+ * range. Each item uses about 60 bytes.
  *
  * @example
  * const items = new ItemSet()
@@ -71,8 +71,8 @@ export class ItemSet {
   }
 
   /**
-   * Returns the sum of the ids [from, to), modulo 2^256. Each id is read as a little-endian number. The result has
-   * eight words, least significant first.
+   * Returns the sum of the ids at the indexes [from, to), modulo 2^256. Each id is read as a little-endian number. The
+   * result has eight words, least significant first.
    */
   sum(from: number, to: number): Uint32Array {
     const [sum, before] = [new Uint32Array(WORDS), new Uint32Array(WORDS)]

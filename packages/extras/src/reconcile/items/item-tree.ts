@@ -5,8 +5,7 @@ import { addSum, subtractSum, WORDS } from './sums.ts'
 /** Maximum weight ratio of two sibling subtrees (Hirai and Yamamoto, "Balancing weight-balanced trees", 2011). */
 const MAX_RATIO = 3
 /**
- * Rebalancing uses a double rotation if the inner grandchild's weight is at least this multiple of the outer
- * grandchild's.
+ * Rebalancing uses a double rotation if the inner grandchild's weight ≥ `DOUBLE_RATIO` × the outer grandchild's weight.
  */
 const DOUBLE_RATIO = 2
 /** A block with fewer items than this is merged into its neighbors. */
@@ -177,7 +176,7 @@ export class ItemTree {
     this.#root = this.#insert(this.#root, upper, this.#blocks.at(upper, 0), change)
   }
 
-  /** Removes a node and reinserts its items into the neighboring blocks. */
+  /** Removes a tree node, and moves the items of its block to the neighboring blocks. */
   #removeBlock(node: number): void {
     const length = this.#blocks.length(node)
     const items = Array.from({ length }, (_, index): Item => {

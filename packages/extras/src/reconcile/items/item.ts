@@ -14,7 +14,7 @@ export interface Item {
 
 /** A position in the item order. Items less than (`time`, `id`) lie before it, and all others lie after it. */
 export interface Bound {
-  /** The time of the bound. Infinity sorts after every item. */
+  /** The bound's timestamp. A bound with the time `Infinity` sorts after every item. */
   readonly time: number
   /** An id prefix. It sorts before every longer id that starts with it. */
   readonly id: Uint8Array

@@ -6,7 +6,7 @@ import type { Responder, Initiator, Difference } from '../protocol.ts'
 
 /** The first byte of each request. */
 export const LIST_TAG = 1
-/** The number of ids per reply: 1 MiB of ids. */
+/** The number of ids per reply. Together they take 1 MiB. */
 const PAGE = 32_768
 
 /** Requests all ids, page by page. This is the cheapest method when most items are missing. */

@@ -5,14 +5,17 @@ import { wordsToBytes } from '../words.ts'
 
 /** The tree's fanout. One round trip descends four binary levels. */
 export const CHILDREN = 16
-/** The depth at which a node covers a single id. */
+/** The depth at which a tree node covers a single id. */
 export const MAX_DEPTH: number = 2 * ID_BYTES
 
 /** A tree node: all items whose ids start with a given sequence of nibbles. */
 export interface TreeNode {
   /** The number of nibbles in the prefix. */
   readonly depth: number
-  /** The id prefix that the node's items share. An odd number of nibbles is padded with a zero nibble. */
+  /**
+   * The id prefix shared by all items under this tree node. If it has an odd number of nibbles, it is padded with a
+   * zero nibble.
+   */
   readonly prefix: Uint8Array
 }
 
@@ -27,16 +30,13 @@ export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   return { depth: depth + 1, prefix: longer }
 }
 
-/**
- * Returns the boundaries of a node's children, as indexes into the set: the start of each child, then the end of the
- * last.
- */
+/** Returns the set index at which each child starts, followed by the index at which the last child ends. */
 export function childBounds(set: ItemSet, node: TreeNode): number[] {
   const starts = Array.from({ length: CHILDREN }, (_, child) => set.indexOf(boundOf(childOf(node, child).prefix)))
   return [...starts, endOf(set, node)]
 }
 
-/** Returns the index just past a node's last item. */
+/** Returns the index that follows a tree node's last item. */
 export function endOf(set: ItemSet, { depth, prefix }: TreeNode): number {
   const next = prefix.slice()
   let step = depth % 2 === 0 ? 1 : 16

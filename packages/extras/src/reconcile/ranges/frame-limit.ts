@@ -20,7 +20,7 @@ export class FrameLimit {
   }
 
   /**
-   * Returns how many ids may be added to a message of `length` bytes. The last id may push the message over its limit.
+   * Returns how many ids may be added to a message of `length` bytes. The message may exceed its size limit by one id.
    */
   idsAfter(length: number): number {
     return Math.max(0, Math.floor((this.#limit - length) / 32) + 1)

@@ -9,7 +9,8 @@ import { END, RangeWriter, VERSION } from './range-writer.ts'
 import { writeSplit } from './split.ts'
 
 /**
- * Reconciles by ranges using version 1 of the Negentropy protocol, and interoperates with its other implementations.
+ * Range-based set reconciliation with version 1 of the Negentropy protocol. It interoperates with other Negentropy
+ * implementations.
  *
  * Sources: Meyer, "Range-Based Set Reconciliation", 2022; hoytech/negentropy.
  *

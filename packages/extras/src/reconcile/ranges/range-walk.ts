@@ -7,7 +7,7 @@ import type { Range, RangeReader } from './range-reader.ts'
 import { END, Mode, RangeWriter } from './range-writer.ts'
 import { writeSplit } from './split.ts'
 
-/** Handles a range that the peer sent as a list of ids. Returns the index of the first unprocessed item. */
+/** Handles a range for which the peer sent a list of ids. Returns the index of the first unprocessed item. */
 export type OnIds = (range: Range, from: number, to: number, out: RangeReply) => number
 
 /** Builds the reply to a peer's message. Consecutive ranges that need no reply are merged into one. */
@@ -20,7 +20,7 @@ export class RangeReply {
     this.#skippedTo = bound
   }
 
-  /** Writes the pending skipped range. Call before writing another range. */
+  /** Writes the skipped range that is still pending. Call this method before writing another range. */
   flushSkip(): void {
     if (this.#skippedTo !== undefined) this.writer.skip(this.#skippedTo)
     this.#skippedTo = undefined
@@ -28,8 +28,8 @@ export class RangeReply {
 }
 
 /**
- * Builds the reply to a message, range by range. If the reply reaches its size limit, it ends with a single fingerprint
- * of all remaining items.
+ * Builds the reply to a message, range by range. Once the reply reaches its size limit, a single fingerprint covers all
+ * remaining items.
  */
 export function respondToRanges(set: ItemSet, reader: RangeReader, limit: FrameLimit, onIds: OnIds): Uint8Array {
   const reply = new RangeReply()

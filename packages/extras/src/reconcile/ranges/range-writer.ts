@@ -43,8 +43,8 @@ export class RangeWriter {
   }
 
   /**
-   * Truncates the message to `length` bytes. The next range written must end at {@link END}. Any other bound would be
-   * encoded as a delta from a bound that may have been cut off.
+   * Truncates the message to `length` bytes. The next range must end at {@link END}. Other bounds are encoded relative
+   * to the previous bound, which the truncation may have removed.
    */
   truncate(length: number): void {
     const kept = this.finish().subarray(0, length)

@@ -6,7 +6,10 @@ import type { RangeWriter } from './range-writer.ts'
 /** The number of parts that a range is split into, as in the reference implementation. */
 const PARTS = 16
 
-/** Writes the items [from, to): as a list of ids if there are few, and otherwise as fingerprints of subranges. */
+/**
+ * Writes the items in the range [from, to). A few items are written as a list of ids. A larger range is written as
+ * fingerprints of its subranges.
+ */
 export function writeSplit(set: ItemSet, from: number, to: number, bound: Bound, out: RangeWriter): void {
   const count = to - from
   if (count < 2 * PARTS) return out.ids(bound, set.ids(from, to))

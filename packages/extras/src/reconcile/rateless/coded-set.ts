@@ -8,8 +8,8 @@ import { SymbolHasher } from './symbol.ts'
 /** Options for a {@link CodedSet}. */
 export interface CodedSetOptions {
   /**
-   * The maximum number of coded symbols, at 44 bytes each. With n symbols, a difference of up to 0.75 n items can be
-   * decoded. Default: 262,144 (11 MiB).
+   * The maximum number of coded symbols. Each symbol takes 44 bytes. Decoding a set difference of 0.75 × n items needs
+   * n symbols. Default: 262,144 (11 MiB).
    */
   readonly maxSymbols: number
   /**
@@ -36,7 +36,7 @@ export class CodedSet implements ItemWatcher {
   readonly hasher: SymbolHasher
   readonly maxSymbols: number
   readonly #symbols: CodedSymbols
-  /** A ring buffer of recent changes: the id, and 1 for an addition or -1 for a removal. */
+  /** A ring buffer of recently changed ids. `#changedBy` holds 1 for each addition and -1 for each removal. */
   readonly #changedIds: Uint8Array
   readonly #changedBy: Int8Array
   readonly #unwatch: () => void

@@ -1,8 +1,8 @@
 /**
  * Estimates the number d of differing items from the counts in the coded symbols.
  *
- * A fraction ρ = 2 / (i + 2) of the source symbols maps to coded symbol i. That symbol's remote count minus its local
- * count has variance d·ρ(1 − ρ). With m counts, the relative standard error is √(2/m).
+ * A fraction ρ = 2 / (i + 2) of the source symbols maps to coded symbol i. The difference between that symbol's remote
+ * and local counts has variance d·ρ(1 − ρ). With m counts, the relative standard error is √(2/m).
  *
  * @example
  * const initiator = new RatelessInitiator(new CodedSet(items, key))
@@ -14,7 +14,9 @@ export class DifferenceEstimate {
   #sum = 0
   #samples = 0
 
-  /** Takes the next coded symbol into account. `difference` is that symbol's remote count minus its local count. */
+  /**
+   * Updates the estimate with the next coded symbol. `difference` is that symbol's remote count minus its local count.
+   */
   add(difference: number): void {
     const fraction = 2 / (this.#samples + 2)
     if (this.#samples++ === 0) this.#surplus = difference

@@ -4,8 +4,8 @@ const FACTOR_LOW = 0xe4dd58b5
 const FACTOR_HIGH = 0xda942042
 
 /**
- * Generates the indexes of the coded symbols that a source symbol maps to. Index i is included with probability 1/(1 +
- * i/2) (Yang, Gilad and Alizadeh, section 4.2). The sequence is derived from the symbol's hash and matches the
+ * Maps a source symbol to coded symbols, and generates their indexes. Index i is included with probability 1/(1 + i/2)
+ * (Yang, Gilad and Alizadeh, section 4.2). The sequence is derived from the source symbol's hash. It matches the
  * reference implementation bit for bit.
  */
 export class IndexSequence {
@@ -14,7 +14,7 @@ export class IndexSequence {
   #low: number
   #high: number
 
-  /** Takes the low and high 32 bits of the symbol's hash. */
+  /** `low` and `high` are the two 32-bit halves of the symbol's hash. */
   constructor(low: number, high: number) {
     this.#low = low
     this.#high = high
@@ -37,8 +37,8 @@ export class IndexSequence {
 }
 
 /**
- * Returns the high 32 bits of `word` times {@link FACTOR_LOW}. Uses 16-bit halves, because a double cannot hold 64
- * bits.
+ * Multiplies `word` by {@link FACTOR_LOW}, and returns the high 32 bits of the product. Uses 16-bit halves, because a
+ * double cannot hold 64 bits.
  */
 function highOfProduct(word: number): number {
   const [low, high] = [word & 0xffff, word >>> 16]

@@ -9,13 +9,14 @@ import { hashBytes, RATELESS_TAG, readSize, readSymbols, writeSymbols } from './
 
 /** The number of coded symbols in the first reply, enough to decode four differing items. */
 const FIRST_SYMBOLS = 8
-/** The number of coded symbols needed to estimate the size of the difference within 12.5%. */
+/** This many coded symbols are enough to estimate the size of the set difference to within 12.5%. */
 const ESTIMATE_SYMBOLS = 128
-/** Maximum number of coded symbols per reply, about 3 MB. */
+/** The maximum number of coded symbols in a reply. A full reply is about 3 MB. */
 const MAX_SYMBOLS_PER_REPLY = 65_536
 
 /**
- * Requests coded symbols until the difference can be decoded, sizing each request from the counts received so far.
+ * Requests coded symbols until the difference can be decoded. The counts received so far determine the size of each
+ * request.
  *
  * Source: Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024.
  *
@@ -52,8 +53,8 @@ export class RatelessInitiator implements Initiator {
   }
 
   /**
-   * The total number of coded symbols to have after the next reply. It is deliberately a low estimate, to avoid
-   * fetching unneeded symbols.
+   * How many coded symbols this side should have in total after the next reply. The estimate is deliberately low, to
+   * avoid fetching unneeded symbols.
    */
   get target(): number {
     const { value, error } = this.estimate
@@ -115,8 +116,8 @@ export class RatelessInitiator implements Initiator {
 }
 
 /**
- * Responds to a {@link RatelessInitiator}. It keeps no state, because each request says which version of the set to
- * use.
+ * Responds to a {@link RatelessInitiator}. The responder keeps no state, because each request says which version of the
+ * set to use.
  */
 export class RatelessResponder implements Responder {
   readonly #coded: CodedSet

@@ -8,14 +8,14 @@ export const RATELESS_TAG = 3
 const MAX_ITEMS = 0x7fffffff
 
 /**
- * Returns how many of a set's `size` ids are expected in the coded symbol at index `at`. To save bytes, only the
- * deviation from this number is sent.
+ * Returns the expected number of ids in the coded symbol at index `at`, for a set of `size` ids. To save bytes, only
+ * the deviation from this number is sent.
  */
 function expectedCount(size: number, at: number): number {
   return Math.round((2 * size) / (at + 2))
 }
 
-/** Writes coded symbols, the first of which has index `from` in the full sequence. */
+/** Writes coded symbols. `from` is the first symbol's index in the full sequence. */
 export function writeSymbols(out: ByteWriter, symbols: CodedSymbols, from: number, size: number): void {
   for (let i = 0; i < symbols.length; i++) {
     out.raw(wordsToBytes(symbols.sum(i)))

@@ -1,7 +1,7 @@
 /** A cryptographic hash of at least 32 bytes, such as SHA-256. Supplied by the runtime. */
 export type Hash = (bytes: Uint8Array) => Uint8Array
 
-/** The number of hash bytes that are used. */
+/** A content id uses this many bytes of the hash. */
 export const HASH_BYTES = 32
 
 /** The size of the random salt before a payload. The salt gives each broadcast of the same payload a different id. */

@@ -26,7 +26,7 @@ const MAX_ITEMS = 65_536
 const IDS = list(UINT, MAX_IDS)
 const ITEMS = list(BYTES, MAX_ITEMS)
 
-/** The codec for BIP330's coefficient q, the relative set difference. It is always between 0 and 2. */
+/** The codec for BIP330's coefficient q, the relative set difference. Valid values are from 0 to 2. */
 const SHARE: Field<number> = {
   write: (sink, share, addresses) => FLOAT.write(sink, share, addresses),
   read(reader, addresses) {
@@ -92,8 +92,8 @@ export const BATCH_PROTOCOL: Protocol<BatchMessage, BatchEvent> = {
 }
 
 /**
- * The wire protocol of the stem relay. It includes the messages of the announce-request relay, which the stem relay
- * wraps.
+ * The wire protocol of the stem relay. The stem relay wraps the announce-request relay, so the protocol also includes
+ * that relay's messages.
  */
 export const STEM_PROTOCOL: Protocol<AnnounceMessage | Stem, DeliveredEvent> = {
   name: 'relay',

@@ -6,7 +6,9 @@ export interface RequestLimits {
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. */
   readonly maxMissing: number
-  /** The maximum number of announced messages waiting to be requested, per peer. */
+  /**
+   * The maximum number of pending announcements per peer. An announcement is pending until its message is requested.
+   */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per peer. */
   readonly maxInFlight: number
@@ -25,10 +27,11 @@ interface MissingMessage {
 interface PeerState {
   /** The number of outstanding requests. */
   inFlight: number
-  /** The number of the peer's announcements that have not been requested. */
+  /** The number of ids that the peer has announced, but that this node has not requested from it. */
   announced: number
   /**
-   * Message ids that this peer announced but that cannot be requested yet. Every announcer has too many open requests.
+   * Ids that this peer announced, but that cannot be requested yet because all of their announcers are at the request
+   * limit.
    */
   readonly stalled: Set<number>
 }
@@ -71,7 +74,7 @@ export class RequestTracker {
     return this.#missing.has(id)
   }
 
-  /** Returns the peer from which a message is currently requested. */
+  /** Returns the peer that is currently being asked for a message. */
   requestedFrom(id: number): PeerId | undefined {
     return this.#missing.get(id)?.asked
   }
@@ -86,7 +89,10 @@ export class RequestTracker {
     return this.#missing.get(id)?.announcers.includes(peer) === true
   }
 
-  /** Records an announcement of a missing message. Returns `false` if a limit prevents tracking it. */
+  /**
+   * Records that a peer announced a missing message. Returns `false` if the message cannot be tracked because of a
+   * limit.
+   */
   addAnnouncement(peer: PeerId, id: number): boolean {
     if (!this.#track(peer, id)) return false
     if (this.#missing.get(id)?.asked === undefined) this.#requestNext(id)
@@ -211,7 +217,7 @@ export class RequestTracker {
     state.inFlight++
   }
 
-  /** Decrements a peer's count of open requests, and sends a request that was waiting for room. */
+  /** Frees one of a peer's request slots, and sends the next stalled request. */
   #release(peer: PeerId): void {
     const state = this.#peers.get(peer)
     if (state === undefined) return

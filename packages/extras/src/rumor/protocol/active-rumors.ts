@@ -64,7 +64,7 @@ export class ActiveRumors {
     this.#skipped += cycles
   }
 
-  /** Starts a cycle. Removes and returns the rumors that are too old, or that the stopping rule has ended. */
+  /** Starts a cycle. Removes and returns the rumors that are too old or have met the stopping rule. */
   startCycle(cycle: number): ActiveRumor[] {
     const removed: ActiveRumor[] = []
     for (const rumor of this.#rumors.values()) {

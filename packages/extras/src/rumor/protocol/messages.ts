@@ -8,7 +8,7 @@ export const RUMOR_TAGS = {
   bodies: 3,
 } as const
 
-/** Maximum rumors per message (about 1000 bytes without payloads). */
+/** The maximum number of rumors per message. That many take about 1000 bytes, excluding payloads. */
 export const MAX_ENTRIES = 64
 
 /** A rumor in a message, with or without its payload. */
@@ -40,14 +40,14 @@ export interface RumorResponse extends Message {
   readonly rumors: readonly RumorEntry[]
 }
 
-/** Tells a peer which of its rumors were new to this node. Each id appears in only one of the lists. */
+/** Tells a peer which of the rumors that it sent were new to this node. Each id appears in only one of the lists. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** The ids of the rumors that were new, except for the ids in `requested`. */
+  /** The ids of the rumors that were new. Excludes the ids in `requested`. */
   readonly needed: readonly number[]
   /** Ids that were already known. */
   readonly redundant: readonly number[]
-  /** Ids that were new and whose payload is requested. */
+  /** The new ids for which the sender requests the payload. */
   readonly requested: readonly number[]
 }
 

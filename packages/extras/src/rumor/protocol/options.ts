@@ -4,8 +4,9 @@ import { choices, COUNT, HearsayError, integers, invalidOption, numbers, resolve
 export type RumorMode = 'push' | 'pull' | 'push-pull'
 
 /**
- * The rule that decides when a node stops spreading a rumor; see `stopping/`. With `no-end`, only the age limit stops a
- * rumor. With `infect-and-die`, a node sends each new rumor to `fanout` peers immediately, and then stops.
+ * The rule that decides when a node stops spreading a rumor; see the `stopping/` folder. With `no-end`, only the age
+ * limit stops a rumor. With `infect-and-die`, a node sends each new rumor to `fanout` peers immediately, and then
+ * stops.
  */
 export type StopKind =
   | 'blind-coin'
@@ -20,7 +21,10 @@ export type StopKind =
 export interface RumorOptions {
   /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
-  /** The number of peers contacted per cycle, or per rumor with `infect-and-die`. Default: 1, as in the literature. */
+  /**
+   * How many peers a node contacts per cycle. With `infect-and-die`, the number is per rumor instead. Default: 1, as in
+   * the literature.
+   */
   readonly fanout: number
   /**
    * The parameter of the stopping rule. A higher value spreads each rumor for longer. It is k in the coin and counter
@@ -37,7 +41,7 @@ export interface RumorOptions {
    * enough if peers choose their partners at random.
    */
   readonly maxIncomingCalls: number
-  /** Maximum rumors spread at once. The oldest is dropped first. Default: 1000. */
+  /** The maximum number of rumors that a node spreads at once. The oldest rumor is dropped first. Default: 1000. */
   readonly maxActive: number
   /** Maximum payload size, in bytes. Larger payloads are rejected. Default: 64 KiB. */
   readonly maxPayloadBytes: number
@@ -64,7 +68,10 @@ export interface RumorOptions {
    * (`'cycle-start'`). `'cycle-start'` models synchronous rounds, and needs `phase: 'in-step'`. Default: `'now'`.
    */
   readonly evaluateAt: 'cycle-start' | 'now'
-  /** Whether each node's cycles start at a random offset, or at multiples of `cycleMs`. Default: `'random'`. */
+  /**
+   * When each node's cycles start: at a random offset (`'random'`), or at multiples of `cycleMs` (`'in-step'`).
+   * Default: `'random'`.
+   */
   readonly phase: 'random' | 'in-step'
   /**
    * How many peers a node contacts. `'fixed'` means exactly `fanout`. `'poisson'` means a Poisson-distributed number

@@ -15,10 +15,12 @@ interface PendingRequest {
   askedIn: number
 }
 
-/** Pending requests for the payloads of announced rumors, bounded in total and per announcer. */
+/**
+ * Tracks pending requests for the payloads of announced rumors. Limits their number, both in total and per announcer.
+ */
 export class PayloadRequests {
   readonly #requests = new Map<number, PendingRequest>()
-  /** The number of pending requests per peer. Each request counts toward the first peer that announced the rumor. */
+  /** The number of pending requests per peer. A request is counted under the peer that first announced the rumor. */
   readonly #countByPeer = new Map<PeerId, number>()
 
   get size(): number {
@@ -29,7 +31,7 @@ export class PayloadRequests {
     return this.#requests.has(id)
   }
 
-  /** Records an announcement of a missing payload. Returns whether to request it from this announcer now. */
+  /** Records that a peer has announced a missing payload. Returns whether to request the payload from that peer now. */
   addSource(id: number, announcer: RumorSource, cycle: number): boolean {
     const request = this.#requests.get(id)
     if (request !== undefined) {
@@ -81,7 +83,7 @@ export class PayloadRequests {
 /** How many cycles to wait for each announcer. */
 const TIMEOUT_CYCLES = 2
 const MAX_ANNOUNCERS = 4
-/** How long a rumor's payload may be requested after its announcement, in cycles. */
+/** The number of cycles during which an announced payload may be requested. */
 export const REQUEST_WINDOW_CYCLES: number = TIMEOUT_CYCLES * MAX_ANNOUNCERS
 const MAX_PER_PEER = 128
 const MAX_REQUESTS = 4096

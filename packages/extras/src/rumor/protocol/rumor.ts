@@ -33,9 +33,9 @@ const TIMER = { cycle: 0, retry: 1 } as const
 export interface RumorCounters {
   /** Exchanges that this node started. */
   calls: number
-  /** Exchanges from peers that were ignored because of `maxIncomingCalls`. */
+  /** The number of incoming exchanges that were ignored because of `maxIncomingCalls`. */
   rejectedCalls: number
-  /** Rumor entries sent in calls and responses, with or without a payload. */
+  /** The number of rumor entries sent in calls and responses. Entries without a payload count too. */
   transmissions: number
   /** Payloads sent. */
   bodies: number
@@ -116,7 +116,10 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     return this.#active.size
   }
 
-  /** Returns the cycles until a rumor reaches the age limit, or 0 if this node is not spreading it. */
+  /**
+   * Returns the number of cycles until a rumor reaches the age limit. Returns 0 if this node is not spreading the
+   * rumor.
+   */
   cyclesLeft(id: number): number {
     const active = this.#active.get(id)
     return active === undefined ? 0 : this.#options.cutOff - this.#active.age(active, this.#cycle)
@@ -267,9 +270,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     if (requested.length > 0) this.#scheduleCycle()
   }
 
-  /**
-   * Passes a peer's rumor counters to the stopping rule. If the peer did not list a rumor, its counter is taken as 0.
-   */
+  /** Passes a peer's rumor counters to the stopping rule. A rumor that the peer omitted has the counter 0. */
   #recordPeerStates(rumors: readonly RumorEntry[], cycle: number): void {
     const counters = new Map(rumors.map(({ id, counter }) => [id, counter]))
     for (const { id } of this.#entriesForCycle(cycle)) this.#active.get(id)?.interest.onPeerState(counters.get(id) ?? 0)

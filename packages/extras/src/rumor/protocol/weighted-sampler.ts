@@ -11,8 +11,8 @@ export interface WeightedOptions {
 }
 
 /**
- * Wraps a peer sampler to pick peers by weight, for example to prefer nearby peers. Some picks ignore the weights, so
- * that the cluster does not split into disconnected groups.
+ * Wraps a peer sampler so that it picks peers by weight, for example to prefer nearby peers. A fraction of the choices
+ * ignores the weights, so that the cluster does not split into disconnected groups.
  *
  * @example
  * const sameZone = new Set(peers)

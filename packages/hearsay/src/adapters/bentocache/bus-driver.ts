@@ -18,7 +18,7 @@ interface BusMessage {
 
 type Envelope = readonly [busId: string, message: BusMessage]
 
-/** The prefix of the keys under which bentocache records when a tag was invalidated. */
+/** The key prefix that bentocache uses for tag invalidation times. */
 const TAG_KEY_PREFIX = '___bc:t:'
 
 const CODEC: Codec<Envelope> = {

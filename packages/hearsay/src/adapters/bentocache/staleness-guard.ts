@@ -10,9 +10,9 @@ export interface LocalCache {
 let lastId = 0
 
 /**
- * Wraps the reads of an in-memory (L1) driver, so that the driver is cleared when its entries may be stale. A marker
- * entry is stored in hearsay's `cache` plugin, which drops its entries when they may be stale. If a read finds the
- * marker missing, the driver is cleared.
+ * Clears an in-memory (L1) driver when its entries may be stale. The guard stores a marker in hearsay's `cache` plugin,
+ * which drops possibly stale entries. Each read of the driver checks the marker, and clears the driver if the marker is
+ * gone.
  *
  * @returns The cache that holds the marker, for the caller to close.
  */

@@ -38,8 +38,8 @@ interface Subscriber {
 }
 
 /**
- * How many microtasks to delay a delivery while an iterator's buffer is full. graphql-js needs several microtasks to
- * read each payload. Without the delay, a burst would overflow the buffer of even a fast subscriber.
+ * If an iterator's buffer is full, a delivery is delayed by this many microtasks. graphql-js needs several microtasks
+ * to read each payload. Without the delay, a burst would overflow the buffer even if the subscriber is fast.
  */
 const GRACE_MICROTASKS = 100
 
@@ -121,7 +121,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   }
 
   /**
-   * Calls a function with each payload of a trigger. Missed payloads are reported only by the `gap` event.
+   * Subscribes to a trigger, and calls a function with each payload. Only the `gap` event reports missed payloads.
    *
    * @returns The id to pass to {@link unsubscribe}.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.

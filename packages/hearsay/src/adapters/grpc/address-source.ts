@@ -15,6 +15,6 @@ export interface AddressSource {
    * @returns A function that ends the watch.
    */
   watch(target: ServiceTarget, listener: (addresses: readonly HostPort[]) => void): () => void
-  /** Returns a message that explains why a target may have no addresses. */
+  /** Returns a message with the possible reasons why a target has no addresses. */
   explainEmpty(target: ServiceTarget): string
 }

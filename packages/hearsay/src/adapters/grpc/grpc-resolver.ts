@@ -14,9 +14,9 @@ export interface GrpcResolverOptions {
   readonly scheme?: string | undefined
   /**
    * Where the resolver finds servers: in member tags (`'tags'`, the default) or in the service catalog (`'catalog'`).
-   * With `'catalog'`, the `catalog` plugin is installed if necessary, and instances in critical state get no calls. The
-   * target URI can then filter instances: the query parameter `tag` matches a tag, and any other parameter matches a
-   * `meta` field.
+   * With `'catalog'`, the `catalog` plugin is installed if necessary, and critical instances get no calls. Query
+   * parameters in the target URI filter the catalog's instances. The parameter `tag` matches a tag. Any other parameter
+   * matches a `meta` field.
    */
   readonly source?: 'tags' | 'catalog' | undefined
 }
@@ -24,9 +24,9 @@ export interface GrpcResolverOptions {
 /**
  * A plugin that lets grpc-js clients find their servers among the members. Supports grpc-js 1.13 and 1.14.
  *
- * The target `hearsay:///orders?role=api` resolves to the alive and suspected members that have the tags `grpc.orders`
- * and `role=api`. The value of `grpc.orders` is the server's port, or `host:port`. Calls are balanced round robin, unless
- * the channel has a `grpc.service_config`. Servers need only the tag, not the plugin.
+ * The target `hearsay:///orders?role=api` resolves to the members that have the tags `grpc.orders` and `role=api`. Both
+ * alive and suspected members are included. The value of `grpc.orders` is the server's port, or `host:port`. Calls are
+ * balanced round robin, unless the channel has a `grpc.service_config`. Servers need only the tag, not the plugin.
  *
  * @param grpc - The `@grpc/grpc-js` module that your clients use.
  * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid.

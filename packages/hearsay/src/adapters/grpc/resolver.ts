@@ -64,9 +64,9 @@ class Resolver {
   }
 
   /**
-   * Called by grpc-js to ask for addresses. An unchanged address list is not reported again, because grpc-js would then
-   * retry in a busy loop while all servers are down. If the list is empty, every call reports an error, because grpc-js
-   * 1.13 forgets earlier errors.
+   * Called by grpc-js to ask for addresses. The list is reported only if it has changed. Otherwise, grpc-js would retry
+   * in a busy loop while all servers are down. If the list is empty, every call reports an error, because grpc-js 1.13
+   * forgets earlier errors.
    */
   updateResolution(): void {
     // grpc-js opens connections when it gets addresses, and they must not belong to the call that came first
@@ -106,7 +106,7 @@ class Resolver {
     else this.#listener.onError(error)
   }
 
-  /** Returns the service config as the `StatusOr` that version 1.14 expects. */
+  /** Returns the service config as a `StatusOr`, the form that grpc-js 1.14 expects. */
   #configOr(): object | null {
     return this.#serviceConfig && { ok: true, value: this.#serviceConfig }
   }

@@ -47,7 +47,7 @@ export interface HistogramFamily {
   readonly read: (snapshot: MetricsSnapshot) => readonly (readonly [labels: Labels, times: DurationStats])[]
 }
 
-/** Defines an unlabeled metric from a node statistic. */
+/** Defines a metric that has no labels and reports one node statistic. */
 export function unlabeled(
   type: MetricFamily['type'],
   name: string,

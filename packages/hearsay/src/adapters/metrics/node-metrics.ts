@@ -9,15 +9,15 @@ import { FAMILIES, HISTOGRAMS } from './families.ts'
 import type { MetricsSnapshot } from './family.ts'
 import { StateChanges } from './state-changes.ts'
 
-/** A metric under its Prometheus name. `read()` returns the labels and the current value of each of its series. */
+/** A metric with its Prometheus name. `read()` returns each series of the metric, with its labels and current value. */
 export type Metric = { readonly name: string; readonly help: string } & (
   | { readonly type: 'gauge' | 'counter'; read(): readonly (readonly [Readonly<Record<string, string>>, number])[] }
   | { readonly type: 'histogram'; read(): readonly (readonly [Readonly<Record<string, string>>, DurationStats])[] }
 )
 
 /**
- * Returns a node's metrics, for a program that has its own metrics exporter. Counting of member state changes starts
- * with this call. Applications should use the plugin from `hearsay/prom-client` or `hearsay/opentelemetry` instead.
+ * Returns a node's metrics, for a program that has its own metrics exporter. Changes of member state are counted from
+ * this call on. Applications should use the plugin from `hearsay/prom-client` or `hearsay/opentelemetry` instead.
  *
  * @example
  * for (const metric of nodeMetrics(node)) console.log(metric.name, metric.read())
@@ -59,8 +59,8 @@ const GROUP = Symbol.for('hearsay.metrics')
  * Exports a node's metrics while the node is running. The label `hearsay_node` holds the node's name.
  *
  * @param target - The registry or meter.
- * @param register - Called with the metrics to register. These metrics report on all nodes that share `target`,
- *   including nodes that are added later.
+ * @param register - A function that registers the metrics it is given. These metrics report on all nodes that share
+ *   `target`, including nodes that are added later.
  */
 export function exportNode(
   context: PluginContext,

@@ -14,7 +14,7 @@ export interface StateChange {
   readonly count: number
 }
 
-/** The state of a member after each event type. */
+/** Maps each event type to the member's resulting state. */
 const STATE_AFTER = {
   join: 'alive',
   suspect: 'suspect',

@@ -10,7 +10,7 @@ import { createSpans } from './spans.ts'
 export interface OpenTelemetryOptions {
   /** Receives the spans. Default: the global provider. */
   readonly tracerProvider?: TracerProvider | undefined
-  /** Receives the metrics. Default: the global provider at the time when the node is created. */
+  /** Receives the metrics. Default: the provider that is registered globally when the node is created. */
   readonly meterProvider?: MeterProvider | undefined
 }
 

@@ -80,7 +80,7 @@ function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 
   }
 }
 
-/** Returns synthetic durations that account for the difference between the histograms `before` and `after`. */
+/** Makes up durations that would turn the histogram `before` into the histogram `after`. */
 function addedDurations(before: DurationStats | undefined, after: DurationStats): [ms: number, count: number][] {
   const sumMs = after.sumMs - (before?.sumMs ?? 0)
   const addedUpTo = (i: number): number =>

@@ -12,8 +12,9 @@ export interface PrometheusOptions {
 }
 
 /**
- * A plugin that adds the node's metrics to a prom-client registry, until the node closes. They are computed when the
- * registry is read. Each series has the node's name as the label `hearsay_node`, so several nodes can share a registry.
+ * A plugin that adds the node's metrics to a prom-client registry, until the node closes. The metrics are computed when
+ * the registry is read. Each series has a `hearsay_node` label with the node's name, so several nodes can share a
+ * registry.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if `registry` is not a registry.
  * @example
@@ -36,8 +37,8 @@ export function prometheus(options: PrometheusOptions = {}): Plugin {
 }
 
 /**
- * Adds metrics, such as those of `nodeMetrics()` from `hearsay/admin`, to a registry. They replace existing metrics of
- * the same name.
+ * Adds metrics to a registry, replacing any existing metrics of the same name. The metrics can come from
+ * `nodeMetrics()` in `hearsay/admin`, for example.
  *
  * @example
  * import { register } from 'prom-client'

@@ -41,7 +41,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
 
   /**
    * Broadcasts a packet and collects acknowledgements. Calls `onCount` only once, with the number of recipients in the
-   * whole cluster. If socket.io expected one call per server, it would keep waiting for a failed server.
+   * whole cluster. With one call per server, socket.io would keep waiting for the call from a failed server.
    */
   override broadcastWithAck(
     packet: Packet,
@@ -162,7 +162,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
     }
   }
 
-  /** Encodes the first value in the list. If that fails, tries the remaining values in order. */
+  /** Encodes the first value that can be encoded. */
   #encodeFirst([value, ...fallbacks]: readonly unknown[], what: string): Frame[] {
     try {
       return this.#codec.encodeValue(value)

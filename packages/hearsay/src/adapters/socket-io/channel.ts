@@ -15,7 +15,7 @@ import {
 import { Response } from './response.ts'
 import { type AdapterNode, Servers } from './servers.ts'
 
-/** The longest time for which a server keeps a response open, even if the caller's timeout is longer. */
+/** The maximum time that a server keeps a response open, even if the caller's timeout is longer. */
 const MAX_RESPONSE_MS = 3_600_000
 /**
  * The maximum number of unfinished responses to other servers. At the limit, this server reports each new call as a
@@ -38,13 +38,12 @@ export interface Reporter {
   onGap(gap: TopicGap): void
 }
 
-/** A command that this server has sent, and for which it awaits responses. */
+/** A command sent by this server that is still waiting for responses. */
 interface Call {
   /** The members that may still respond. Undefined until the node has joined. */
   waiting: Set<Member> | undefined
   /**
-   * For each responding server, the number of the response part expected next. The value is Infinity once the response
-   * is complete.
+   * The next part number expected from each responding server. It is Infinity once that server's response is complete.
    */
   readonly nextParts: Map<Member['instance'], number>
   readonly onFrames: (frames: Frame[]) => void
@@ -128,7 +127,7 @@ export class Channel {
   /**
    * Publishes a command, and resolves when each server has responded or is gone.
    *
-   * @throws {HearsayError} Synchronously, as {@link publish} does.
+   * @throws {HearsayError} Throws synchronously, like {@link publish}.
    */
   call(command: Command, frames: readonly Frame[], timeoutMs: number, onFrames: Call['onFrames']): Promise<void> {
     const info = { caller: this.#node.instance, id: ++this.#lastId, timeoutMs }
@@ -156,7 +155,7 @@ export class Channel {
     })
   }
 
-  /** Records which members must respond to a call: all members that may run a socket.io server. */
+  /** Records which members must respond to a call. These are all members that might be running a socket.io server. */
   #expect(call: Call, info: CallInfo, isLate: boolean): void {
     const waiting = (call.waiting = new Set<Member>())
     for (const member of this.#servers.candidates()) {
@@ -295,8 +294,7 @@ export class Channel {
   }
 
   /**
-   * Handles one part of a response. Ignores empty payloads, which other members send to check whether this node runs a
-   * socket.io server.
+   * Handles one part of a response. Ignores an empty payload: it only checks whether this node runs a socket.io server.
    */
   #onResponse(from: string, payload: Uint8Array): void {
     if (payload.length === 0) return

@@ -12,14 +12,20 @@ export type { AdapterNode } from './servers.ts'
 
 /** Options for {@link createAdapter}. */
 export interface AdapterOptions {
-  /** Separates applications that share a cluster: 1 to 64 letters, digits and `._:/#-`. Default: `'socket.io'`. */
+  /**
+   * A name that separates this application from others in the same cluster. It consists of 1 to 64 letters, digits and
+   * `._:/#-`. Default: `'socket.io'`.
+   */
   readonly key?: string | undefined
   /**
    * How long `fetchSockets()` and `serverSideEmitWithAck()` wait for the other servers, in milliseconds. `io.timeout()`
    * overrides it for `fetchSockets()`. Default: 5000.
    */
   readonly requestsTimeout?: number | undefined
-  /** Called when this server's clients have missed, or may have missed, events. Default: a process warning. */
+  /**
+   * Called when this server's clients have missed events, or may have missed them. By default, a process warning is
+   * emitted.
+   */
   readonly onGap?: ((gap: TopicGap) => void) | undefined
   /**
    * Receives the errors that socket.io cannot pass to a caller. For example, emitting an event after the node has
@@ -34,8 +40,8 @@ const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
 /**
  * Creates a socket.io adapter that connects the servers of a hearsay cluster. It replaces `@socket.io/redis-adapter`.
  *
- * With this adapter, `emit()` throws `ERR_NOT_PLAIN` for a value that socket.io's parser cannot encode, and sends
- * nothing. An event above 16 MiB reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
+ * With this adapter, `emit()` throws `ERR_NOT_PLAIN` and sends nothing if socket.io's parser cannot encode a value. An
+ * event above 16 MiB reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_CLOSED`.
  *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if another

@@ -7,11 +7,11 @@ const NEWLINE = 10
 /** A piece of a packet, as socket.io's parser encodes it. */
 export type Frame = string | Buffer
 
-/** A command from one server to the same namespace on the other servers. */
+/** A command that one Socket.IO server sends to the others. It applies to the same namespace on each server. */
 export interface Command {
   readonly type: 'broadcast' | 'join' | 'leave' | 'disconnect' | 'emit' | 'fetch' | 'count'
   readonly nsp: string
-  /** The rooms whose sockets the command applies to. `except` lists the rooms to exclude. */
+  /** The command applies to the sockets in these rooms. `except` lists the rooms to exclude. */
   readonly rooms?: readonly string[] | undefined
   readonly except?: readonly string[] | undefined
   readonly flags?: object | undefined
@@ -19,7 +19,7 @@ export interface Command {
   readonly targets?: readonly string[]
   /** Whether a disconnect also closes the connection. */
   readonly close?: boolean
-  /** Present if the sender waits for a response. */
+  /** Set only if the sender is waiting for a response. */
   readonly call?: CallInfo
 }
 
@@ -36,15 +36,15 @@ export interface CallInfo extends CallId {
 }
 
 /**
- * The header of a message on the adapter's topic. A `remind` message asks one server to respond to a call that it may
- * have missed.
+ * The header of a message on the adapter's topic. A `remind` message asks one server for its response to a call, in
+ * case that server missed the call.
  */
 export type TopicHeader =
   | Command
   | { readonly type: 'open' | 'close'; readonly instance: string }
   | { readonly type: 'remind'; readonly instance: string; readonly call: CallInfo }
 
-/** One of the numbered parts of a server's response. */
+/** The header of one part of a server's response. The parts are numbered. */
 export interface ResponseHeader extends CallId {
   readonly type: 'response'
   readonly instance: string

@@ -2,8 +2,8 @@ import { Fifo, type HearsayError } from 'hearsay-common'
 import { encodeMessage, type Frame, type ResponseHeader } from './messages.ts'
 
 /**
- * The approximate size of one part of a response. Responses are sent in parts so that they can exceed the size limit of
- * a request.
+ * The approximate size of one part of a response. A response is split into parts because it may be too large for one
+ * request.
  */
 const PART_BYTES = 512 * 1024
 

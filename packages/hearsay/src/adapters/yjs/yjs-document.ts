@@ -32,8 +32,8 @@ export class YjsDocument {
   }
 
   /**
-   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if the document would exceed 8 MiB. It
-   * throws `ERR_NOT_PLAIN` if a value is nested over 256 levels deep, and `ERR_CLOSED` after `close()`. Yjs cannot roll
+   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if the document would exceed 8 MiB,
+   * `ERR_NOT_PLAIN` if a value is nested more than 256 levels deep, or `ERR_CLOSED` after `close()`. Yjs cannot roll
    * back a failed edit, so the `Y.Doc` then refuses all further edits. Read this property again to get a new `Y.Doc`
    * without the failed edit.
    */
@@ -65,7 +65,7 @@ export class YjsDocument {
   }
 }
 
-/** @throws {HearsayError} `ERR_NOT_PLAIN` if a transaction has inserted a value that is too deep. */
+/** @throws {HearsayError} `ERR_NOT_PLAIN` if a transaction has inserted a value that is nested too deeply. */
 function checkDepth({ doc, beforeState, afterState }: Y.Transaction): void {
   const isTooDeep = (value: unknown, room: number): boolean =>
     typeof value === 'object' &&
@@ -97,8 +97,8 @@ function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
 }
 
 /**
- * Makes a document refuse all further edits after a failed edit. Later edits could depend on the failed edit, which
- * peers never receive.
+ * Makes a document read-only after an edit has failed. Peers never receive the failed edit, and later edits could
+ * depend on it.
  */
 function refuseEdits(doc: Y.Doc, cause: unknown): void {
   doc.on('beforeTransaction', () => {

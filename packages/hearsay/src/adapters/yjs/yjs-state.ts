@@ -47,8 +47,8 @@ export class YjsState implements CrdtState<YjsState> {
   }
 
   /**
-   * Re-encodes `own`, this node's merged updates, without the content that has since been deleted. The result also
-   * records every deletion in the document.
+   * Re-encodes `own`, which holds this node's merged updates. The result omits deleted content, and records every
+   * deletion in the document.
    */
   compact(own: YjsState): YjsState {
     const others = Y.decodeStateVector(Y.encodeStateVector(this.doc))
@@ -91,7 +91,7 @@ export class YjsState implements CrdtState<YjsState> {
   }
 }
 
-/** Returns the ranges of Yjs clock values that an update inserts or deletes, by client. */
+/** Returns the Yjs clock ranges of the items that an update inserts or deletes, grouped by client. */
 function clocksOf(update: Uint8Array): CausalContext {
   const { structs, ds } = Y.decodeUpdate(update)
   const clocks = new CausalContext()
@@ -108,8 +108,8 @@ function isEmptyUpdate(update: Uint8Array): boolean {
 }
 
 /**
- * Runs `action` and returns whether it changed the document. Also returns true if Yjs is still waiting for earlier
- * updates, so that anti-entropy fetches the missing updates.
+ * Runs `action` and returns whether it changed the document. If Yjs is still waiting for earlier updates, the result is
+ * true as well. That makes anti-entropy fetch them.
  */
 function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false

@@ -2,7 +2,7 @@ import { WireError } from 'hearsay-common'
 import type { MsgpackReader } from 'hearsay-common/msgpack'
 import { crc32 } from './crc32.ts'
 
-/** The type byte (`0c`) that starts a checksum header. A CRC-32 follows, and then the message. */
+/** The type byte (0x0c) that starts a checksum header. It is followed by a CRC-32 and then by the message. */
 export const CHECKSUM = 12
 
 /** The size of the checksum header, in bytes. */

@@ -38,8 +38,8 @@ const encoder = new LzwEncoder()
 const decoder = new LzwDecoder()
 
 /**
- * Compresses the writer's contents from `start` in place if that saves space. Returns whether the contents were
- * compressed.
+ * Compresses the bytes from `start` onward, in place. Does nothing and returns false if compression would not save
+ * space.
  */
 export function compressIfSmaller(writer: MsgpackWriter, start: number): boolean {
   const message = writer.view(start)
@@ -59,8 +59,8 @@ export function compress(writer: MsgpackWriter, start: number): void {
 
 /**
  * Decompresses the body of message type 9.
- * @throws WireError if it is malformed or decompresses to nothing (an empty message crashes some peers and is never
- *   legitimate)
+ * @throws WireError if the body is malformed, or the decompressed message is empty. Empty messages are never valid, and
+ *   they crash some peers.
  */
 export function inflate(reader: MsgpackReader, limit: number): Uint8Array {
   const body = COMPRESS_BODY.read(reader)
@@ -70,7 +70,7 @@ export function inflate(reader: MsgpackReader, limit: number): Uint8Array {
   return message
 }
 
-/** The bytes that a compressed message needs in addition to its data (`Buf`). */
+/** The size of a compressed message, excluding its data (`Buf`). */
 const OVERHEAD: number = 2 + encodeValue(text, 'Algo').length + 1 + encodeValue(text, 'Buf').length
 
 function writePacked(writer: MsgpackWriter, packed: Uint8Array): void {

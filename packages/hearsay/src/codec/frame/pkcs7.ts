@@ -1,7 +1,7 @@
 const BLOCK = 16
 
 /**
- * Removes the PKCS#7 padding from the plaintext of encryption version 0.
+ * Removes the PKCS#7 padding from a decrypted message. Encryption version 0 uses this padding.
  *
  * As in memberlist, only the last byte is read. It holds the padding length, which must be 1 to 16 and fit the data.
  * @returns A view without the padding, or `undefined` if the padding is invalid.
@@ -13,7 +13,7 @@ export function unpadPkcs7(padded: Uint8Array): Uint8Array | undefined {
   return padded.subarray(0, padded.length - padding)
 }
 
-/** Adds PKCS#7 padding of 1 to 16 bytes, up to a multiple of 16. Only protocol version 1 sends padding. */
+/** Pads to a multiple of 16 bytes with PKCS#7, which adds 1 to 16 bytes. Only protocol version 1 sends padding. */
 export function padPkcs7(plain: Uint8Array): Uint8Array {
   const padding = BLOCK - (plain.length % BLOCK)
   const padded = new Uint8Array(plain.length + padding).fill(padding, plain.length)

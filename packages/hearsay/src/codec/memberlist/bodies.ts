@@ -93,7 +93,7 @@ export interface SuspectBody extends AccusationBody {
   Refused: boolean
 }
 
-/** The codec for a suspect message. memberlist ignores `Refused`, like any unknown key. */
+/** The codec for a suspect message. memberlist does not know the `Refused` key, and ignores it. */
 export const SUSPECT: Struct<SuspectBody> = struct<SuspectBody>([
   ['Incarnation', u32],
   ['Node', text],

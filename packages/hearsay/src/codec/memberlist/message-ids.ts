@@ -1,4 +1,6 @@
-/** The type byte of each message. The compound, compress and checksum types are in frame/. */
+/**
+ * The type byte of each message. The types of compound, compressed and checksummed messages are defined in `frame/`.
+ */
 export const WIRE_IDS = {
   ping: 0,
   indirectPing: 1,
@@ -11,8 +13,8 @@ export const WIRE_IDS = {
   nack: 11,
   err: 13,
   /**
-   * The type byte of hearsay's own datagrams (ASCII "n"), far above memberlist's numbers. These datagrams are sent only
-   * to hearsay members.
+   * The type byte of hearsay's own datagrams (ASCII "n"). It is far above the type bytes that memberlist uses. These
+   * datagrams are sent only to hearsay members.
    */
   native: 0x6e,
   /** The type byte of signed content in strict mode (ASCII "s"). */

@@ -26,7 +26,7 @@ import { ACCUSATION, ACK, ALIVE, ERR, INDIRECT_PING, NACK, PING, type PushPullNo
 import { WIRE_IDS } from './message-ids.ts'
 import { VersionsReader } from './versions.ts'
 
-/** The maximum length of the error text that a peer sends with a refusal. The text appears in logs and join results. */
+/** The maximum length of a peer's reason for a refusal. The reason appears in logs and join results. */
 const MAX_REASON_LENGTH = 1024
 
 /**
@@ -45,7 +45,7 @@ export class MessageReader {
     this.#readsSerf = options.dialect !== 'memberlist'
   }
 
-  /** Reads one datagram message, from its type byte to the end of the reader. */
+  /** Reads one datagram message. The message starts at the type byte and takes up the rest of the input. */
   readDatagram(reader: MsgpackReader): Message {
     const id = reader.peek()
     reader.at++
@@ -82,7 +82,7 @@ export class MessageReader {
     return (this.#readsSerf && wire.length > 0 ? this.#serf(wire) : undefined) ?? userData(wire)
   }
 
-  /** Decodes the user state of a push/pull as Serf's if possible, or as opaque bytes otherwise. */
+  /** Decodes the user state of a push/pull. Tries Serf's format first, and falls back to opaque bytes. */
   readState(bytes: Uint8Array): Message | undefined {
     if (bytes.length === 0) return undefined
     const state = new Uint8Array(bytes)
@@ -95,14 +95,14 @@ export class MessageReader {
   }
 
   /**
-   * Returns whether a member in a push/pull has a known state and a valid address. Callers must skip an invalid member
-   * instead of throwing. memberlist keeps forwarding invalid members, so throwing would make every push/pull fail.
+   * Returns whether a member in a push/pull has a known state and a valid address. Callers must skip an invalid member.
+   * Throwing would make every push/pull fail, because memberlist keeps forwarding invalid members.
    */
   isUsable(node: PushPullNode): boolean {
     return this.addresses.isAddress(node.Addr) && MEMBER_STATES[node.State] !== undefined
   }
 
-  /** Converts a push/pull row for which {@link isUsable} is true. */
+  /** Converts a push/pull row to a member record. The row must pass {@link isUsable}. */
   toRecord(node: PushPullNode): MemberRecord {
     return {
       node: node.Name,
@@ -152,7 +152,8 @@ export class MessageReader {
   }
 
   /**
-   * Decodes a Serf message, or returns `undefined` if the data is not one. Throws if its Lamport time is out of range.
+   * Decodes a Serf message, or returns `undefined` for any other data. Throws if the message's Lamport time is out of
+   * range.
    */
   #serf(wire: Uint8Array): Message | undefined {
     return attempt(() => readSerfMessage(this.#inner.reset(wire), wire, this.addresses), 'ERR_OUT_OF_RANGE')
@@ -160,8 +161,8 @@ export class MessageReader {
 }
 
 /**
- * Returns the result of `read`, or `undefined` if it throws a WireError. Rethrows a WireError that has the code
- * `fatal`.
+ * Returns the result of `read`, or `undefined` if `read` throws a WireError. If the error's code equals the `fatal`
+ * argument, the error is rethrown.
  */
 function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   try {

@@ -3,11 +3,12 @@ import type { Versions } from '../../membership/swim/messages.ts'
 
 const COUNT = 6
 
-/** The empty version list of a member that sent no protocol versions. */
+/** Used for a member that sent no protocol versions. */
 const NO_VERSIONS: Versions = Object.freeze([])
 
 /**
- * Decodes protocol version lists. Consecutive equal lists share one array, because most members have the same versions.
+ * Decodes lists of protocol versions. If a list equals the previous one, its array is reused, because most members have
+ * the same versions.
  */
 export class VersionsReader {
   #last: Versions = NO_VERSIONS
@@ -31,7 +32,8 @@ function isSame(versions: Versions, bytes: Uint8Array): boolean {
 
 /**
  * Encodes protocol versions as bytes, or as nil if the list is empty.
- * @throws RangeError unless there are exactly six or none, each from 0 to 255; anything else crashes memberlist peers
+ * @throws RangeError if a non-empty list is not exactly six numbers from 0 to 255. Such a list would crash memberlist
+ *   peers.
  */
 export function versionBytes(versions: Versions): Uint8Array {
   if (versions.length === 0) return NO_BYTES

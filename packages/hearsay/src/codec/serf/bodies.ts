@@ -15,7 +15,7 @@ import {
   u8,
 } from 'hearsay-common/msgpack'
 
-/** Serf's wire structs. Each follows a type byte from {@link SERF_IDS}. */
+/** The structs of Serf's wire format. On the wire, each struct is preceded by a type byte from {@link SERF_IDS}. */
 
 /** The type byte of each Serf message. */
 export const SERF_IDS = {
@@ -31,7 +31,7 @@ export const SERF_IDS = {
   relay: 9,
 } as const
 
-/** The body of a leave intent (type 0), sent by the leaving node or forced by an operator. */
+/** The body of a leave intent (type 0). The leaving node sends it, or an operator forces the leave. */
 export interface LeaveBody {
   LTime: number
   Node: string
@@ -179,7 +179,10 @@ export interface MemberBody {
   DelegateCur: number
 }
 
-/** The codec for a conflict response. The value is `undefined` (nil) if the responder knows no such member. */
+/**
+ * The codec for a conflict response. The value is `undefined` (nil) if the responder knows no member with the queried
+ * name.
+ */
 export const CONFLICT_RESPONSE: GoCodec<MemberBody | undefined> = nullable(
   struct<MemberBody>([
     ['Name', text],

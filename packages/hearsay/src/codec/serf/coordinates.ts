@@ -9,7 +9,7 @@ const VERSION = 1
 /** A writer that all nodes in the process reuse, to avoid allocating one for every ping. */
 const writer = new MsgpackWriter()
 
-/** Encodes a coordinate as an ack payload, which is 130 bytes for eight dimensions. */
+/** Encodes a coordinate as an ack payload. With eight dimensions, the payload is 130 bytes. */
 export function encodeCoordinate(coordinate: Coordinate): Uint8Array {
   writer.truncate(0)
   writer.byte(VERSION)

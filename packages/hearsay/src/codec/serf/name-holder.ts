@@ -26,7 +26,7 @@ export function encodeNameHolder(holder: NameHolder | undefined): Uint8Array {
 
 /**
  * Decodes a conflict response into the address of the member that holds the name. Returns `undefined` if the responder
- * knows no running member with that name.
+ * does not know a running member with that name.
  * @throws WireError if the payload is not a conflict response
  */
 export function decodeNameHolder(payload: Uint8Array): Pick<NameHolder, 'ip' | 'port'> | undefined {

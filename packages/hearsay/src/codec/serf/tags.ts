@@ -2,7 +2,8 @@ import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { encodeValue, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 
 /**
- * The first byte of member metadata, marking it as tags. Old Serf versions send a plain role name without this byte.
+ * Member metadata starts with this byte if it contains tags. Old Serf versions send a plain role name without this
+ * byte.
  */
 const MAGIC = 0xff
 

@@ -17,7 +17,7 @@ import { decodeFilter } from './query-filters.ts'
 
 /**
  * Decodes a user message (without its leading byte 8) as a Serf message.
- * @param wire - A copy of the reader's input, which the message retains so that it can be forwarded unchanged.
+ * @param wire - A copy of the reader's input. The message keeps this copy, so that it can be forwarded unchanged.
  * @returns The message, or `undefined` for a type that is not decoded here.
  * @throws WireError
  */

@@ -48,7 +48,7 @@ class ValueReader {
   }
 }
 
-/** The maximum size of user state, a user message or a compressed message, in bytes. */
+/** The size limit in bytes for each of these: user state, a user message and a compressed message. */
 export const MAX_USER_BYTES = 20_971_520
 
 /** An incremental parser for one stream message. */
@@ -138,7 +138,7 @@ export class PushPullParser implements BodyParser {
     return header
   }
 
-  /** Reads the available rows and returns whether all rows have been read. */
+  /** Reads the rows that have arrived. Returns whether the last row has been read. */
   #readNodes(): boolean {
     while (this.#nodesLeft > 0) {
       const node = this.#next.read(PUSH_PULL_NODE)

@@ -1,6 +1,6 @@
 import { WireError } from 'hearsay-common'
 
-/** The maximum size of a stream, equal to the limit on decompressed data. */
+/** The maximum size of a stream, in bytes. Decompressed data has the same limit. */
 export const MAX_STREAM = 41_943_040
 
 /** The bytes received on a stream. The buffer grows only as data arrives, so a false length cannot waste memory. */

@@ -16,7 +16,7 @@ export const MAX_ENCRYPTED_BYTES = 20_971_520
 
 const BLOCK_BYTES = 16_384
 
-/** Incrementally reads one message from one side of a stream exchange. */
+/** Incrementally reads the request or the response of a stream exchange. */
 export interface StreamReader {
   /**
    * Consumes the next chunk. Bytes after the message are ignored.
@@ -30,8 +30,8 @@ export interface StreamReader {
    */
   end(): void
   /**
-   * The cipher for the response, which uses the same key as the request. It is `undefined` if the request is
-   * incomplete, or if the response may use any key.
+   * The cipher for the response. It has the same key as the request. `undefined` if the request is incomplete, or if
+   * the response may use any key.
    */
   readonly responseCipher: WireCipher | undefined
 }
@@ -110,8 +110,8 @@ export class FramedReader implements StreamReader {
 }
 
 /**
- * Parses an encrypted message: the type byte 10, a length, and the encrypted bytes. The bytes are collected in blocks.
- * With one growing buffer, an unauthenticated sender could force repeated reallocation.
+ * Parses an encrypted message: the type byte 10, a length, and the encrypted bytes. The parser collects the bytes in
+ * separate blocks, so that an unauthenticated sender cannot force repeated reallocation of one buffer.
  */
 class EncryptedParser implements BodyParser {
   readonly #source: StreamBuffer

@@ -14,15 +14,15 @@ import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.t
 export interface AccrualPluginOptions {
   /**
    * Enables a phi accrual failure detector (Hayashibara et al., 2004) alongside SWIM's probes. A member whose phi
-   * reaches the threshold becomes a suspect and can refute the suspicion. Heartbeats are exchanged only between members
-   * that set this option, never with memberlist or Serf. Default: disabled.
+   * reaches the threshold becomes a suspect and can refute the suspicion. Only members that set this option exchange
+   * heartbeats. Serf and memberlist agents never do. Default: disabled.
    */
   readonly accrual?: Overrides<AccrualOptions> | undefined
 }
 
 /** The state of the phi accrual detector. */
 export interface AccrualDetectorStats {
-  /** The current phi threshold, after all adjustments. This node suspects a member whose phi reaches it. */
+  /** The current phi threshold, after all adjustments. A member is suspected when its phi reaches this threshold. */
   readonly threshold: number
   /** The number of false suspicions: this node suspected a member, and then the member's heartbeats resumed. */
   readonly falseSuspicions: number
@@ -45,7 +45,7 @@ export interface AccrualApi {
 }
 
 /**
- * The default plugin for phi accrual failure detection. It does nothing without options.
+ * The default plugin for phi accrual failure detection. The plugin is inactive if `options` is omitted.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  */

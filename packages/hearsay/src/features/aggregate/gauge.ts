@@ -9,8 +9,9 @@ import type { GroupBy } from './group-by.ts'
 /** Options for `node.aggregate()`. */
 export interface GaugeOptions {
   /**
-   * Limits the aggregate to members with the same region, zone or tag value (as in `'tag:rack'`) as this node. When
-   * grouping by tag, `node.setTags()` can move the node to another group. Default: the whole cluster.
+   * Limits the aggregate to members that share this node's region, zone or tag value. To group by a tag, pass a string
+   * such as `'tag:rack'`. In that case, `node.setTags()` can move the node to another group. Default: the whole
+   * cluster.
    */
   readonly by?: GroupBy | undefined
   /** Closes the gauge when aborted. */
@@ -37,7 +38,7 @@ export interface GaugeHost {
  * group, in rounds of 30 seconds. Create a gauge with `node.aggregate()`.
  *
  * `ready()` resolves when a round has completed. Its default timeout is three rounds. This node's value is withdrawn
- * when the node has closed all gauges of the same name.
+ * when the node closes its last gauge with this name.
  *
  * @example
  * const load = node.aggregate('load')
@@ -58,8 +59,8 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
   }
 
   /**
-   * This node's current group: its region, `region/zone`, or the value of the tag. Undefined for a cluster-wide gauge,
-   * and while the node lacks the tag.
+   * This node's current group. Depending on how the gauge is grouped, it is the node's region, its `region/zone`, or
+   * the value of a tag. Undefined if the gauge is cluster-wide or the node lacks that tag.
    */
   get group(): string | undefined {
     return this.by && this.#host.ownGroup(this.by)
@@ -73,7 +74,8 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
    * wins.
    *
    * @param value - A finite number, or a function that is called once per round. If the function does not return a
-   *   finite number, this node contributes no value to that round. An exception also emits the warning `ERR_CALLBACK`.
+   *   finite number, this node contributes no value to that round. If the function throws, the node also emits the
+   *   warning `ERR_CALLBACK`.
    * @throws {HearsayError} `ERR_BAD_OPTION` if `value` is neither a finite number nor a function; `ERR_CLOSED`.
    * @example
    * node.aggregate('heap').set(() => process.memoryUsage().heapUsed)

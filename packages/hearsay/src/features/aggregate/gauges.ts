@@ -22,10 +22,10 @@ const noValue = (): undefined => undefined
 
 /** The `aggregation` option of `createNode()`. All members must use the same values. */
 export interface AggregationSettings {
-  /** The interval between the exchanges that a node starts, in milliseconds. Default: 1000. */
+  /** How often a node starts an exchange, in milliseconds. Default: 1000. */
   readonly periodMs?: number | undefined
   /**
-   * The length of an aggregation round, as a number of periods (`periodMs`) from 6 to 500. Each period at least halves
+   * The length of an aggregation round, in periods of `periodMs`. Must be from 6 to 500. Each period at least halves
    * the error of the results. Default: 30.
    */
   readonly cycles?: number | undefined

@@ -11,9 +11,9 @@ export type { AggregationSettings } from './gauges.ts'
 /** The methods that {@link aggregate} adds to a node. */
 export interface AggregateApi {
   /**
-   * Registers a gauge that is aggregated across the cluster. Each node sets its own value and receives estimates of the
-   * mean, sum, minimum, maximum, quantiles and node count every 30 seconds. With the option `by`, the estimates cover only
-   * the node's own region, zone or other group.
+   * Registers a gauge that is aggregated across the cluster. Each node sets its own value. Every 30 seconds, it
+   * receives estimates of the mean, sum, minimum, maximum, quantiles and node count. With the option `by`, the
+   * estimates cover only the node's own region, zone or other group.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid argument, or if the node lacks the region or zone that `by`
@@ -26,7 +26,8 @@ export interface AggregateApi {
   aggregate(name: string, options?: GaugeOptions): Gauge
 
   /**
-   * Returns the latest aggregate of every cluster-wide gauge, by name, including gauges that are not open on this node.
+   * Returns the latest aggregate of every cluster-wide gauge, by name. The result includes gauges that are not open on
+   * this node.
    *
    * @example
    * console.log(node.aggregates().get('load')?.mean.value)

@@ -1,8 +1,8 @@
 import type { SilenceMatcher } from './protocol/codec/silence.ts'
 
 /**
- * An Alertmanager silence: alerts that match all of its matchers are muted. Times are in milliseconds since the Unix
- * epoch.
+ * An Alertmanager silence. It mutes every alert that satisfies all of its matchers. Times are in milliseconds since the
+ * Unix epoch.
  */
 export interface Silence {
   readonly id: string
@@ -41,8 +41,8 @@ export interface StateData {
    */
   readonly key: string
   /**
-   * For `sil` and `nfl`, a sequence of length-prefixed protobuf messages. The files in Alertmanager's storage path have
-   * the same format.
+   * For the keys `sil` and `nfl`, this is a sequence of length-prefixed protobuf messages. Alertmanager uses the same
+   * format for the files in its storage directory.
    */
   readonly data: Uint8Array
 }

@@ -11,7 +11,7 @@ import { toMs } from './protocol/state-entry.ts'
 
 /** The size limit for one `share()` call. It is well below the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
-/** The number of gossip rounds that a leaving node waits, so that its last updates can spread. */
+/** How many gossip rounds a leaving node waits for its last updates to spread. */
 const LINGER_ROUNDS = 5
 
 /**
@@ -73,7 +73,8 @@ export class Alertmanager {
   }
 
   /**
-   * Returns the full cluster state in its wire format. Use it as a backup, and restore it with {@link share}.
+   * Returns the full cluster state in its wire format. The result can serve as a backup. To restore it, call {@link
+   * share}.
    *
    * @example
    * for (const { key, data } of node.alertmanager.state()) await writeFile(`backup.${key}`, data)
@@ -85,8 +86,8 @@ export class Alertmanager {
   }
 
   /**
-   * Merges `state` into the cluster's state. For each entry, the newer version wins. As in Alertmanager, state of up to
-   * 700 bytes is gossiped, and larger state is sent to every member over a stream.
+   * Merges `state` into the cluster's state. For each entry, the newer version wins. As in Alertmanager, `state` is
+   * gossiped if it has at most 700 bytes. Otherwise it is sent to every member over a stream.
    *
    * @returns Whether the local state changed.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB;

@@ -13,8 +13,8 @@ export interface AlertmanagerApi {
 }
 
 /**
- * Replicates the silences and the notification log of an Alertmanager cluster: `node.alertmanager`. Creating the node
- * fails with `ERR_BAD_OPTION` unless its dialect is `alertmanager`.
+ * Adds `node.alertmanager`, which replicates the silences and the notification log of an Alertmanager cluster. The
+ * node's dialect must be `alertmanager`. Otherwise, creating the node fails with `ERR_BAD_OPTION`.
  *
  * @example
  * const node = await createNode({ dialect: 'alertmanager', plugins: [alertmanager()], bind: '127.0.0.1:9095' })

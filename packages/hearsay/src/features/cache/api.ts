@@ -4,9 +4,10 @@ import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 /** Options for the `cache` plugin. */
 export interface CachePluginOptions {
   /**
-   * How long the caches wait for a failed member to return, in milliseconds. A failed member may only be partitioned,
-   * and its invalidations would then not arrive. So while the caches wait, they do not serve entries older than
-   * `maxStaleMs`. The timeout applies only on the majority side of a partition. `Infinity` is allowed. Default: 300000.
+   * How long the caches wait for a failed member to return, in milliseconds. The member may still be running behind a
+   * partition, where its invalidations cannot reach this node. During the wait, the caches therefore serve no entry
+   * older than `maxStaleMs`. The timeout applies only on the majority side of a partition. `Infinity` is allowed.
+   * Default: 300000.
    */
   readonly failedTimeoutMs?: number | undefined
 }
@@ -19,7 +20,7 @@ export interface CacheApi {
     options: CacheOptions<Decoded<C>> & { readonly codec: C },
   ): Cache<Decoded<C>>
   /**
-   * Opens a cache. Each member keeps its own entries, and an invalidation reaches all members' caches of the same name.
+   * Opens a cache. Each member keeps its own entries. An invalidation reaches every member's cache with this name.
    *
    * @param name - 1 to 90 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the cache open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -40,14 +41,14 @@ export interface CacheOptions<T = unknown> {
    */
   readonly store?: CacheStore | undefined
   /**
-   * How long an entry is served, in milliseconds, counted from when it started loading. `Infinity` is allowed. Default:
-   * 3600000.
+   * How long an entry is served, in milliseconds. The time counts from when the entry started loading. `Infinity` is
+   * allowed. Default: 3600000.
    */
   readonly ttlMs?: number | undefined
   /**
-   * How long this node may still serve a value after a member has invalidated it, in milliseconds. Whenever the node is
-   * unsure that it has received all invalidations, it reloads entries older than `maxStaleMs`. A setting below about
-   * 5000 causes reloads even in a healthy cluster. Default: 10000.
+   * How long this node may still serve a value after a member has invalidated it, in milliseconds. If the node may have
+   * missed an invalidation, it reloads entries older than `maxStaleMs`. A setting below about 5000 causes reloads even
+   * in a healthy cluster. Default: 10000.
    */
   readonly maxStaleMs?: number | undefined
   /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
@@ -57,15 +58,18 @@ export interface CacheOptions<T = unknown> {
   /** How long to wait for Redis before continuing without it, in milliseconds. Default: 250. */
   readonly redisTimeoutMs?: number | undefined
   /**
-   * How concurrent loads of a key are combined: into one loader call per node (`'local'`), or one for the whole cluster
-   * (`'cluster'`). Default: `'local'`.
+   * How concurrent loads of a key are combined. `'local'` calls the loader once per node. `'cluster'` calls it once for
+   * the whole cluster. Default: `'local'`.
    */
   readonly coalesce?: 'local' | 'cluster' | undefined
-  /** How long to wait for another member's load before calling the loader, in milliseconds. Default: 5000. */
+  /**
+   * How long to wait while another member loads the value, in milliseconds. After that, this node calls the loader
+   * itself. Default: 5000.
+   */
   readonly coalesceTimeoutMs?: number | undefined
   /**
-   * The codec for values that are sent to Redis or to other members. An encoded value may have up to 8 MiB. Locally
-   * cached values are not encoded. Default: `'structured'`.
+   * The codec for values that are sent to Redis or to other members. The maximum size of an encoded value is 8 MiB.
+   * Locally cached values are not encoded. Default: `'structured'`.
    */
   readonly codec?: CodecOption<T> | undefined
   /** Closes the cache when aborted. */
@@ -88,7 +92,7 @@ export interface CacheRedis {
   eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown>
 }
 
-/** Loads a value from its source. The signal is aborted at `loadTimeoutMs`, and when the cache closes. */
+/** Loads a value from its source. The signal is aborted after `loadTimeoutMs`, or when the cache closes. */
 export type CacheLoader<T> = (context: { readonly key: string; readonly signal: AbortSignal }) => T | Promise<T>
 
 /**
@@ -96,7 +100,7 @@ export type CacheLoader<T> = (context: { readonly key: string; readonly signal: 
  * in every call for a given key.
  */
 export interface WrapOptions {
-  /** Up to 64 tags for {@link Cache.invalidateTag}, each of at most 1,024 bytes. Default: none. */
+  /** The tags for {@link Cache.invalidateTag}. The limits are 64 tags and 1,024 bytes per tag. Default: none. */
   readonly tags?: readonly string[] | undefined
   /** Overrides the cache's `ttlMs`. */
   readonly ttlMs?: number | undefined
@@ -116,8 +120,8 @@ export interface WrapOptions {
  * A cache that this node has opened.
  *
  * The cache can be used immediately. `ready()` resolves when every member has confirmed that it sends invalidations to
- * this node. Until then, the node may drop cached entries as it joins the cluster. `close()` removes this node's
- * entries. Its result says if Redis has missed any invalidations. Invalidations made before `close()` are still sent.
+ * this node. Until then, the node is still joining and may drop cached entries. `close()` removes this node's entries,
+ * and its result says whether Redis has missed any invalidations. Invalidations made before `close()` are still sent.
  *
  * An invalidation takes effect on this node at once. If an invalidated key is still loading, the result is not cached.
  * The invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has
@@ -133,8 +137,8 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @throws The loader's error, which is not cached.
-   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` for a value that cannot be sent to Redis
-   *   or to other members; `ERR_TOO_LARGE` for a key or tag; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` if the value cannot be sent to Redis or to
+   *   other members; `ERR_TOO_LARGE` if a key or tag is too long; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   wrap<V extends T = T>(key: string, load: CacheLoader<V>, options?: WrapOptions): Promise<V>
   /**
@@ -143,9 +147,9 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
    * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED`.
    */
   get(key: string): T | undefined
-  /** Invalidates one or more keys on all members. Call it after the write to the source has been committed. */
+  /** Invalidates one or more keys on all members. Call it after you have committed the change to the data source. */
   invalidate(keys: string | readonly string[]): Promise<void>
-  /** Invalidates the keys that start with a prefix. Each member scans its store. */
+  /** Invalidates the keys that start with a prefix. Each member scans its cache to find them. */
   invalidatePrefix(prefix: string): Promise<void>
   /** Invalidates the entries that have any of the given tags. */
   invalidateTag(tags: string | readonly string[]): Promise<void>
@@ -155,12 +159,15 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
 
 /** The events of a cache. */
 export interface CacheEvents extends HandleEvents {
-  /** This node or another member has invalidated entries. `target` is the key, prefix or tag, and empty for `all`. */
+  /**
+   * This node or another member has invalidated entries. `target` is the key, prefix or tag. It is empty if `scope` is
+   * `all`.
+   */
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
   /**
-   * This node has dropped all entries, because it may have missed an invalidation. `reason` is `'joined'` in a node's
-   * first seconds, which is normal. It is `'unconfirmed'` after a member failure or a partition, and `'suspended'`
-   * after a jump of the wall clock. A single incident can emit several events.
+   * This node has dropped all entries, because it may have missed an invalidation. The `reason` `'joined'` is normal in
+   * the first seconds after a node starts. `'unconfirmed'` follows a member failure or a partition. `'suspended'`
+   * follows a jump of the wall clock. A single incident can emit several events.
    */
   gap: [gap: { readonly reason: CacheGapReason }]
 }
@@ -176,8 +183,8 @@ export interface CacheStats {
   readonly hits: number
   readonly misses: number
   /**
-   * The number of loader calls. `redisHits` and `clusterHits` count the values that came from Redis or another member
-   * instead.
+   * The number of loader calls. Values that came from Redis or another member are counted separately, in `redisHits`
+   * and `clusterHits`.
    */
   readonly loads: number
   readonly redisHits: number

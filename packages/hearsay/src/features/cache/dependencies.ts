@@ -7,14 +7,14 @@ const MAX_SHARED_DEPENDENCIES = 1000
 const MAX_TTL_MS = 1e12
 
 /**
- * Describes one load of a key, and its dependencies: the cached values that the loader read. Times are `host.elapsed()`
- * values.
+ * Describes one load of a key. The load's dependencies are the cached values that the loader read. Times come from
+ * `host.elapsed()`.
  */
 export interface Origin {
   readonly cache: OriginCache
   readonly key: string
   readonly tags: readonly string[]
-  /** The value reflects every invalidation before this time. */
+  /** All invalidations before this time are reflected in the value. */
   loadedAt: number
   expiresAt: number
   dependencies?: Set<Origin>
@@ -29,11 +29,11 @@ export interface OriginCache {
 
 type Header = [cache: string, key: string, tags: string[], ageMs: number, ttlMs: number][]
 
-/** The load whose loader is running in the current asynchronous context. Browsers have no such context. */
+/** Tracks which cache load is running in the current async context. Not available in browsers. */
 let current: AsyncLocalStorage<{ origin: Origin | undefined }> | undefined
 let loaders = 0
 
-/** Runs a loader through `call`. Every cache entry that the loader reads becomes a dependency of `origin`. */
+/** Runs a loader by calling `call`. Every cache entry that the loader reads becomes a dependency of `origin`. */
 export async function trackDependencies<T>(origin: Origin, call: () => Promise<T>): Promise<T> {
   const hooks = current === undefined ? globalThis.process?.getBuiltinModule?.('async_hooks') : undefined
   current ??= hooks && new hooks.AsyncLocalStorage()
@@ -53,7 +53,7 @@ export function recordRead(origin: Origin): void {
   if (reader !== undefined) (reader.dependencies ??= new Set()).add(origin)
 }
 
-/** Returns whether all direct and indirect dependencies of a load may still be served. */
+/** Returns whether a loaded value's dependencies are all still valid, including indirect ones. */
 export function hasValidDependencies(origin: Origin): boolean {
   return origin.dependencies === undefined || flatten(origin).every((one) => one.cache.validAt(one) !== undefined)
 }
@@ -89,7 +89,7 @@ export function packValue(
 
 /**
  * Reverses {@link packValue}. `loadedAt` is a lower bound for the load's start time. Returns `undefined` if a
- * dependency may have been invalidated, or if its cache is not open on this node.
+ * dependency may have been invalidated, or belongs to a cache that is not open on this node.
  */
 export function unpackValue(
   bytes: Uint8Array,

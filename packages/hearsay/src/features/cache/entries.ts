@@ -2,10 +2,10 @@ import type { Invalidation } from './protocol/messages.ts'
 import type { CacheStore } from './api.ts'
 import type { Origin } from './dependencies.ts'
 
-/** The number of invalidated tags that triggers a scan of the store to remove their entries. */
+/** Once this many tags have been invalidated, a scan removes their entries from the store. */
 const MAX_TAGS = 4096
 
-/** A value, and the load that it came from. */
+/** A value, and the load operation that produced it. */
 export interface Loaded {
   readonly value: unknown
   readonly origin: Origin
@@ -24,7 +24,7 @@ interface Entry extends Loaded {
   readonly version: number
 }
 
-/** The local level of a cache: its stored entries and its loads in progress. */
+/** The in-process tier of a cache. It holds the stored entries and tracks the loads that are in progress. */
 export class Entries {
   readonly #store: CacheStore
   #owner = Symbol('cache')
@@ -54,7 +54,7 @@ export class Entries {
     this.#loads.set(key, load)
   }
 
-  /** Ends a load, and stores its result if it has one. Returns false if the load has been revoked. */
+  /** Finishes a load and stores its result, if any. Returns false if the load has been revoked. */
   end(key: string, load: Load, loaded?: Pick<Loaded, 'value'>): boolean {
     if (this.#loads.get(key) !== load) return false
     this.#loads.delete(key)
@@ -64,7 +64,7 @@ export class Entries {
     return true
   }
 
-  /** Removes entries and revokes loads, with at most one scan of the store. */
+  /** Removes entries and revokes loads. Scans the store at most once. */
   invalidate(items: readonly Pick<Invalidation, 'scope' | 'target'>[]): void {
     const prefixes = new Set<string>()
     const tags = new Set<string>()
@@ -90,7 +90,7 @@ export class Entries {
     this.#tagVersions.clear()
   }
 
-  /** Invalidates all entries and loads, without removing anything from the store. */
+  /** Invalidates all entries and all running loads. Removes nothing from the store. */
   disown(): void {
     this.#owner = Symbol('cache')
     this.#loads.clear()

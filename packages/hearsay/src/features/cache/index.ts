@@ -52,7 +52,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const { layer } = mounted
       /** The caches that have invalidations waiting for Redis. */
       const waiting = new Set<{ readonly name: string }>()
-      /** The caches that this node has invalidated while it could not reach its cluster. */
+      /** The caches in which this node invalidated entries while it was cut off from its cluster. */
       const isolated = new Set<string>()
       let clockOffset = host.wallClock() - clock()
 

@@ -8,18 +8,21 @@ import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 const MAX_WAITING = 10_000
 
 /**
- * A request to a key's owner. The `maxAgeMs` form asks for a value of at most that age. The `lease` form ends a lease
- * and supplies the loaded value, if any.
+ * A request to a key's owner. A request with `maxAgeMs` asks for a value no older than that. A request with `lease`
+ * ends the lease and supplies the loaded value, if any.
  */
 type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }
 
 /**
- * The response to a lease request: another member's value, or a lease to load the value. With neither, the caller loads
- * the value without a lease.
+ * The response to a lease request. It holds either another member's value, or a lease to load the value. If it holds
+ * neither, the caller loads the value without a lease.
  */
 export interface Grant {
   readonly bytes?: Uint8Array
-  /** An upper bound on the value's age: the milliseconds from the start of its load to the lease request. */
+  /**
+   * An upper bound on the value's age, in milliseconds. It counts from when loading began until the lease was
+   * requested.
+   */
   readonly ageMs?: number
   readonly lease?: number
 }
@@ -40,7 +43,7 @@ interface Lease {
 /**
  * Combines concurrent loads of a key across the cluster (Nishtala et al., *Scaling Memcache at Facebook*, 2013). The
  * key's owner on the hash ring gives one member a lease to load the value. The owner then passes the value to the other
- * members that asked. The value may be stale, so each receiver checks it against the invalidations it has applied.
+ * members that asked. The value may be stale, so each receiver checks it against its own applied invalidations.
  */
 export class Leases {
   readonly #host: Host
@@ -62,8 +65,8 @@ export class Leases {
   }
 
   /**
-   * Asks the key's owner for a value whose load started after `since`, or for a lease. Returns an empty grant if the
-   * request fails.
+   * Asks the key's owner for the value or for a lease. The value must come from a load that started after `since`.
+   * Returns an empty grant if the request fails.
    */
   async acquire(key: string, since: number): Promise<Grant> {
     return this.#request(key, { maxAgeMs: this.#host.elapsed() - since })

@@ -25,8 +25,8 @@ import { RedisLevel } from './redis-level.ts'
 const BUCKETS = 1024
 
 /**
- * Remembers when keys and tags were last invalidated, in constant space. After a hash collision, a reported time may be
- * too late, but never too early.
+ * Remembers when keys and tags were last invalidated, in constant space. A hash collision can make a reported time
+ * later than the true time, but never earlier.
  */
 export class InvalidationTimes {
   readonly #buckets = new Float64Array(BUCKETS)
@@ -54,8 +54,8 @@ const READY_POLL_MS = 50
 const DEFAULT_ENTRIES = 10_000
 const MAX_VALUE_BYTES = 8 * 1024 * 1024
 /**
- * The maximum clock drift between machines, as a fraction. A value from another machine is assumed to be this much
- * older than reported.
+ * The maximum clock drift between machines, as a fraction. When another machine reports a value's age, the age is
+ * increased by this fraction.
  */
 const MAX_CLOCK_DRIFT = 0.01
 
@@ -68,15 +68,15 @@ export interface CacheOwner {
   readonly context: Context
   readonly rings: RingApi
   /**
-   * Returns `host.elapsed()`. If the machine has been suspended, first tells the caches that they may have missed
-   * invalidations.
+   * Returns `host.elapsed()`. If the machine has been suspended, the call first warns the caches that they may have
+   * missed invalidations.
    */
   now(): number
   /** Returns the watermark: this node has received every invalidation made before this time. */
   watermark(): number
-  /** Whether the other members have stopped sending invalidations to this node. */
+  /** Whether this node has left, so that the other members no longer send it invalidations. */
   hasLeft(): boolean
-  /** Waits for the result of the Redis update (`isInRedis`), then sends the invalidations to the other members. */
+  /** Waits for `isInRedis`, the result of the Redis update. Then sends the invalidations to the other members. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
   /** Returns an open cache. */
   readonly find: (cache: string) => CacheControl | undefined
@@ -87,7 +87,7 @@ export interface CacheOwner {
 export interface CacheControl extends OriginCache {
   onInvalidated(items: readonly Invalidation[]): void
   onGap(reason: CacheGapReason): void
-  /** Republishes the invalidations that Redis has not applied. Returns whether there are any. */
+  /** Republishes the invalidations that Redis has not applied. Returns `false` if there are none. */
   handOver(): boolean
   isRedisBehind(): boolean
   stats(): CacheStats
@@ -105,7 +105,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   readonly #leases: Leases | undefined
   readonly #entries: Entries
   readonly #invalidationTimes: InvalidationTimes
-  /** The reject functions of the loads in flight, including revoked loads. */
+  /** The `reject` callback of each running load, including loads that were revoked. */
   readonly #running = new Set<(error: unknown) => void>()
   readonly #counters = {
     hits: 0,
@@ -237,7 +237,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
     return unconfirmed
   }
 
-  /** Returns whether a value is certain to be at most `maxStaleMs` out of date. */
+  /** Returns whether a value is guaranteed to be no more than `maxStaleMs` out of date. */
   #isFresh(loadedAt: number, now: number): boolean {
     return now - Math.max(loadedAt, this.#owner.watermark()) < this.#maxStaleMs && !this.#owner.hasLeft()
   }
@@ -246,7 +246,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
     return this.#isFresh(origin.loadedAt, now) && hasValidDependencies(origin)
   }
 
-  /** Returns the latest time at which a load is known to be valid, or undefined if the load is invalid. */
+  /** Returns the time up to which a loaded value is known to be valid, or undefined if the value is invalid. */
   #validAt(origin: Origin): number | undefined {
     const { key, tags, loadedAt, expiresAt } = origin
     const now = this.#owner.now()
@@ -401,7 +401,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   }
 }
 
-/** Builds the report for a cache that stops before Redis has applied all of its invalidations. */
+/** Builds the report for a cache that stops while some of its invalidations have not yet been applied to Redis. */
 export function redisBacklog(name: string): UnconfirmedState {
   const message = `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
   return { kind: 'cache', name, reason: 'timeout', isOnDisk: false, message }

@@ -10,8 +10,8 @@ const RETRY_MS = 1000
 /** How long a closed cache keeps trying to send its pending invalidations to Redis. */
 const CLOSED_RETRY_MS = 3_600_000
 /**
- * The maximum number of invalidations per Redis call. While Redis is failing, a backlog of more than ten times this
- * size is replaced by one `clear`.
+ * The maximum number of invalidations per Redis call. If Redis is failing and the backlog exceeds ten times this
+ * number, one `clear` replaces the backlog.
  */
 const MAX_ITEMS = 1000
 
@@ -68,7 +68,7 @@ return {version, 0, false}`
 
 type Item = Pick<Invalidation, 'scope' | 'target'>
 
-/** The result of a Redis read. A hit holds the value, and a miss holds the version to pass to `fill`. */
+/** The result of a Redis read. A hit contains the value. A miss contains a version, which must be passed to `fill`. */
 export interface RedisEntry {
   readonly version: string
   readonly ageMs: number
@@ -92,7 +92,7 @@ export class RedisLevel {
   #retryUntil = Number.POSITIVE_INFINITY
   errors = 0
 
-  /** @param onRecovered - Called with this node's invalidations when a retry has delivered them to Redis. */
+  /** @param onRecovered - Called when a retry succeeds, with this node's invalidations that have now reached Redis. */
   constructor(
     context: Context,
     client: CacheRedis,
@@ -108,8 +108,8 @@ export class RedisLevel {
   }
 
   /**
-   * Returns the entry of a key, or `undefined` if Redis fails. On a miss or a stale entry, creates a lease that lets
-   * `fill` store a new value.
+   * Returns a key's entry, or `undefined` if Redis fails. If the entry is missing or stale, this method creates a
+   * lease. The lease lets `fill` store a new value.
    */
   async read(key: string, tags: readonly string[], maxAgeMs: number, leaseMs: number): Promise<RedisEntry | undefined> {
     if (!(await this.#isCurrent())) return undefined
@@ -123,12 +123,15 @@ export class RedisLevel {
     }
   }
 
-  /** Stores a value in the background, unless its lease has been revoked. */
+  /** Stores a value in the background, unless the lease on the key has been revoked. */
   fill(key: string, version: string, bytes: Uint8Array, ttlMs: number): void {
     if (!this.#isFailing) void this.#call([key], ['fill', version, toMilliseconds(ttlMs), toBase64(bytes)])
   }
 
-  /** Resolves with whether Redis has applied the invalidations. Failed invalidations are retried until they succeed. */
+  /**
+   * Sends invalidations to Redis, and resolves with whether Redis applied them. Failed invalidations are retried until
+   * they succeed.
+   */
   async invalidate(items: readonly Item[], isOwn: boolean): Promise<boolean> {
     for (const { scope, target } of items) this.#backlog.push({ scope, target, isOwn })
     if (!this.#isFailing) await this.#flush()
@@ -142,14 +145,14 @@ export class RedisLevel {
     return this.#isFailing ? [...this.#applying, ...this.#backlog] : []
   }
 
-  /** Stops retrying as soon as no invalidations are pending, or after `CLOSED_RETRY_MS` at the latest. */
+  /** Starts closing. Pending invalidations are still retried for up to `CLOSED_RETRY_MS`. */
   close(): void {
     const isBehind = this.#backlog.length + this.#applying.length > 0
     this.#retryUntil = this.#context.host.now() + (isBehind ? CLOSED_RETRY_MS : 0)
     if (!isBehind) this.#cancelRetry?.()
   }
 
-  /** Waits for Redis to apply the invalidations known so far, and returns whether that succeeded. */
+  /** Waits for Redis to apply all known invalidations. Returns whether it did. */
   async #isCurrent(): Promise<boolean> {
     return !this.#isFailing && Promise.resolve(this.#flushing).then(() => !this.#isFailing)
   }

@@ -23,18 +23,21 @@ export type HealthCheckInput = Pick<HealthCheck, 'id' | 'status'> & Partial<Heal
 
 /** An instance of a service, as its owner describes it. */
 export interface Service {
-  /** The name that clients look up. 1 to 255 bytes. */
+  /** The service name, which clients use for lookups. It must be 1 to 255 bytes long. */
   readonly name: string
   /** The instance id: 1 to 255 bytes, unique on its node. Default: `name`. */
   readonly id: string
   /** An IP address or a host name. Default: `''`, which stands for the address of the node. */
   readonly address: string
-  /** The instance's port. Default: 0, for a service without a port. */
+  /** The instance's port. Default: 0, which means that the service has no port. */
   readonly port: number
   readonly tags: readonly string[]
   /** Metadata, as at most 64 key-value pairs. */
   readonly meta: Readonly<Record<string, string>>
-  /** The instance's relative share of traffic while it is passing or warning, from 0 to 65535. Default: 1 for both. */
+  /**
+   * The instance's relative share of traffic: one weight for the `passing` status, and one for `warning`. Each is from
+   * 0 to 65535. Default: 1 for both.
+   */
   readonly weights: { readonly passing: number; readonly warning: number }
   /** Alternative addresses for the instance, by tag, such as `wan`. */
   readonly taggedAddresses: Readonly<Record<string, { readonly address: string; readonly port: number }>>
@@ -79,8 +82,8 @@ export interface ExternalNode extends NodeUpdate {
 }
 
 /**
- * The change indexes at which this node first saw a record (`createIndex`) and last saw it change (`modifyIndex`). They
- * are comparable with the result of {@link CatalogView.indexOf}.
+ * The change indexes at which this node first saw a record (`createIndex`) and last saw it change (`modifyIndex`). You
+ * can compare them with the result of {@link CatalogView.indexOf}.
  */
 export interface Indexed {
   readonly createIndex: number
@@ -88,7 +91,8 @@ export interface Indexed {
 }
 
 /**
- * A machine in the catalog. For a member, the first check is `serfHealth`, which is critical if the member has failed.
+ * A machine in the catalog. If the machine is a cluster member, its first check is `serfHealth`. That check is critical
+ * if the member has failed.
  */
 export interface CatalogNode extends NodeDescription, Indexed {
   readonly datacenter: string
@@ -100,7 +104,7 @@ export interface CatalogNode extends NodeDescription, Indexed {
 export interface ServiceInstance extends Service, Indexed {
   /** The address to connect to: the instance's `address` if set, otherwise its node's address. */
   readonly host: string
-  /** The worst status among the instance's `checks` and its node's checks. */
+  /** The worst status of all checks on the instance (`checks`) and on its node. */
   readonly status: HealthStatus
   readonly node: CatalogNode
 }
@@ -136,7 +140,7 @@ export interface CatalogView {
   instancesOn(node: string): readonly ServiceInstance[]
   /**
    * Returns a number that increases whenever a resource changes or disappears. The number is roughly the time of the
-   * change, in microseconds since the Unix epoch. It therefore does not decrease when the process restarts.
+   * change, in microseconds since the Unix epoch, so a process restart does not lower it.
    */
   indexOf(resource: CatalogResource): number
   /** The highest index of any resource. */
@@ -182,21 +186,21 @@ export interface CatalogOptions {
   /**
    * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Members of a different datacenter are
    * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. If this option is omitted, a node created with `createNode()`
-   * may join any datacenter. An agent may join only its own datacenter.
+   * may join any datacenter. An agent, however, may join only its own datacenter.
    */
   readonly datacenter?: string | undefined
   /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */
   readonly restartGraceMs?: number | undefined
   /**
-   * Identifies the current boot of the host. If the node restarts with a different boot id, the host has rebooted, so
-   * the node's old service instances are removed at once. Default: unknown.
+   * Identifies the current boot of the host. A changed boot id after a node restart means that the host has rebooted.
+   * The node's old service instances are then removed at once. Default: unknown.
    */
   readonly bootId?: string | undefined
 }
 
 /** The events of the catalog. */
 export interface CatalogEvents extends HandleEvents {
-  /** Emitted with the parts of {@link Catalog.view} that have changed. */
+  /** Emitted when {@link Catalog.view} changes. The argument says which parts have changed. */
   change: [changed: ReadonlySet<CatalogResource>]
 }
 
@@ -206,8 +210,8 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    * Adds a service instance to this node, or replaces the one with the same id. The change is visible on this node
    * immediately, and on other members shortly afterwards. Registering an unchanged instance does nothing.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TOO_LARGE` if the instance exceeds 64 KiB, or all of this node's entries
-   *   16 MiB; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TOO_LARGE` if the instance exceeds 64 KiB, or this node's entries
+   *   exceed 16 MiB in total; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [catalog()] })
    * node.catalog.register({ name: 'orders', port: 8080, tags: ['v2'] })
@@ -216,7 +220,7 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
   /**
    * Removes one of this node's instances.
    *
-   * @returns Whether the instance was registered.
+   * @returns Whether the instance existed.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   deregister(id: string): boolean
@@ -231,11 +235,11 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    */
   setStatus(id: string, status: HealthStatus, output?: string): void
   /**
-   * Returns the instances of a service from this node's copy of the catalog. The call waits for the first copy to
-   * arrive, so an empty array means that no instance matches.
+   * Returns the instances of a service from this node's copy of the catalog. The call waits until that copy is first
+   * available, so an empty array means that no instance matches.
    *
-   * @throws {HearsayError} `ERR_TIMEOUT` if the first copy did not arrive in time; `ERR_BAD_OPTION`;
-   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT` if the copy did not arrive in time; `ERR_BAD_OPTION`; `ERR_ABORTED`;
+   *   `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [catalog()] })
    * const [nearest] = await node.catalog.discover('orders', { tags: ['v2'], near: true })
@@ -259,11 +263,11 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    */
   updateNode(update: NodeUpdate): void
   /**
-   * Registers an external node (a machine that is not a member), or replaces its description and all of its services.
-   * Only the differences are gossiped. If all members that registered the external node fail, the external node turns
-   * critical.
+   * Registers an external node (a machine that is not a member), or replaces an existing one, including all of its
+   * services. Only the differences are gossiped. The external node becomes critical once every member that registered
+   * it has failed.
    *
-   * With `gossip: false`, only this node lists the external node, which then has no `serfHealth` check.
+   * With `gossip: false`, the external node is visible only on this node, and has no `serfHealth` check.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED`.
    * @example
@@ -282,7 +286,7 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    * leave, the services stay listed and healthy for `restartGraceMs`. If the node has a `snapshot`, it rejoins its
    * previous members after the restart.
    *
-   * @param options - With `keepServices: false`, the services stop too, as in a reboot, so the leave removes them.
+   * @param options - Set `keepServices: false` if the services stop too, as in a reboot. The leave then removes them.
    */
   announceRestart(options?: { readonly keepServices?: boolean | undefined }): void
   /** Whether this node has received its first copy of the catalog. Until then, {@link view} is incomplete. */

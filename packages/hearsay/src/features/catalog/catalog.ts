@@ -43,7 +43,10 @@ import { checkIdentifier, toNode, toService } from './records.ts'
 import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
 
-/** How long a restarting node delays its leave, so that the restart announcement reaches the members first. */
+/**
+ * How long a node waits before it leaves in order to restart. The delay lets its restart announcement reach the members
+ * first.
+ */
 const ANNOUNCEMENT_MS = 300
 const DISCOVER_TIMEOUT_MS = 10_000
 
@@ -64,7 +67,8 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   readonly #watches: Watches
   readonly #waiters: Waiters
   /**
-   * The version of this node's entries just before the node announced a restart. Undefined if no restart is announced.
+   * The version that this node's entries had just before the node announced a restart. Undefined if no restart has been
+   * announced.
    */
   #announcedAfter: number | undefined
   readonly #restart: { isAnnounced: boolean }
@@ -262,7 +266,7 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
     if (this.#isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot change the catalog, because the node is leaving')
   }
 
-  /** Atomically writes the given records and deletes the given keys. */
+  /** Writes `records` and deletes the keys in `removed`, in one atomic step. */
   #write(records: readonly CatalogRecord[], removed: readonly string[] = []): void {
     this.#assertAccepting()
     const { own } = this.#layer
@@ -298,7 +302,7 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   }
 
   /**
-   * Removes this node's services at the start of a leave. If the leave is a restart, sends the restart announcement
+   * Removes this node's services when the node starts to leave. If the node is restarting, announces the restart
    * instead.
    */
   async #leave(): Promise<void> {
@@ -314,25 +318,25 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   }
 }
 
-/** Hooks for a program, such as the agent, that manages a node's catalog. */
+/** Hooks for a program that manages a node's catalog, as the agent does. */
 export interface CatalogHooks {
   /** Returns the entries that the node gossips, so that they can be copied to a strongly consistent store. */
   ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries'>>
   /**
-   * Runs `change` without enforcing the limit on the total size of a node's entries. The caller must keep the entries
-   * within 1.5 times that limit.
+   * Runs `change` without enforcing the size limit for all of a node's entries. The caller must keep the entries within
+   * 1.5 times that limit.
    */
   withReservedRoom(change: () => void): void
   /**
    * Registers a loader for the external nodes that are not gossiped (`gossip: false`). The catalog is not ready until
    * the loader has finished.
-   * @param load - Called when the first copy of the catalog has arrived. `isInUse` says whether any member has such
-   *   external nodes. The returned promise must not stay pending after this node closes.
+   * @param load - Called when the first copy of the catalog has arrived. `isInUse` says whether any member has external
+   *   nodes with `gossip: false`. The returned promise must not stay pending after this node closes.
    */
   loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
   /**
-   * Calls `action` when this node joins a cluster in which it is unknown or marked as failed. `action` runs before the
-   * node's entries are gossiped.
+   * Calls `action` when this node joins a cluster that does not know it, or that has marked it as failed. `action` runs
+   * before the node's entries are gossiped.
    */
   onReturn(action: () => void): void
 }

@@ -30,7 +30,7 @@ interface Owner {
   readonly instance: number
   version: number
   readonly records: Map<string, CatalogRecord>
-  /** The records that the member wrote before a restart and has not written again since. */
+  /** The records that the member wrote before it restarted and has not rewritten. */
   readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
   isFailed: boolean
@@ -43,7 +43,7 @@ interface Inherited {
   readonly expiresAt: number
   /** Whether the member has failed since it wrote the record. */
   readonly isFailed: boolean
-  /** The record's node, as it was described before the restart. */
+  /** The description that the record's node had before the restart. */
   readonly node: NodeDescription
 }
 
@@ -52,15 +52,15 @@ interface Claim {
   readonly node: NodeDescription
   /** The services, by id. */
   readonly services: Map<string, Service>
-  /** The claim's priority. The claim with the lowest rank is listed. */
+  /** The claim's priority. Only the claim with the lowest rank appears in the catalog. */
   readonly rank: number
 }
 
 const RANKS = { member: 0, local: 1, external: 2, failedExternal: 3 } as const
-/** The placeholder owner name for external nodes that are not gossiped. No real member has this name. */
+/** A placeholder for the owner of an external node that is not gossiped. No real member has this name. */
 const LOCAL = ''
 
-/** Decides what the catalog lists, from each member's entries and its status in the member list. */
+/** Decides what appears in the catalog, based on each member's entries and membership status. */
 export class Listing {
   readonly table: CatalogTable
   readonly #context: Context
@@ -71,7 +71,7 @@ export class Listing {
   readonly #claimedBy = new Map<string, readonly string[]>()
   readonly #decoded = new WeakMap<Entry, CatalogRecord | null>()
   readonly #changedOwners = new Set<string>()
-  /** The names that no external node may have. They are in lowercase, because DNS ignores case. */
+  /** The names that external nodes may not use. They are stored in lowercase, because DNS ignores case. */
   readonly #reserved = new Set<string>()
 
   constructor(context: Context, datacenter: string, stateOf: (member: string) => OwnerState | undefined) {
@@ -84,13 +84,13 @@ export class Listing {
     )
   }
 
-  /** The names of the members that still have entries listed from before a restart. */
+  /** The names of the members whose pre-restart entries are still listed. */
   get restarting(): string[] {
     const isRestarting = (owner: Owner): boolean => owner.expiresAt !== undefined || owner.inherited.size > 0
     return [...this.#owners].flatMap(([name, owner]) => (isRestarting(owner) ? [name] : []))
   }
 
-  /** Whether any member lists nodes that it does not gossip. */
+  /** Whether any member has catalog nodes that it keeps local instead of gossiping them. */
   get hasLocalNodes(): boolean {
     this.#flush()
     return [...this.#owners.values()].some(({ restart }) => restart.hasLocalNodes)
@@ -105,7 +105,10 @@ export class Listing {
     this.#changedOwners.add(member)
   }
 
-  /** Sets or removes an external node that is not gossiped. Returns whether the node was listed before the call. */
+  /**
+   * Sets or removes a local entry for an external node. Local entries are not gossiped. Returns whether the node
+   * already had a local entry.
+   */
   setLocal(name: string, listed: { node: NodeDescription; services: readonly Service[] } | undefined): boolean {
     this.#flush() // a gossiped description may be about to replace the local one
     const wasListed = this.#claims.get(name)?.has(LOCAL) === true

@@ -30,7 +30,7 @@ export const DATACENTER_NAME: RegExp = /^[a-z0-9_-]{1,63}$/
 /** The rule for an option that names a datacenter. */
 export const DATACENTER: Constraint = matching(DATACENTER_NAME, '1 to 63 lowercase letters, digits, "-" and "_"')
 
-/** Returns the worst status of some checks, or `passing` if there are none. */
+/** Returns the worst status among `checks`, or `passing` if the list is empty. */
 export function worstStatus(checks: readonly { readonly status: HealthStatus }[]): HealthStatus {
   return STATUSES.findLast((status) => checks.some((check) => check.status === status)) ?? 'passing'
 }
@@ -41,15 +41,18 @@ function checkNodeName(name: string): string {
   throw badOption('a node name must not be empty or contain a line feed')
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` unless the name has 1 to 255 bytes, and no control characters. */
+/**
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the name is empty, is longer than 255 bytes, or contains control
+ *   characters.
+ */
 export function checkIdentifier(what: string, name: string): string {
   if (text(what, name, MAX_NAME_BYTES) !== '' && !/\p{Cc}/u.test(name)) return name
   throw badOption(`${what} must not be empty or contain control characters`)
 }
 
 /**
- * Validates a registration, and returns a frozen copy with all defaults. Equal registrations produce copies that
- * serialize to the same JSON.
+ * Validates a registration, and returns a frozen copy with the defaults filled in. Equal registrations produce copies
+ * that serialize to the same JSON.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

@@ -14,10 +14,13 @@ interface NodeRow {
 
 interface ServiceRow {
   readonly instances: Set<ServiceInstance>
-  /** Counts the instances by service name (case-sensitive) and tags. The key is `[name, ...tags]` as JSON. */
+  /**
+   * The number of instances for each combination of service name (case-sensitive) and tags. The key is `[name,
+   * ...tags]` as JSON.
+   */
   readonly variants: Map<string, number>
   sorted?: readonly ServiceInstance[] | undefined
-  /** The spellings of the service's name, each with its tags. */
+  /** One `[name, tags]` pair for each capitalization of the service's name. */
   tags: readonly (readonly [string, readonly string[]])[]
 }
 
@@ -116,7 +119,7 @@ export class CatalogTable implements CatalogView {
     }
   }
 
-  /** Adds a node with all of its services, or replaces it. */
+  /** Adds or replaces a node, with all of its services. */
   set(description: NodeDescription, services: Iterable<Service>): void {
     this.batch(() => {
       const old = this.#nodes.get(description.name)
@@ -259,9 +262,7 @@ export class CatalogTable implements CatalogView {
   }
 }
 
-/**
- * Returns the fields of an instance that appear in a list of health checks, so that changes to them can be detected.
- */
+/** Returns the instance fields that are shown in a list of health checks. Used to detect changes to that list. */
 function describeChecks(instance: ServiceInstance | undefined): unknown {
   return instance === undefined || instance.checks.length === 0 ? null : [instance.name, instance.tags, instance.checks]
 }

@@ -19,7 +19,7 @@ export class Watches {
     void ready.then(() => (this.#isReady = true)).then(() => this.#waiting.notifyAll())
   }
 
-  /** Yields the result of `select` whenever its instances differ from the previous result. */
+  /** Yields the result of `select` each time the selected instances change. */
   open(service: string, select: () => Instances, signal: AbortSignal | undefined): AsyncIterableIterator<Instances> {
     const resource = `service:${service.toLowerCase()}` as const
     const ended = new AbortController()

@@ -122,7 +122,7 @@ export class CrdtRegistry {
     }
   }
 
-  /** Hands every value's state over to a peer, including the values that are already closing. */
+  /** Hands each value's state to a peer. Includes values that are already closing. */
   async drain({ signal, report }: Drain): Promise<void> {
     this.#isDraining = true
     const drain = async (shared: UntypedSharedReplica): Promise<void> => {

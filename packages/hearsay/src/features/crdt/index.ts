@@ -10,8 +10,8 @@ export type { CrdtState, ReplicaContext } from './protocol/types/crdt.ts'
 /** The method that {@link crdt} adds to a node. */
 export interface CrdtApi {
   /**
-   * Opens a CRDT that is also kept in a folder, so that it survives a restart of all nodes. Resolves once the folder
-   * has been read. Updates reach the disk within milliseconds; call `flush()` to wait until they have. Needs the `lmdb`
+   * Opens a CRDT and persists it in a folder, so that the CRDT survives a restart of all nodes. Resolves once the
+   * folder has been read. Updates reach the disk within milliseconds; call `flush()` to wait for them. Needs the `lmdb`
    * package.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` if the folder holds other data; `ERR_CORRUPT` if it is damaged;
@@ -42,7 +42,7 @@ export interface CrdtApi {
 }
 
 /**
- * Adds conflict-free replicated data types (CRDTs). Only the members that have this plugin hold or relay them.
+ * Adds conflict-free replicated data types (CRDTs). A member stores or relays CRDTs only if it has this plugin.
  *
  * @example
  * import { crdt } from 'hearsay/plugins'

@@ -14,13 +14,19 @@ const TAKE_RETRY_MS = 250
 
 /** Options for `node.crdt` and for the methods of a {@link ReplicatedValue}. */
 export interface CrdtOptions {
-  /** Closes the value, or stops the operation, when aborted. */
+  /**
+   * When passed to `node.crdt`, aborting this signal closes the value. When passed to a method, aborting it stops the
+   * operation.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Options for `node.crdt` that keep the value on disk. */
+/** The `node.crdt` options for a value that is kept on disk. */
 export interface DurableCrdtOptions extends CrdtOptions {
-  /** The folder for this value, which is created if necessary. Each value needs its own folder on each node. */
+  /**
+   * The folder in which this value is stored. The folder is created if necessary. Each value needs its own folder on
+   * each node.
+   */
   readonly durable: string
 }
 
@@ -36,7 +42,7 @@ export interface ReplicatedValueOwner<Api> {
   /** Creates the CRDT object for one handle. The object calls `assertOpen` before each change. */
   createValue(assertOpen: () => void): Api
   readyCheck(): ReadyCheck
-  /** Resolves when the updates so far are on disk. */
+  /** Resolves when all updates made so far are on disk. */
   flush(): Promise<void>
   /**
    * Called when a handle closes. Closing the last handle hands the state over to a peer. Resolves with a report if the
@@ -54,7 +60,7 @@ export interface ReplicatedValueOwner<Api> {
  * with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE`. It also rejects with `ERR_UNAVAILABLE` if the value's replicas crashed
  * before sending their state.
  *
- * Closing the node's last handle of a value waits until a peer confirms that it has merged the whole state.
+ * On the node's last handle of a value, `close()` waits until a peer confirms that it has merged the whole state.
  *
  * @example
  * const likes = node.crdt('likes', GCounter)
@@ -86,8 +92,8 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Resolves when all local and remote updates so far are on this node's disk. The first update after opening
-   * the value waits for a writer id, usually for one round trip and at most for 3 seconds.
+   * Resolves when all local and remote updates so far are on this node's disk. After the value is opened, the first
+   * update must wait for a writer id. That usually takes one round trip, and never more than 3 seconds.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` if the value is not durable; `ERR_FILE` or `ERR_DISK_FULL` if its storage has
    *   failed; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -104,12 +110,12 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Spends units of a `Stock` or `BoundedCounter`. Unlike `value.take()`, it waits for the first sync and for rights that
-   * are in a reserve or on other nodes. If it rejects, nothing was spent.
+   * Spends units of a `Stock` or `BoundedCounter`. Unlike `value.take()`, this method waits for the first sync. It also
+   * waits for spending rights to arrive from a reserve or from other nodes. If the promise rejects, nothing was spent.
    *
    * @param amount - A positive integer. Default: 1.
    * @param options - `timeoutMs` defaults to 10,000.
-   * @returns `{ granted: true }`, or a rejection whose `reason` is `'sold-out'` or `'stranded'`.
+   * @returns `{ granted: true }`, or `{ granted: false }` with a `reason` of `'sold-out'` or `'stranded'`.
    * @throws {HearsayError} `ERR_TIMEOUT` if the rights have not arrived within `timeoutMs`; `ERR_UNSUPPORTED` for a value of
    *   another type; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example

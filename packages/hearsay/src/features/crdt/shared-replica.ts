@@ -14,8 +14,8 @@ import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
 /**
- * The extra time that a closing replica waits for disk writes after the close timeout. Keep it short, or the `drain`
- * hook reports its result too late.
+ * After the close timeout, a replica waits this much longer for its disk writes. Keep it short, or the `drain` hook
+ * reports its result too late.
  */
 const DISK_GRACE_MS = 400
 
@@ -26,7 +26,7 @@ export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 
   openHandle(options: CrdtOptions): unknown
 }
 
-/** One CRDT replica, shared by all handles that this node has open under its name. */
+/** One CRDT replica. All of this node's handles with the same name share it. */
 export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly type: Crdt<S, Api>
   readonly folder: ValueFolder<S> | undefined
@@ -44,7 +44,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #flushing: (() => void)[] = []
   readonly #closed = deferred<HandoverFailure | undefined>()
   readonly #overdue = deferred<void>()
-  /** The monitor that warns of unsellable units. Defined only for an escrow counter. */
+  /** Warns when units are stuck on stopped replicas. Only an escrow counter has this monitor. */
   readonly #stranded: StrandedMonitor | undefined
   #phase: 'open' | 'closing' | 'closed' = 'open'
   #cancelDeadline = (): void => {}
@@ -134,7 +134,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     this.onPublished()
   }
 
-  /** Closes all handles, and hands the state over until the signal aborts. */
+  /** Closes all handles, and hands the state over to a peer. Aborting `signal` stops the handover. */
   drain(signal: AbortSignal): void {
     // a durable state survives without a successor, so it does not delay the leave in the hope of one
     this.#handOver(this.folder?.hasFailed !== false, signal)

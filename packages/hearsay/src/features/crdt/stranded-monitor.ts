@@ -5,8 +5,8 @@ import type { Finding } from '../../transport/ports.ts'
 import { strandedFinding } from './value-reports.ts'
 
 /**
- * The interval between checks for escrow units that are stuck on stopped replicas. A replica is reported only after two
- * checks in a row, so it has time to show that it is alive.
+ * The interval between checks for escrow units that are stuck on stopped replicas. A replica is reported only if two
+ * checks in a row find it stopped. This gives it time to show that it is alive.
  */
 const CHECK_INTERVAL_MS = 5000
 
@@ -15,7 +15,7 @@ export class StrandedMonitor {
   readonly #context: PluginContext
   readonly #name: string
   readonly #value: Escrow
-  /** Maps each replica that was stranded at the last check to whether a warning about it has been emitted. */
+  /** The replicas that were stranded at the last check. The value is true once a warning has been emitted. */
   #isReported = new Map<string, boolean>()
   #cancelCheck: (() => void) | undefined
 

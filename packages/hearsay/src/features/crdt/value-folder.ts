@@ -10,7 +10,7 @@ import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
 import type { ValueJournal } from './protocol/ports.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
 
-/** The version of the format that docs/reference/wire.md describes. */
+/** The format version. The format is described in docs/reference/wire.md. */
 const FORMAT_VERSION = 1
 /** The folder format version in strict mode, where the rows hold signed deltas. */
 const SIGNED_VERSION = 2
@@ -21,12 +21,12 @@ const ROW_COST = 64
 /** The delta log is replaced by a snapshot once it exceeds both this size and the size of the last snapshot. */
 const MIN_COMPACTION_BYTES = 65_536
 
-/** Identifies the value that a folder belongs to, and the rows that hold its state. */
+/** A folder's header. It says which value the folder belongs to, and which rows hold the value's state. */
 interface Header {
   version: number
   readonly name: string
   readonly kind: string
-  /** The number of the first storage row. The rows hold an optional snapshot, followed by deltas. */
+  /** The number of the first storage row. The rows start with an optional snapshot, and continue with deltas. */
   first: number
   /** The number of the last row, plus one. */
   next: number
@@ -49,7 +49,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   #logBytes = 0
   #writes = 0
   #savedWrites = 0
-  /** The replica to save once the storage recovers. Set only if a storage failure has left changes unsaved. */
+  /** The replica that could not be saved because the storage failed. It is saved when the storage recovers. */
   #unsaved: { encode(): Uint8Array } | undefined
   #closing: Promise<void> | undefined
 

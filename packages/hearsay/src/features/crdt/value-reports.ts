@@ -23,7 +23,10 @@ export function rejectedFinding(name: string, peer: string, { cause, reason }: V
   return { code: 'ERR_VALUE_REJECTED', message, advice: ADVICE[cause] }
 }
 
-/** Describes the units of an escrow counter that cannot be sold. */
+/**
+ * Describes an escrow counter's stranded units. Nobody can spend them, because the replicas that hold them have stopped
+ * or are unreachable.
+ */
 export function strandedFinding(name: string, stranded: readonly RightsHolder[]): Finding {
   const units = stranded.reduce((sum, { rights }) => sum + rights, 0)
   const named = stranded.slice(0, MAX_LISTED_REPLICAS).map(({ replica }) => escapeForTerminal(replica))

@@ -35,7 +35,7 @@ export class Polls {
     this.#send = send
   }
 
-  /** Asks one random sample of members about a batch of one publisher's messages. */
+  /** Picks one random sample of members, and asks them about a batch of messages from one publisher. */
   start(topic: string, publisher: string, questions: readonly Question[], options: ConfirmOptions): void {
     const { quorum, timeoutMs = 5000 } = options
     const peers = this.#sample(publisher, options)
@@ -93,7 +93,7 @@ export class Polls {
     )
   }
 
-  /** Returns an error text that explains why too few members can confirm a message. */
+  /** Returns an error message that explains why too few members are available to confirm a publication. */
   #describeShortage(publisher: string, eligible: readonly string[], { quorum, names }: ConfirmOptions): string {
     const { node, membership } = this.#context
     const reason = (name: string): string => {
@@ -109,7 +109,7 @@ export class Polls {
     return `it needs ${plural(quorum, 'confirmation')}, but can ask ${plural(eligible.length, 'member')}${reasons.join('')}`
   }
 
-  /** Samples the members to ask, with secret randomness so that a publisher cannot predict the sample. */
+  /** Samples the members to ask. The randomness is secret, so a publisher cannot predict the sample. */
   #sample(publisher: string, options: ConfirmOptions): PeerId[] {
     const { quorum, names, tags = {}, members = names?.length ?? 2 * quorum - 1 } = options
     const required = Object.entries(tags)

@@ -2,7 +2,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { type Answer, CONFIRM_TAGS, type ConfirmMessage, MAX_BATCH } from './protocol.ts'
 
-/** At least this many recent validation results are remembered, and at most twice as many. */
+/** The number of recent validation results that are always remembered. Up to twice as many may be kept. */
 const MIN_VERDICTS = 32_768
 /**
  * The maximum number of unanswered questions per member. If a member exceeds this limit, the older half of its
@@ -11,17 +11,17 @@ const MIN_VERDICTS = 32_768
 const MAX_QUESTIONS = 16_384
 
 /**
- * Answers other members' confirmation requests. It remembers which messages this node has accepted or rejected. A
- * request about a message that this node has not validated yet is answered later.
+ * Answers other members' confirmation requests, and remembers which messages this node has accepted or rejected. If
+ * this node has not validated a message yet, it answers later.
  */
 export class Witness {
   readonly #context: Context
   readonly #send: (to: PeerId, message: ConfirmMessage) => void
   readonly #waitMs: number
-  /** The digest of each message's accepted payload. The value is undefined for a rejected message. */
+  /** For each message, the digest of the accepted payload, or undefined if the message was rejected. */
   #verdicts = new Map<string, string | undefined>()
   #olderVerdicts = new Map<string, string | undefined>()
-  /** The expiry times of the unanswered questions, by asking member and then by message. */
+  /** When each unanswered question expires, keyed by the member that asked and then by message. */
   readonly #questions = new Map<PeerId, Map<string, number>>()
   readonly #unsent = new Map<PeerId, Answer[]>()
   #isExpiring = false
@@ -46,7 +46,7 @@ export class Witness {
     }
   }
 
-  /** @param mayWait - Whether this node validates the topic, and so may still accept or reject the messages later. */
+  /** @param mayWait - Whether this node validates the topic's messages. If so, its verdict may come later. */
   onAsk(from: PeerId, subjects: readonly string[], mayWait: boolean): void {
     const questions = this.#questions.get(from) ?? new Map<string, number>()
     for (const subject of subjects) {

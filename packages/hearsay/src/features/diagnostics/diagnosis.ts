@@ -8,11 +8,11 @@ import type { JoinRefusals } from './join-refusals.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
 import { OPINION, SURVEY, VIEW } from './responders.ts'
 
-/** Whether a seed resolves and is in the cluster. */
+/** The state of a seed: whether its name resolves, and whether it is in the cluster. */
 export interface SeedState {
   /** The seed as configured: `host:port` or a discovery source. */
   readonly seed: string
-  /** The number of addresses that the seed resolves to, including this node's own. */
+  /** The number of addresses that the seed resolves to. This node's own address is counted if it is among them. */
   readonly addresses: number
   /** Whether any of the addresses belongs to a live member, including this node. */
   readonly isMember: boolean
@@ -72,11 +72,11 @@ export class Diagnosis {
   }
 
   /**
-   * Sends a built-in diagnostic query to all hearsay nodes, including this one. It is not emitted to applications. Serf
+   * Sends a built-in diagnostic query to all hearsay nodes, including this one. Applications do not see the query. Serf
    * agents receive it but do not respond.
    *
    * @returns An async iterator of responses with JSON payloads.
-   * @throws {HearsayError} `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if the node's dialect is not `serf`; `ERR_CLOSED`.
    * @example
    * for await (const { from } of node.diagnosis.ask('_hearsay_survey', new Uint8Array(), { ack: false })) console.log(from)
    */

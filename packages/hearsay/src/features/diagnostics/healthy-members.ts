@@ -4,14 +4,14 @@ import type { HistoryEntry, LastAck } from './history-api.ts'
 const COLUMN = { joinedAt: 0, incarnation: 1, ackAt: 2, rttMs: 3 } as const
 const COLUMNS = 4
 
-/** The history of a member that has only joined and answered probes. */
+/** The history of a member that has joined, and has done nothing since but answer probes. */
 export interface HealthyHistory {
   readonly entries: readonly HistoryEntry[]
   readonly lastAck: LastAck | null
 }
 
 /**
- * Compactly stores the histories of members that have only joined and acked probes. Each history takes about 40 bytes.
+ * Stores the histories of healthy members, in about 40 bytes each. Such a history contains only a join and probe acks.
  */
 export class HealthyMembers {
   #names: (string | undefined)[] = []
@@ -46,8 +46,8 @@ export class HealthyMembers {
   }
 
   /**
-   * Removes and returns a member's history. The lookup takes constant time if `peer` is the member's peer id, and
-   * linear time otherwise.
+   * Removes and returns a member's history. Pass the member's `peer` id for a constant-time lookup. Otherwise the
+   * lookup takes linear time.
    */
   take(name: string, peer: PeerId | undefined): HealthyHistory | undefined {
     const row = peer !== undefined && this.#names[peer] === name ? peer : this.#names.indexOf(name)

@@ -6,14 +6,14 @@ export type HistoryEntry = { readonly at: number } & HistoryEntryData
 
 /** A history entry without its timestamp. */
 export type HistoryEntryData =
-  /** The member joined, left gracefully, refuted a suspicion or was reaped. */
+  /** The member joined, left gracefully, refuted a suspicion, or was removed from the member list (`reap`). */
   | { readonly type: 'join' | 'leave' | 'refute' | 'reap'; readonly incarnation: number }
   | ProbeFailure
   /** The member's heartbeats stopped and its phi reached the threshold. */
   | { readonly type: 'silence'; readonly phi: number; readonly threshold: number }
   /**
-   * The member named `by` raised a suspicion (`suspect`) or confirmed one (`second`). `refused` is true if `by` tried
-   * to connect to the suspect and was refused.
+   * The member `by` raised a suspicion (type `suspect`) or confirmed one (type `second`). `refused` is true if the
+   * suspect refused a connection from that member.
    */
   | { readonly type: 'suspect' | 'second'; readonly by: string; readonly refused: boolean }
   /** The member was declared failed. `by` is the member that declared it, if known. */
@@ -27,7 +27,7 @@ export type HistoryEntryData =
   | { readonly type: 'accused'; readonly by: string }
 
 /**
- * A run of consecutive probes from this node that failed in the same way. No probe in the run was acked, directly or
+ * A series of consecutive probes from this node that failed in the same way. None of them was acked, directly or
  * indirectly.
  */
 export interface ProbeFailure extends Omit<ProbeFailedEvent, 'type' | 'node'> {
@@ -42,7 +42,7 @@ export interface LastAck {
   readonly rttMs: number
 }
 
-/** A member's last 60 phi values, sampled once for each probe that this node sends. */
+/** A member's last 60 phi values. A value is sampled each time this node sends a probe. */
 export interface PhiCurve {
   /** When the last value was sampled, in milliseconds since the Unix epoch. */
   readonly at: number

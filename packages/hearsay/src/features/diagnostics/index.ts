@@ -14,7 +14,10 @@ export { isRunning } from './view-digest.ts'
 
 /** The API that {@link diagnostics} adds to a node. */
 export interface DiagnosticsApi {
-  /** Diagnostics: this node's history of each member, the state of its seeds, and queries for other members' views. */
+  /**
+   * Provides diagnostics. It reports this node's history of each member and the state of this node's seeds. It can also
+   * query other members for their views.
+   */
   readonly diagnosis: Diagnosis
 }
 

@@ -11,11 +11,13 @@ const MERGE_MS = 1000
 
 /**
  * Detects members that respond to a join but do not admit this node. memberlist does not report a refusal to the
- * joining node. For example, a Consul agent of another datacenter just leaves the node out of its member table.
+ * joining node. For example, a Consul agent in another datacenter silently omits the node from its member table.
  */
 export class JoinRefusals {
   readonly #context: PluginContext
-  /** The members whose latest member table omitted this node. `since` is the time of the first omission. */
+  /**
+   * The members that did not include this node in their latest member table. `since` is the time of the first omission.
+   */
   readonly #unlisted = new BoundedMap<string, { readonly since: number; readonly isRefusal: boolean }>(MAX_MEMBERS)
 
   constructor(context: PluginContext) {
@@ -23,7 +25,7 @@ export class JoinRefusals {
     context.membership.swim.on('member-gone', ({ member }) => void this.#unlisted.delete(member.node))
   }
 
-  /** The names of the live members that have not added this node to their tables after a state exchange. */
+  /** The names of the live members that exchanged state with this node but did not add it to their member tables. */
   get members(): string[] {
     return [...this.#unlisted.keys()].filter((name) => this.#unlisted.get(name)?.isRefusal).toSorted()
   }

@@ -18,7 +18,9 @@ const MAX_VALUES = 60
 /** The largest phi that is recorded. A cap is needed because JSON cannot represent infinity. */
 const MAX_PHI = 99
 
-/** The full history of a member. Members that have only joined and acked probes use a compact form instead. */
+/**
+ * The full history of a member. A compact form is used instead if the member has done nothing but join and ack probes.
+ */
 interface DetailedHistory {
   entries: readonly HistoryEntry[]
   lastAck: LastAck | null
@@ -30,12 +32,14 @@ export class MemberHistoryLog {
   readonly #self: string
   readonly #clock: () => number
   readonly #peerOf: (name: string) => PeerId | undefined
-  /** The compact histories of uneventful members. A member is never in both `#healthy` and `#detailed`. */
+  /**
+   * The compact histories of members that have only joined and answered probes. A member is never in both `#healthy`
+   * and `#detailed`.
+   */
   readonly #healthy = new HealthyMembers()
   readonly #detailed = new BoundedMap<string, DetailedHistory>(MAX_MEMBERS)
   /**
-   * The most recent event that declared a member failed. The next `fail` event takes the declaring member's name from
-   * it.
+   * The latest verdict that declared a member failed. The next `fail` event uses it to report who made the declaration.
    */
   #verdict: Extract<DetectionEvent, { readonly type: 'verdict' }> | undefined
 
@@ -141,7 +145,7 @@ export class MemberHistoryLog {
     this.#detailed.set(name, history)
   }
 
-  /** Returns a member's detailed history, creating it from the compact one if necessary. */
+  /** Returns a member's detailed history. If the member has only a compact history, expands that first. */
   #detailsOf(name: string): DetailedHistory {
     const known = this.#detailed.get(name)
     if (known !== undefined) return known
@@ -178,7 +182,7 @@ function isAccusation(entry: HistoryEntry): entry is Extract<HistoryEntry, { rea
   return entry.type === 'suspect' || entry.type === 'second'
 }
 
-/** Returns whether `entry` and `last` are accusations by the same member, less than a second apart. */
+/** Returns whether `entry` and `last` are accusations from the same accuser, made less than a second apart. */
 function isSame(last: HistoryEntry | undefined, entry: Extract<HistoryEntry, { readonly type: 'accused' }>): boolean {
   return last?.type === 'accused' && last.by === entry.by && entry.at - last.at < 1000
 }

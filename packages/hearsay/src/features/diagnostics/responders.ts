@@ -12,7 +12,8 @@ export const SURVEY = '_hearsay_survey'
 /** The query for a page of a node's member list. The payload comes from {@link viewRequest}. */
 export const VIEW = '_hearsay_view'
 /**
- * The query that asks a node about the member named in the payload. The response has that member's status and history.
+ * The query that asks a node what it knows about a member. The payload is the member's name. The response contains the
+ * member's status and history.
  */
 export const OPINION = '_hearsay_opinion'
 /**
@@ -20,7 +21,7 @@ export const OPINION = '_hearsay_opinion'
  * their names.
  */
 export const REPORT = 'hearsay.members.describe'
-/** The maximum number of members that a request for {@link REPORT} names. */
+/** The maximum number of members in one {@link REPORT} request. */
 export const MAX_REPORTED = 32
 const RECENT_PROBES = 8
 
@@ -92,7 +93,7 @@ function respondWithView(node: BaseNode, payload: Uint8Array, maxBytes: number):
   return encodeLargestPrefix(members, (some) => ({ members: some, more: some.length < members.length }), maxBytes)
 }
 
-/** Responds with a report on the requested members and on the members that this node probed most recently. */
+/** Responds with a report. It covers the requested members and those that this node probed most recently. */
 export function respondWithReport(
   { node, host }: PluginContext,
   history: MemberHistoryLog,
@@ -113,7 +114,7 @@ export function respondWithReport(
   return JSON.stringify({ at: host.wallClock(), members, probes })
 }
 
-/** Responds with the member's local status and its most recent history entries. */
+/** Responds with this node's view of a member: the status and the most recent history entries. */
 function respondWithOpinion(
   node: BaseNode,
   history: MemberHistoryLog,
@@ -126,7 +127,7 @@ function respondWithOpinion(
   return encodeLargestPrefix(entries, (some) => ({ status, incarnation, entries: some.toReversed() }), maxBytes)
 }
 
-/** Encodes a response with the longest prefix of `items` that fits. */
+/** Encodes a response with as many `items` as fit in `maxBytes`, taken from the start of the list. */
 function encodeLargestPrefix<T>(
   items: readonly T[],
   response: (some: readonly T[]) => object,

@@ -4,12 +4,12 @@ import { sha256 } from '../../core/sha256.ts'
 import type { Member, MemberStatus } from '../../node/api.ts'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 
-/**
- * The number of groups that members are hashed into. When two member lists are compared, only the groups that differ
- * are transferred.
- */
+/** Members are hashed into this many groups. A comparison of two member lists transfers only the groups that differ. */
 export const GROUPS = 32
-/** The size of one group's digest. With this size, about one in 10^8 member list comparisons misses a difference. */
+/**
+ * The size of one group's digest. At this size, a comparison of member lists misses a difference about once in 10^8
+ * times.
+ */
 const DIGEST_BYTES = 4
 
 /**
@@ -43,7 +43,7 @@ export function viewDigest(members: readonly Member[]): string {
 }
 
 /**
- * Returns the groups in which the digests are not all equal.
+ * Compares the digests group by group, and returns the groups that differ.
  *
  * @example
  * differingGroups(['AAAAAA==', 'AAAAAQ==']) // [0]

@@ -26,9 +26,12 @@ export interface Revocation {
   readonly text: string
 }
 
-/** The node events that report equivocation proofs and key revocations in strict mode. */
+/** Node events about equivocation proofs and key revocations. They are emitted in strict mode. */
 export type EvidenceEvent =
-  /** This node has detected that a member signed conflicting statements, or has received a new proof of that. */
+  /**
+   * A member has signed conflicting statements. This node has either detected the conflict or received a new proof of
+   * it.
+   */
   | { readonly type: 'equivocation'; readonly proof: EquivocationProof }
   /** This node has learned that a key is revoked. It may be this node's own key. */
   | { readonly type: 'revocation'; readonly revocation: Revocation }
@@ -40,7 +43,7 @@ export interface EvidenceApi {
    * member and refuses the key permanently. The revoked member's name can be used again with a new key. Resolves once
    * this node has applied and saved the revocation.
    *
-   * @param target - The result of `createRevocation()`. If `operatorKey` is given, pass a member's name or public key
+   * @param target - The result of `createRevocation()`. With `operatorKey`, pass the member's name or public key
    *   instead.
    * @throws {HearsayError} `ERR_OPERATOR_KEY` if none of `strict.operators` has signed the revocation;
    *   `ERR_NO_SUCH_MEMBER`; `ERR_BAD_KEY`; `ERR_UNSUPPORTED` without strict mode; `ERR_TOO_LARGE` after 16,384
@@ -53,6 +56,6 @@ export interface EvidenceApi {
   publicKeys(): Record<string, string>
   /** Returns the revocations that this node knows. */
   revocations(): Revocation[]
-  /** Returns the latest equivocation proof that this node has for each offending key. */
+  /** Returns this node's equivocation proofs: the latest proof for each offending key. */
   proofs(): EquivocationProof[]
 }

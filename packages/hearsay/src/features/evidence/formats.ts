@@ -7,7 +7,10 @@ import { encodeStatements, type Proof } from './protocol/proof.ts'
 
 /** The prefixes of text-encoded proofs and revocations. */
 export const PREFIXES = { proof: 'hs-proof-', revocation: 'hs-revocation-' } as const
-/** The size of an encoded revocation: the revoked key, the operator's key and a signature. A proof is always longer. */
+/**
+ * The size of an encoded revocation: the revoked key, the operator's key and a signature. An encoded proof is always
+ * longer than this.
+ */
 export const REVOCATION_BYTES: number = 2 * SIGNING_KEY_BYTES + SIGNATURE_BYTES
 const PURPOSE = 'revocation'
 

@@ -22,7 +22,8 @@ const WITHOUT_STRICT_MODE: EvidenceApi = {
 }
 
 /**
- * The default plugin that detects equivocation, and spreads proofs and revocations. It does nothing without strict mode.
+ * The default plugin that detects equivocation. It also spreads proofs and revocations. It does nothing outside strict
+ * mode.
  *
  * @example
  * function setup(context: PluginContext): void {

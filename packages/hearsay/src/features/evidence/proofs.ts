@@ -28,7 +28,7 @@ export interface Spreader {
   delete(id: string): void
 }
 
-/** Keeps the latest proof against each key, and quarantines the offender once per offense. */
+/** Keeps the latest proof of misbehavior for each signing key. Quarantines the offender once per offense. */
 export class Proofs {
   readonly #context: PluginContext<EvidenceEvent>
   readonly #trust: Trust
@@ -77,8 +77,8 @@ export class Proofs {
   }
 
   /**
-   * Stops spreading the proof against a revoked key. Also lifts the member's quarantine, so that it can rejoin with a
-   * new key.
+   * Handles a revoked key. Stops spreading the proof of its misuse, and lifts the member's quarantine so that the
+   * member can rejoin with a new key.
    */
   #onRevoked(publicKey: string): void {
     const offender = this.#offenders.get(publicKey)

@@ -12,7 +12,7 @@ import { idOf } from './protocol/proof.ts'
 const MAX_REVOCATIONS = 16_384
 const RETRY_MS = 10_000
 /**
- * The notice that tells a member that its key is revoked. It is sent as a datagram, because the member's connections
+ * The notice sent to a member whose key has been revoked. It travels as a datagram, because the member's connections
  * are about to be closed.
  */
 const NOTICE = '_hearsay_revoked'
@@ -57,7 +57,7 @@ export class Revocations {
 
   /**
    * Handles a revocation that a member sent. Returns `'invalid'` if the signature is bad, or `'untrusted'` if this node
-   * does not know the operator who signed it. An honest member can send an untrusted revocation.
+   * does not know the operator who signed it. Even an honest member may send an untrusted revocation.
    */
   receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
     const revocation = readRevocation(this.#context.host.crypto, bytes)

@@ -3,16 +3,16 @@ import type { Handle } from '../../plugin-api/handle.ts'
 import type { CatalogView, ServiceInstance } from '../catalog/index.ts'
 import type { CallCodec, CallInput, CallValue, HandlerOptions, RequestContext, RpcApi } from '../rpc/index.ts'
 
-/** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
+/** A node in the WAN pool. Create it with `createNode({ profile: 'wan' })`. */
 export type WanNode = RpcApi &
   Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'ready' | 'findings' | 'isClosed'>
 
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
   /**
-   * A node in the WAN pool. Passing it makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN
-   * node, and never closes that node. Without this option, this member reaches other datacenters through the local
-   * gateways. Default: none.
+   * A node that belongs to the WAN pool. Setting this option makes this member a gateway. The plugin adds the tags
+   * `role` and `dc` to the WAN node. It never closes the WAN node. Without this option, this member reaches other
+   * datacenters through the local gateways. Default: none.
    */
   readonly wan?: WanNode | undefined
   /**
@@ -23,9 +23,9 @@ export interface FederationOptions {
 }
 
 /**
- * The state of a copy of another datacenter's services.
+ * The state of this node's copy of the services in another datacenter.
  *
- * - `syncing`: no complete copy has arrived yet. The services are unknown, which does not mean that there are none.
+ * - `syncing`: no complete copy has arrived yet. The datacenter may have services, but they are not known yet.
  * - `current`: changes arrive as they happen.
  * - `stale`: there has been no contact for 15 seconds, or half of `expireAfterMs` if that is less. The copy is still used.
  * - `expired`: there has been no contact for `expireAfterMs`. The copy is not used until there is contact again.
@@ -35,7 +35,7 @@ export type DatacenterState = 'syncing' | 'current' | 'stale' | 'expired'
 /** A datacenter, and the state of the local copy of its replicated services. */
 export interface Datacenter {
   readonly name: string
-  /** Whether it is this node's datacenter, which is always `current`. */
+  /** Whether this is the local datacenter. The local datacenter is always `current`. */
   readonly isLocal: boolean
   readonly state: DatacenterState
   /**
@@ -44,8 +44,8 @@ export interface Datacenter {
    */
   readonly ageMs: number | undefined
   /**
-   * The round-trip time from the local gateway to the listed datacenter's gateways, in milliseconds. Undefined until it
-   * has been measured.
+   * The round-trip time between the local gateway and the gateways of the datacenter in this entry, in milliseconds.
+   * Undefined until it has been measured.
    */
   readonly rttMs: number | undefined
   /** The names of the datacenter's live gateways in the WAN pool. */
@@ -55,29 +55,32 @@ export interface Datacenter {
 /** The replicated services of another datacenter. */
 export interface DatacenterImport extends Pick<Datacenter, 'name' | 'state' | 'ageMs'> {
   /**
-   * The instances by service name, regardless of health. Undefined while the copy is `syncing`; in that case, keep any
-   * services that you imported earlier. Empty when the copy is `expired`. The map and its arrays stay the same objects
-   * until their contents change.
+   * The instances of each service, by service name, including unhealthy instances. While the copy is `syncing`, this is
+   * undefined, and you should keep any services that you imported earlier. When the copy is `expired`, the map is
+   * empty. The map and its arrays are replaced only when their contents change.
    */
   readonly services: ReadonlyMap<string, readonly ServiceInstance[]> | undefined
 }
 
-/** Selects the instances of a service, and the datacenters in which to look for them. */
+/** A query for the instances of a service. It also says which datacenters to search. */
 export interface FederatedQuery {
   /**
-   * The only datacenter to search. By default, the local datacenter is searched first, followed by the `failover`
-   * datacenters if no local instance matches.
+   * Restricts the search to the given datacenter. By default, the local datacenter is searched first. If no local
+   * instance matches, the `failover` datacenters are searched next.
    */
   readonly datacenter?: string | undefined
   /**
    * The datacenters to try if no local instance matches. Pass a list of names to try in order, or a number `n` to try
-   * the `n` nearest datacenters. A datacenter whose copy is `current` is preferred to one whose copy is `stale`.
+   * the `n` nearest datacenters. A datacenter is preferred if the copy of its catalog is `current` rather than `stale`.
    * Default: all datacenters, nearest first.
    */
   readonly failover?: number | readonly string[] | undefined
   /** Selects only the instances that have all of these tags. Tags are not case-sensitive. */
   readonly tags?: readonly string[] | undefined
-  /** `true` selects only passing instances, and `false` all instances. Default: passing and warning instances. */
+  /**
+   * Filters instances by health. `true` selects only passing instances. `false` selects all instances. Default: passing
+   * and warning instances.
+   */
   readonly passing?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -87,20 +90,23 @@ export interface FederatedInstances {
   /** The datacenter in which the instances were found. If failover found no instances, this is the local datacenter. */
   readonly datacenter: string
   readonly instances: readonly ServiceInstance[]
-  /** The time since `datacenter` last confirmed the instances, in milliseconds. 0 for the local datacenter. */
+  /** The time since `datacenter` last confirmed the instances, in milliseconds. Always 0 for the local datacenter. */
   readonly ageMs: number
   /**
-   * The datacenters that were skipped because their copy is `syncing` or `expired`. If the local gateways could not
-   * list the other datacenters, this list includes the local datacenter.
+   * The datacenters that were skipped because the local copy of their catalog is `syncing` or `expired`. The local
+   * datacenter is included if its gateways could not provide the list of other datacenters.
    */
   readonly unavailable: readonly string[]
 }
 
-/** This node's copy of one replicated service of another datacenter. */
+/** This node's copy of a service that is replicated from another datacenter. */
 export interface ServiceReplica {
   /** A catalog that holds only the replicated service. It is emptied when the copy expires. */
   readonly view: CatalogView
-  /** Returns the copy's age in milliseconds, or undefined once it has expired or the service is no longer replicated. */
+  /**
+   * Returns the copy's age in milliseconds. Returns undefined if the copy has expired or the service is no longer
+   * replicated.
+   */
   ageMs(): number | undefined
 }
 
@@ -129,7 +135,7 @@ export type FederationHandler<Request = Uint8Array, Response = string | Uint8Arr
 /** `node.federation`: the services of all datacenters. Every member can use it, whether or not it is a gateway. */
 export interface Federation {
   /**
-   * Returns the datacenters that a local gateway knows. The local datacenter comes first, and the others follow by
+   * Returns the datacenters known to a local gateway. The local datacenter comes first. The others are sorted by
    * round-trip time. Without a local gateway, only the local datacenter is returned.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no gateway responds; `ERR_NOT_CAUGHT_UP` if the gateway's WAN node is
@@ -138,8 +144,8 @@ export interface Federation {
   datacenters(options?: FederationCallOptions): Promise<readonly Datacenter[]>
   /**
    * Returns the instances of a service in one datacenter. If `options.datacenter` is not set, the nearest datacenter
-   * that has instances is used. A service of another datacenter is fetched on first use, and kept up to date for a
-   * minute after the last use. An empty result means that no instance matches.
+   * that has instances is used. A remote service is fetched on first use. It is then kept up to date until a minute
+   * after its last use. An empty result means that no instance matches.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` if nothing was found and a datacenter could not be reached in time;
    *   `ERR_NO_SUCH_DATACENTER`; `ERR_BUSY` if this node follows too many services; `ERR_BAD_OPTION`; `ERR_ABORTED`;
@@ -147,25 +153,25 @@ export interface Federation {
    */
   discover(name: string, options?: FederatedQuery & FederationCallOptions): Promise<FederatedInstances>
   /**
-   * Yields the result of {@link discover} as soon as it is known, and again whenever it changes. When a datacenter's
-   * copy expires, the iterator yields no instances and lists the datacenter as `unavailable`. A slow consumer skips to
-   * the latest result. The iterator ends when the signal aborts or the node closes.
+   * Yields the result of {@link discover} as soon as it is known, and again whenever it changes. When the cached copy
+   * of a datacenter's catalog expires, the iterator yields no instances and lists the datacenter as `unavailable`. A
+   * slow consumer skips to the latest result. The iterator ends when the signal aborts or the node closes.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
   /**
    * Yields the replicated services of all other datacenters, sorted by datacenter name. Yields again whenever a service
-   * or the state of a copy changes. A datacenter may be missing from the list until both its gateways and the local
-   * gateways have joined. Once listed, a datacenter stays listed at least until its copy has expired.
+   * or the state of a copy changes. A datacenter may be missing from the list until its own gateways and the local
+   * gateways have all joined. Once listed, a datacenter stays listed at least until its copy has expired.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   imports(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<readonly DatacenterImport[]>
   /**
-   * Returns the local gateways' copy of another datacenter's service, or undefined if they have no copy. The copy
-   * includes the indexes for blocking queries. The call causes no traffic between datacenters. The copy is kept up to
-   * date until one minute after `signal` aborts.
+   * Returns a copy of a service in another datacenter, as held by the local gateways. Returns undefined if they have no
+   * copy. The copy includes the indexes for blocking queries. The call causes no traffic between datacenters. The copy
+   * is kept up to date until one minute after `signal` aborts.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` after the timeout; `ERR_BUSY`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
@@ -174,7 +180,7 @@ export interface Federation {
    * Calls a method on one of the gateways of a datacenter. If the gateway is down or does not respond, another gateway
    * is tried. A request that may already have run is retried only if it is `idempotent`.
    *
-   * @param request - As in `node.request()`, and at most 1 MiB. The response may have 15 MiB.
+   * @param request - As in `node.request()`, and at most 1 MiB. The response can be up to 15 MiB.
    * @throws {RemoteError} If the handler throws.
    * @throws {HearsayError} If the request did not run: `ERR_NO_SUCH_DATACENTER`, `ERR_UNAVAILABLE`,
    *   `ERR_NOT_CAUGHT_UP`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_LARGE` or `ERR_BAD_OPTION`. If the request may have
@@ -187,10 +193,10 @@ export interface Federation {
     options?: FederationRequestOptions & { readonly codec?: C | undefined },
   ): Promise<CallValue<C, 'response'>>
   /**
-   * Registers the handler for a method that other datacenters call with {@link request}. Register the handler on every
-   * gateway. Other datacenters cannot call methods that are registered with `node.handle()`.
+   * Registers a handler for a method. Other datacenters call the method with {@link request}. Register the handler on
+   * every gateway. Other datacenters cannot call methods that are registered with `node.handle()`.
    *
-   * @returns A handle, as from `node.handle()`.
+   * @returns The same kind of handle that `node.handle()` returns.
    * @throws {HearsayError} `ERR_BUSY` if the method already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   handle<const C extends CallCodec = 'bytes'>(
@@ -202,13 +208,13 @@ export interface Federation {
 
 /** The federation part of `node.stats()`. */
 export interface FederationStats {
-  /** The number of copies of other datacenters' services that this node keeps up to date. */
+  /** The number of local copies that this node keeps up to date. They hold the services of other datacenters. */
   readonly copies: number
   /** The number of unanswered calls from this node to gateways, including long polls. */
   readonly pending: number
   /** The number of times that a gateway stopped responding. */
   readonly gatewayFailures: number
-  /** The datacenters that this node knows. Empty unless it is a gateway. */
+  /** The datacenters that this node knows. Empty unless this node is a gateway. */
   readonly datacenters: readonly Datacenter[]
 }
 

@@ -16,7 +16,8 @@ export interface Lookup {
 }
 
 /**
- * Searches this node's cached catalogs for a datacenter that can answer a query. Starts fetching any missing catalog.
+ * Searches this node's cached catalogs for a datacenter that can answer a query. If a catalog is not cached, starts
+ * fetching it.
  */
 export function lookUp(
   host: Host,

@@ -4,7 +4,7 @@ import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
-/** A chunk is full once it has this many bytes. Its last entry may exceed the limit. */
+/** A chunk is full once it has this many bytes. The last entry may take the chunk over this size. */
 const CHUNK_BYTES = 64 * 1024
 /** The number of deletions that a feed remembers. A reader that falls further behind gets a full copy. */
 const MAX_TOMBSTONES = 4096
@@ -110,7 +110,7 @@ export class Feed {
     }
   }
 
-  /** Gives an entry a new sequence number if it has changed, and returns its key. */
+  /** Stores an entry, and returns its key. A changed entry gets a new sequence number. */
   #put(nodeName: string, id: string, source: Source): string {
     const key = `${nodeName.length}:${nodeName}${id}`
     const old = this.#versions.get(key)

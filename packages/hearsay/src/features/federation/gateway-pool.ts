@@ -6,7 +6,7 @@ import { METHODS } from './wire.ts'
 /** How long a gateway may stay silent during a call before this node pings it. */
 const SILENCE_MS = 1000
 const PING_TIMEOUT_MS = 3000
-/** How long calls avoid a gateway that has failed to answer a ping. */
+/** If a gateway fails to answer a ping, calls avoid it for this long. */
 const SKIP_MS = 6000
 /** The maximum number of pending requests to one datacenter, not counting long polls. */
 const MAX_CALLS = 2048
@@ -64,8 +64,8 @@ export class GatewayPool {
   readonly #loads = new Map<string, { calls: number; bytes: number }>()
 
   /**
-   * @param gatewaysOf - Returns the live gateways that lead to a datacenter, or throws an error that explains why there
-   *   are none.
+   * @param gatewaysOf - Returns the live gateways to a datacenter. If there are none, it throws an error that explains
+   *   why.
    */
   constructor(
     host: Host,
@@ -210,7 +210,7 @@ function aborted(signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)))
 }
 
-/** Returns an error whose code tells whether the request may have run. */
+/** Converts a failure to an error. The error code shows whether the request may have run. */
 function toFailure(cause: unknown, gateway: string, isSent: boolean): HearsayError {
   const { code } = cause as HearsayError
   if (cause instanceof RemoteError) {

@@ -18,7 +18,10 @@ const SYNC_WAIT_MS = 2000
 const MAX_WAIT_MS = 5000
 const MAX_RESPONSE_BYTES = 15 * 1024 * 1024
 
-/** Connects this datacenter to the others. It serves the local catalog to them, and their catalogs to local members. */
+/**
+ * Connects this datacenter to the others. It serves the local catalog to other datacenters, and serves remote catalogs
+ * to local members.
+ */
 export class Gateway {
   readonly pool: GatewayPool
   readonly mirrors: ScopeCache<Mirror>
@@ -156,8 +159,8 @@ export class Gateway {
   }
 
   /**
-   * Returns the mirror for part of another datacenter's catalog. All replicated services of a datacenter share one
-   * mirror.
+   * Returns the mirror that holds one part of another datacenter's catalog. All services replicated from the same
+   * datacenter share one mirror.
    */
   #mirrorFor(scope: Scope): Mirror {
     const replicated = this.#replicated(scope.datacenter)

@@ -6,7 +6,7 @@ import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'
 import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } from './wire.ts'
 
-/** How long a long poll may run beyond its requested wait time before it times out. */
+/** A long poll times out this long after its requested wait time has ended. */
 const POLL_TIMEOUT_MS = 15_000
 const MIN_RETRY_MS = 100
 const MAX_RETRY_MS = 2000
@@ -36,14 +36,14 @@ type SizedEntry = Entry & { readonly bytes: number }
 /** A local copy of part of another datacenter's catalog. It updates itself by long polling. */
 export class Mirror {
   readonly table: CatalogTable
-  /** Notified after each complete update, and each failure. */
+  /** Notified whenever an update completes or fails. */
   readonly polled: Waiters
   readonly createdAt: number
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
   /**
-   * Some members of the remote datacenter, which this mirror names in each poll. A restarted remote gateway uses them
-   * to check that it has rejoined its cluster.
+   * The names of a few members of the remote datacenter. Each poll includes them, so that a restarted remote gateway
+   * can check that it has rejoined its cluster.
    */
   witnesses: readonly string[] | undefined
   readonly #context: MirrorContext
@@ -87,7 +87,7 @@ export class Mirror {
     return state === 'current' || state === 'stale'
   }
 
-  /** Whether the last poll failed. A response that the gateway is still syncing does not count as a failure. */
+  /** Whether the last poll failed. A poll has not failed if the gateway replied that it is still syncing. */
   get hasFailed(): boolean {
     return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
   }

@@ -9,7 +9,7 @@ import { ScopeCache } from './scope-cache.ts'
 import { DATACENTERS, GATEWAY_SERVICE, METHODS, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
-/** The age at which the list of datacenters is refreshed on its next use. */
+/** Once the list of datacenters is this old, its next use refreshes it. */
 const LIST_INTERVAL_MS = 2000
 const MAX_LIST_AGE_MS = 15_000
 
@@ -19,12 +19,12 @@ export class RemoteCatalogs {
   readonly mirrors: ScopeCache<Mirror>
   /** Why the last attempt to list the datacenters failed, if it did. */
   listError: HearsayError | undefined
-  /** Whether the gateway may not know all datacenters yet. */
+  /** Whether the gateway's list of datacenters may still be incomplete. */
   isListPartial = false
   readonly #context: Context
   readonly #catalog: Catalog
   readonly #mirrorContext: MirrorContext
-  /** The change listeners, keyed by lowercase service name, or by `''` for all replicated services. */
+  /** The change listeners, by lowercase service name. The key `''` stands for all replicated services. */
   readonly #listeners = new KeyedListeners<string>()
   #known: readonly (Datacenter & { readonly listedAt: number })[] = []
   #attemptedAt = -Infinity

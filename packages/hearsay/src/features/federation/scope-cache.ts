@@ -3,7 +3,10 @@ import type { Host } from '../../host/host.ts'
 import { keyOf, type Scope } from './wire.ts'
 
 const MAX_SCOPES = 4096
-/** How long an unused item stays in the cache. Keep this value and `IDLE_WHEN_FULL_MS` longer than a long poll. */
+/**
+ * How long an unused item stays in the cache. This value and `IDLE_WHEN_FULL_MS` must both exceed the duration of a
+ * long poll.
+ */
 const IDLE_MS = 60_000
 const IDLE_WHEN_FULL_MS = 10_000
 /** How long an unused item stays in the cache if its datacenter does not exist. */
@@ -23,8 +26,9 @@ export class ScopeCache<T extends { readonly isUseless?: boolean; close(): void 
   }
 
   /**
-   * Returns the item of a scope, and counts that as a use.
-   * @throws {HearsayError} `ERR_BUSY` if the cache is full. The scope for all replicated services is always admitted.
+   * Returns a scope's item, and marks the item as recently used.
+   * @throws {HearsayError} `ERR_BUSY` if the cache is full. The scope that covers all replicated services is exempt
+   *   from this limit.
    */
   get(scope: Scope, create: () => T): T {
     const key = keyOf(scope)

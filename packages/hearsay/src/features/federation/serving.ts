@@ -15,14 +15,17 @@ import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
 const SETTLE_MS = 3000
 /** The maximum number of members that a gateway pings at once to check whether it is cut off. */
 const MAX_PINGS = 64
-/** Matches a witness: a member that a caller saw in this datacenter, written as `INSTANCE ADDRESS NAME`. */
+/**
+ * Parses a witness, which has the form `INSTANCE ADDRESS NAME`. A witness is a member of this datacenter that the
+ * caller has seen.
+ */
 const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
 /**
  * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may not
- * have rejoined its cluster yet, so its catalog may be empty. To detect this, each caller names some members that it
- * last saw in this datacenter ("witnesses"). The gateway starts serving once a witness is in its member list, or the
- * witnesses are known to be gone.
+ * have rejoined its cluster yet, so its catalog may be empty. To detect this, each caller sends "witnesses": the names
+ * of some members that it last saw in this datacenter. The gateway starts serving once a witness is in its member list,
+ * or the witnesses are known to be gone.
  */
 export class ServingGuard {
   readonly #context: Context
@@ -30,7 +33,7 @@ export class ServingGuard {
   readonly #startedAt: number
   readonly #maxWaitMs: number
   readonly #missing: MissingMembers
-  /** Maps each live member's instance id to the time by which its services should be in the catalog. */
+  /** The time by which each live member's services should be in the catalog, keyed by the member's instance id. */
   #settledAt = new Map<string, number>()
   #live: readonly Member[] = []
   /** The witnesses whose addresses have refused a connection. */
@@ -44,8 +47,8 @@ export class ServingGuard {
   #awaited: readonly string[] = []
 
   /**
-   * @param maxWaitMs - How long to wait for a silent member before treating it as failed. After that time, the other
-   *   datacenters' copies of this catalog have expired anyway.
+   * @param maxWaitMs - How long to wait for a silent member before treating it as failed. By then, other datacenters
+   *   have expired their copies of this catalog anyway.
    */
   constructor(context: Context, catalog: Catalog, maxWaitMs: number) {
     this.#context = context
@@ -58,7 +61,9 @@ export class ServingGuard {
     context.diagnose(() => this.#findings())
   }
 
-  /** Some members of this datacenter, starting with this node. Callers send the list back in later requests. */
+  /**
+   * A few members of this datacenter, with this node first. Calling gateways include this list in their later requests.
+   */
   get witnesses(): string[] {
     const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)
     return members.map(({ instance, address, name }) => `${instance} ${address} ${name}`)
@@ -95,7 +100,10 @@ export class ServingGuard {
     }
   }
 
-  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, or `ERR_UNAVAILABLE` if most of the LAN pool is missing. */
+  /**
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if most of the LAN pool is missing; `ERR_NOT_CAUGHT_UP` if the gateway
+   *   does not have the catalog yet.
+   */
   check(witnesses: readonly string[] = []): void {
     const { node } = this.#context
     if (this.#isCutOff) throw new HearsayError('ERR_UNAVAILABLE', `gateway ${node.name} is cut off from its LAN pool`)

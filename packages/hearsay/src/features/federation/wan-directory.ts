@@ -42,7 +42,7 @@ export class WanDirectory {
   }
 
   /**
-   * Like {@link live}, but returns the gateways to use for a call.
+   * Returns a datacenter's live gateways. Unlike {@link live}, it fails if the WAN node is closed.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if the WAN node is closed.
    */
   gatewaysOf(datacenter: string): string[] {
@@ -55,7 +55,9 @@ export class WanDirectory {
     return this.#wan.members().find(({ name }) => name === member)?.tags['dc'] ?? ''
   }
 
-  /** Forgets a datacenter if all of its gateways have left or have been reaped, and returns whether it did. */
+  /**
+   * Forgets a datacenter if all of its gateways have left or been reaped. Returns whether the datacenter was forgotten.
+   */
   forgetIfGone(datacenter: string): boolean {
     return this.#read().get(datacenter)?.length === 0 && this.#gateways.delete(datacenter)
   }

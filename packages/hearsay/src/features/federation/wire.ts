@@ -33,8 +33,8 @@ export interface Scope {
 }
 
 /**
- * A reader's position in a change feed. `epoch` identifies the feed. `base` is the sequence number that the feed had
- * when the reader's last full copy began.
+ * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's sequence number at the start
+ * of the reader's last full copy.
  */
 export interface Cursor {
   readonly epoch: string
@@ -43,7 +43,8 @@ export interface Cursor {
 }
 
 /**
- * Asks for the changes after a cursor, and waits up to `waitMs` for a change. `ageMs` is the age of the caller's copy.
+ * Asks for the changes after a cursor, and waits up to `waitMs` for a change. `ageMs` is the age of the data that the
+ * caller already has.
  */
 export interface Pull {
   readonly scope: Scope
@@ -54,7 +55,8 @@ export interface Pull {
 }
 
 /**
- * A change to a service instance, or to a catalog node if `id` is empty. A deletion has neither `node` nor `service`.
+ * A change to one service instance. If `id` is empty, the change applies to a catalog node instead. A deletion has
+ * neither `node` nor `service`.
  */
 export interface Entry {
   readonly nodeName: string
@@ -64,8 +66,8 @@ export interface Entry {
 }
 
 /**
- * A batch of encoded entries. `isReset` marks the start of a full copy. The receiver buffers chunks until one arrives
- * without `hasMore`.
+ * A batch of encoded entries. `isReset` marks the start of a full copy. The receiver buffers chunks until it gets one
+ * whose `hasMore` is not set.
  */
 export interface Chunk {
   readonly cursor: Cursor
@@ -75,14 +77,15 @@ export interface Chunk {
 }
 
 /**
- * The response to a {@link Pull}. `heldMs` is how long the gateway waited. `ageMs` is the age of the gateway's copy.
+ * The response to a {@link Pull}. `heldMs` is how long the gateway held the request before responding. `ageMs` is the
+ * age of the gateway's copy.
  */
 export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
   /**
-   * Some members of the gateway's datacenter. Callers send the list back, so that a restarted gateway can check that it
-   * has rejoined its cluster.
+   * A sample of the members in the gateway's datacenter. Callers send this list back to the gateway. After a restart,
+   * the gateway uses it to check that it has rejoined its cluster.
    */
   readonly witnesses?: readonly string[] | undefined
 }
@@ -162,7 +165,9 @@ export const CALL: PayloadCodec<Call> = codecOf(
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
   record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
 )
-/** The response to `list`. The local datacenter comes first. Its state is `syncing` if the list may be incomplete. */
+/**
+ * The response to `list`. The local datacenter comes first, and has the state `syncing` if the list may be incomplete.
+ */
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({

@@ -8,11 +8,11 @@ import { type KeyInput, parseKey } from '../../transport/keyring.ts'
 import type { KeyChange, KeyChangeOptions } from './key-api.ts'
 import { hashKey } from './keyring-file.ts'
 
-/** The default time to keep an old key for an offline member, in milliseconds: 72 hours, a long weekend. */
+/** How long an old key is kept for an offline member by default, in milliseconds. 72 hours covers a long weekend. */
 export const DEFAULT_KEEP_MS = 259_200_000
 /**
- * How long an operator's signed permission is valid, in milliseconds. It is also the allowed clock difference between
- * the operator and a member.
+ * How long an operator's signed permission is valid, in milliseconds. The clocks of the operator and a member may also
+ * differ by this much.
  */
 export const GRANT_MS = 600_000
 /** Matches a key fingerprint (eight hexadecimal digits), but not a full key. */
@@ -52,7 +52,7 @@ export function signKeyChange(crypto: HostCrypto, now: number, change: KeyChange
 
 /**
  * Returns the last grant in `authorization` that permits `operation` on `key`. Returns undefined if there is no such
- * grant, or if no operator signed it.
+ * grant, or if the grant lacks an operator's signature.
  */
 export function findGrant(trust: Trust, authorization: string, operation: string, key: KeyInput): Grant | undefined {
   const hash = hashOf(operation, key)
@@ -93,7 +93,9 @@ export function authorize(
   throw new HearsayError('ERR_OPERATOR_KEY', `${problem}: ${advice}`)
 }
 
-/** Returns the SHA-256 hash of a key. For the operations `use` and `remove`, a fingerprint is returned unchanged. */
+/**
+ * Returns the SHA-256 hash of a key. For `use` and `remove`, `key` may be a fingerprint, which is returned unchanged.
+ */
 function hashOf(operation: string, key: KeyInput): string {
   const isInstalled = operation === 'use' || operation === 'remove'
   return isInstalled && typeof key === 'string' && FINGERPRINT.test(key) ? key : hashKey(parseKey(key))

@@ -6,12 +6,15 @@ import { isRetiring } from './keyring-file.ts'
 
 const METHOD = 'hearsay.keys.retire'
 const TIMEOUT_MS = 3000
-/** A node refuses to take over a key rotation if its total rotation state would exceed this many bytes. */
+/**
+ * The maximum size of a node's key rotation state. The node refuses to take over a rotation that would exceed this
+ * size.
+ */
 const MAX_BYTES = 1 << 20
 
 /**
- * Passes an unfinished key rotation to another member when this node leaves. Every node tries the members in name
- * order. Handovers therefore tend to go to the same member during a rolling restart.
+ * Passes an unfinished key rotation to another member when this node leaves. Members are tried in name order, so that
+ * during a rolling restart the handovers tend to go to the same member.
  */
 export function handOverDeprecation(context: PluginContext, deprecation: KeyDeprecation, isOnDisk: boolean): void {
   const { node } = context

@@ -34,8 +34,8 @@ export interface KeysApi {
 /**
  * The default plugin for key management. It persists the keyring and answers Serf's key queries.
  *
- * `createNode()` rejects with `ERR_NO_SUCH_FILE` if neither the `key` option nor the keyring file provides keys,
- * and with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
+ * `createNode()` rejects with `ERR_NO_SUCH_FILE` if neither the `key` option nor the keyring file provides keys. It
+ * rejects with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
  *
  * @example
  * const node = await createNode({ keyring: '/var/lib/app/keyring.json', key: process.env['HEARSAY_KEY'] })
@@ -72,8 +72,8 @@ function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
 }
 
 /**
- * Recovers a node that went down after it installed a new key, but before it made that key primary. The node switches
- * to the new key when a peer refuses its join and encrypts the refusal with that key.
+ * Finishes an interrupted key rotation. The node may have installed a new key, and then gone down before making it
+ * primary. If a peer refuses the node's join and encrypts the refusal with the new key, the node switches to that key.
  */
 function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
   const { swim } = context.membership

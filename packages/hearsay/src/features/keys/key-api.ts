@@ -5,7 +5,7 @@ export interface KeyOptions {
   /** Aborts the operation. Changes that members have already applied are not rolled back. */
   readonly signal?: AbortSignal | undefined
   /**
-   * How long each step waits for a member to respond, in milliseconds, including retries. A timeout counts as a
+   * How long each step waits for a member to respond, in milliseconds. The time includes retries. A timeout counts as a
    * refusal. Default: three times the query timeout.
    */
   readonly timeoutMs?: number | undefined
@@ -13,7 +13,7 @@ export interface KeyOptions {
 
 /** Options for changing the keys. Strict mode requires `operatorKey` or `authorization`; other modes reject both. */
 export interface KeyChangeOptions extends KeyOptions {
-  /** An operator's private key, with which this node signs the change. The key is neither sent nor stored. */
+  /** An operator's private key. This node uses it to sign the change. The key is neither sent nor stored. */
   readonly operatorKey?: string | undefined
   /**
    * The result of `authorizeKeyChange()` for this change. Use it instead of `operatorKey` to keep the operator's key on
@@ -28,21 +28,22 @@ export interface KeyChange {
   /** The key. For `use` and `remove`, its fingerprint is enough. */
   readonly key: KeyInput
   /**
-   * The fingerprints of the cluster's current keys, from `node.keys.ring`. A member refuses to install or use `key`
-   * unless its own primary key is in this list.
+   * The fingerprints of the cluster's current keys, from `node.keys.ring`. A member installs or uses `key` only if the
+   * member's primary key is in this list.
    */
   readonly ring: readonly string[]
   /** The operator's private key. */
   readonly operatorKey: string
   /**
-   * For `rotate`: how long an offline member has to return and receive the new key, in milliseconds. Default: 72 hours.
+   * For `rotate`: the time limit for an offline member to come back and receive the new key, in milliseconds. Default:
+   * 72 hours.
    */
   readonly keepMs?: number | undefined
 }
 
 /** Options for {@link NodeKeys.list}. */
 export interface ListKeysOptions extends KeyOptions {
-  /** Lists the keys themselves, in base64, instead of their fingerprints. Default: `false`. */
+  /** Whether to list the actual keys, in base64, instead of their fingerprints. Default: `false`. */
   readonly reveal?: boolean
 }
 
@@ -52,13 +53,15 @@ export interface KeyReport {
   readonly answered: number
   /** The number of members that were expected to respond. */
   readonly expected: number
-  /** Error messages by member name, including members that did not respond. Empty if every member succeeded. */
+  /**
+   * The error message for each member that failed or did not respond, by member name. Empty if every member succeeded.
+   */
   readonly errors: Readonly<Record<string, string>>
   /** The number of members that have each key, by fingerprint. Only set by `list()`. */
   readonly keys: Readonly<Record<string, number>>
   /**
-   * The number of members that use each key as their primary key, by fingerprint. Only set by `list()`. Serf 0.9.2 and
-   * earlier do not report their primary key.
+   * Maps each key's fingerprint to the number of members that use it as their primary key. Only `list()` sets this
+   * field. Serf 0.9.2 and earlier do not report their primary key.
    */
   readonly primaryKeys: Readonly<Record<string, number>>
 }
@@ -98,8 +101,8 @@ export interface RetiringKeys {
   /** The fingerprints of the old keys. */
   readonly keys: readonly string[]
   /**
-   * The members that still need the new key. Each name maps to the time at which this node stops waiting for the
-   * member, in milliseconds since the Unix epoch.
+   * The members that still need the new key. Each name maps to a deadline, in milliseconds since the Unix epoch. After
+   * the deadline, this node stops waiting for the member.
    */
   readonly awaited: Readonly<Record<string, number>>
   /** In strict mode, the operator's signatures for the remaining steps of the rotation. They are not secret. */

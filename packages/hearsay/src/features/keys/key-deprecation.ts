@@ -16,8 +16,8 @@ import type { KeyringManager } from './keyring-manager.ts'
  */
 const POLL_INTERVAL_MS = 500
 /**
- * The timeout for a key query to a member that is back online. It is short because this node may have to repeat the
- * query with each of its keys.
+ * The timeout for a key query to a member that is back online. The timeout is short, because this node may have to try
+ * each of its keys in turn.
  */
 const RESPONSE_TIMEOUT_MS = 1000
 const RETRY_MS = 10_000
@@ -32,8 +32,8 @@ export class KeyDeprecation {
   readonly #keyringManager: KeyringManager
   #state: RetiringKeys | undefined
   /**
-   * Maps each member name to the earliest time to send it the new key again. The entry `''` holds the earliest time to
-   * retry removing the old keys.
+   * When the new key may next be sent to each member, by name. The entry `''` is special: it tells when to retry
+   * removing the old keys.
    */
   readonly #notBefore = new Map<string, number>()
   #queue: Promise<unknown> = Promise.resolve()
@@ -65,7 +65,7 @@ export class KeyDeprecation {
     await this.#save({ keys, awaited: this.#withAwaited(offline, keepMs), ...(authorization && { authorization }) })
   }
 
-  /** The state that another member needs in order to finish the rotation, or `undefined` if no old key is left. */
+  /** The state that another member needs to finish the key rotation. Undefined if no old keys remain. */
   get unfinished(): RetiringKeys | undefined {
     const keys = this.#oldKeys().map(fingerprint)
     return this.#state && keys.length > 0 ? { ...this.#state, keys } : undefined
@@ -100,7 +100,7 @@ export class KeyDeprecation {
   }
 
   /**
-   * Removes the old keys, or schedules their removal if some members still need the new key.
+   * Removes the old keys. If some members still lack the new key, schedules the removal for later instead.
    * @returns The number of members that removed the keys, or `undefined` if removal is still pending.
    */
   async finish(): Promise<number | undefined> {
@@ -191,8 +191,8 @@ export class KeyDeprecation {
   }
 
   /**
-   * Sends the primary key to a member, unless the member already uses it. This node does not know which key the member
-   * can decrypt with, so it tries each key in turn.
+   * Sends the primary key to a member, unless the member already uses it. This node does not know which keys the member
+   * has, so it tries encrypting with each key in turn.
    */
   async #sendPrimaryKey(name: string): Promise<boolean> {
     const { membership } = this.#context
@@ -215,7 +215,7 @@ export class KeyDeprecation {
     }
   }
 
-  /** Returns a member's response, if it reports success. */
+  /** Sends a key operation to one member. Returns the response only if the operation succeeded. */
   async #request(operation: KeyOperation, key: Uint8Array | undefined, name: string): Promise<KeyResponse | undefined> {
     const responses = await this.#client.send(operation, key, {
       nodes: [name],
@@ -252,9 +252,7 @@ export class KeyDeprecation {
     return listed.size
   }
 
-  /**
-   * Returns the deprecated keys that are still in the keyring. A key that has become the primary key again is left out.
-   */
+  /** Returns the deprecated keys that are still in the keyring. Omits a key that has become primary again. */
   #oldKeys(): readonly Uint8Array[] {
     const [, ...others] = this.#keyringManager.keyring.keys
     return others.filter((key) => this.#state?.keys.includes(fingerprint(key)))
@@ -268,7 +266,10 @@ export class KeyDeprecation {
   }
 }
 
-/** Returns whether a member's primary key is `key`. Assumes true for Serf 0.9.2 and earlier, which do not report it. */
+/**
+ * Returns whether a member's primary key is `key`. Returns true for Serf 0.9.2 and earlier, because they do not report
+ * their primary key.
+ */
 function encryptsWith(response: KeyResponse | undefined, key: string): boolean {
   return response?.isSuccess === true && (response.primaryKey === key || response.primaryKey === '')
 }

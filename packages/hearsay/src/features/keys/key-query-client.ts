@@ -13,8 +13,8 @@ import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
  */
 const TRIES = 3
 /**
- * A retried query names only the members that have not responded, if their names fit in this many bytes. Otherwise it
- * goes to all original recipients.
+ * A retried query is addressed to only the members that have not responded. If their names exceed this many bytes, the
+ * query goes to all original recipients instead.
  */
 const NAMES_BYTES = 512
 const NO_KEY = new Uint8Array(0)
@@ -49,7 +49,7 @@ export function querySender({ node, settings }: PluginContext, queries: QueryEng
   }
 }
 
-/** Sends key management queries, and retries for members that do not respond. */
+/** Sends key management queries. Retries a query for the members that do not respond. */
 export class KeyQueryClient {
   readonly #node: BaseNode
   readonly #sendOnce: KeySender

@@ -52,7 +52,7 @@ export function handleList(
   return encodeKeyResponse({ isSuccess: true, message, keys, primaryKey: all[0] ?? '' })
 }
 
-/** Responds once an edit has been persisted or has failed. */
+/** Runs `edit`, and returns the encoded response: a success, or the error message. */
 export async function respondTo(edit: () => Promise<void>): Promise<Uint8Array> {
   try {
     await edit()

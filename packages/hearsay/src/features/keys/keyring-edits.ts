@@ -2,13 +2,14 @@ import { HearsayError } from 'hearsay-common'
 import { fingerprint, hasKey } from '../../transport/keyring.ts'
 
 /**
- * The maximum number of keys in a keyring. It is low because an invalid packet costs one decryption attempt per key.
+ * The maximum number of keys in a keyring. The limit is low because an invalid packet costs one decryption attempt per
+ * key.
  */
 export const MAX_KEYS = 12
 
 /**
- * Computes a new keyring, primary key first, from the current one. Throws a `HearsayError` if the change is not
- * allowed.
+ * Computes a new keyring from the current one. The primary key comes first. Throws a `HearsayError` if the change is
+ * not allowed.
  */
 export type KeyringEdit = (keys: readonly Uint8Array[]) => readonly Uint8Array[]
 
@@ -28,7 +29,7 @@ export function installKey(key: Uint8Array): KeyringEdit {
   }
 }
 
-/** Returns an edit that makes an installed key the primary key. */
+/** Returns an edit that promotes an installed key to primary. */
 export function useKey(key: Uint8Array): KeyringEdit {
   return (keys) => {
     if (hasKey(keys, key)) return [key, ...without(keys, key)]

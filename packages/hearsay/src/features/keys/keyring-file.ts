@@ -6,7 +6,10 @@ import { type FileWriter, readJson, writeSecretJson } from '../../plugin-api/jso
 import { hasKey, parseKey } from '../../transport/keyring.ts'
 import type { RetiringKeys } from './key-api.ts'
 
-/** The size limit of a keyring file, enough for a thousand keys. It stops a wrong path from loading a huge file. */
+/**
+ * The size limit of a keyring file, enough for a thousand keys. The limit avoids loading a huge file if the path is
+ * wrong.
+ */
 const LIMIT = { maxBytes: 65_536, code: 'ERR_BAD_KEY', kind: 'a keyring' } as const
 const MISSING = Symbol('missing')
 
@@ -31,7 +34,7 @@ export function writeKeyringFile(writer: FileWriter, path: string, keys: readonl
 }
 
 /**
- * Reads the list of old keys that await removal, or returns `undefined` if there is none.
+ * Reads the list of old keys that are waiting to be removed. Returns `undefined` if there is no list.
  * @throws {HearsayError} `ERR_FILE`.
  */
 export function readRetiring(files: FileSystem, keyringPath: string): RetiringKeys | undefined {
@@ -82,7 +85,7 @@ export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHisto
   throw new HearsayError('ERR_FILE', `${path} is not a valid history of keys: delete it, and check the configured key`)
 }
 
-/** Returns whether parsed JSON is a deprecation state. */
+/** Returns whether parsed JSON has the shape of {@link RetiringKeys}. */
 export function isRetiring(value: unknown): value is RetiringKeys {
   if (typeof value !== 'object' || value === null) return false
   const { keys, awaited, authorization = '' } = value as Partial<RetiringKeys>

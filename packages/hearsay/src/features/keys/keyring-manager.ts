@@ -5,7 +5,7 @@ import { hasKey, type Keyring } from '../../transport/keyring.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
 import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
 
-/** The maximum number of retired keys that are remembered: enough for a daily rotation over eleven years. */
+/** The maximum number of retired keys to remember. With daily rotation, this lasts eleven years. */
 const MAX_RETIRED = 4096
 
 /**

@@ -67,7 +67,7 @@ function sharePerMessage({ membership }: PluginContext): number {
 }
 
 /**
- * Manages the encryption keys of the whole cluster, including Serf agents. Available as `node.keys`.
+ * Manages the encryption keys of all cluster members, including Serf agents. Available as `node.keys`.
  *
  * Each member decrypts with any key in its keyring and encrypts with its primary key. The methods reject with
  * `ERR_UNSUPPORTED` if encryption is disabled, `ERR_ABORTED` if their signal is aborted, and `ERR_CLOSED` if the node
@@ -102,8 +102,9 @@ export class NodeKeys {
   }
 
   /**
-   * The estimated number of messages that the cluster has encrypted with the primary key, divided by the safe limit.
-   * Rotate the key before this value reaches 1. The value survives a restart only with a keyring file.
+   * How much of the primary key's safe limit has been used. This is the estimated number of messages that the cluster
+   * has encrypted with the key, divided by that limit. Rotate the key before the value reaches 1. The value survives a
+   * restart only if there is a keyring file.
    */
   get usage(): number {
     return this.#usage?.() ?? 0
@@ -141,7 +142,7 @@ export class NodeKeys {
   }
 
   /**
-   * Makes an installed key the primary key of every live member.
+   * Switches every live member to a new primary key. The key must already be installed.
    *
    * @param key - The key or its fingerprint.
    * @throws {HearsayError} `ERR_BAD_KEY` if a member does not have the key.
@@ -164,7 +165,7 @@ export class NodeKeys {
   }
 
   /**
-   * Removes a key from every live member. An offline member that has no other key will be unable to rejoin.
+   * Removes a key from every live member. If an offline member has only this key, it will be unable to rejoin.
    *
    * @param key - The key or its fingerprint.
    * @throws {HearsayError} `ERR_KEY_IN_USE` if the key is a member's primary key; `ERR_BAD_KEY` if no member has the
@@ -182,8 +183,8 @@ export class NodeKeys {
   }
 
   /**
-   * Replaces the cluster's primary key. The old key is removed once every member has the new one, including members
-   * that are currently offline. The rotation advances only while you iterate over it.
+   * Replaces the cluster's primary key. The old key is removed once all members have the new key. Members that are
+   * currently offline must get it too. The rotation advances only while you iterate over the returned generator.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member does not install the new key;
    *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.

@@ -21,8 +21,8 @@ export interface RotationDeps {
 /**
  * Rotates the cluster's key without disconnecting any member. First, every member installs the new key. Next, every
  * member starts to use it. Finally, the old key is removed.
- * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member fails to install the key. The
- *   installation is then rolled back.
+ * @throws {HearsayError} `ERR_UNAVAILABLE` if any live members fail to install the key. The error names those members,
+ *   and the installation is rolled back.
  */
 export async function* rotate(
   deps: RotationDeps,
@@ -69,7 +69,7 @@ function awaitedBy({ state }: KeyDeprecation): readonly string[] {
   return Object.keys(state?.awaited ?? {}).toSorted()
 }
 
-/** Checks that every member installed the new key. Otherwise rolls the installation back and throws. */
+/** Checks that every member installed the new key. If not, rolls back the installation and throws. */
 async function assertInstalled(
   { context, client }: RotationDeps,
   key: Uint8Array,

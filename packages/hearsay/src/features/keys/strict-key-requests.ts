@@ -16,15 +16,13 @@ const METHOD = 'hearsay.keys'
 const TIMEOUT_MS = 5000
 
 /**
- * Handles key requests in strict mode, and returns a function that sends such requests. The requests travel over
- * authenticated connections instead of gossip, which a revoked member can still read.
+ * Handles key requests in strict mode, and returns a function that sends them. The requests use authenticated
+ * connections, because a revoked member can still read gossip.
  */
 export function strictKeyRequests(context: PluginContext, trust: Trust, manager: KeyringManager): KeySender {
   const requests = context.use(rpc())
   const edit = authorizedEdits(context, trust, manager)
-  /**
-   * The last grant that this node applied, by operation. This node reuses it to update members that missed the change.
-   */
+  /** The last applied grant for each operation. This node reuses the grant to update members that missed the change. */
   const applied = new Map<string, string>()
   requests.handle(METHOD, (payload) => {
     const [operation, key = '', grant = ''] = decodeUtf8(payload).split(' ', 3)
@@ -57,9 +55,9 @@ export function strictKeyRequests(context: PluginContext, trust: Trust, manager:
 }
 
 /**
- * Returns a function that applies a keyring edit if an operator has signed it. To stop replays, a grant is rejected if
- * a newer grant has already been applied. `install` and `remove` grants are compared per key. A `use` grant is compared
- * with the last `use` grant for any key.
+ * Returns a function that applies a keyring edit if an operator has signed a grant for it. To stop replays, a grant is
+ * rejected if a newer one has already been applied. An `install` or `remove` grant is compared with those for the same
+ * key. A `use` grant is compared with the last `use` grant for any key.
  */
 function authorizedEdits(
   { host }: PluginContext,

@@ -2,14 +2,14 @@ import type * as guard from './protocol/events.ts'
 import type { PartitionSetup } from './protocol/options.ts'
 
 /**
- * This node's view of the quorum: its status, unreachable members and failed links. Members appear by name, or by
- * address if the name is unknown.
+ * This node's view of the quorum: the quorum status, the unreachable members and the failed links. Members appear by
+ * name, or by address if the name is unknown.
  */
 export type PartitionView = guard.PartitionView<string>
 
 /**
- * A failed network link between two members that are both still reachable from other members. If the failure is
- * one-way, only traffic from `from` to `to` fails.
+ * A failed network link between two members. Other members can still reach both of them. If the failure is one-way,
+ * only traffic from `from` to `to` fails.
  */
 export type BrokenLink = guard.BrokenLink<string>
 
@@ -32,7 +32,7 @@ export interface LinkChange extends BrokenLink {
 
 /** The node events that report partitions. They require the `partition` option. */
 export type PartitionEvent =
-  /** This node's quorum status or the set of unreachable members changed. */
+  /** Reports a change in this node's quorum status or in the set of unreachable members. */
   | { readonly type: 'partition'; readonly view: PartitionView }
   /** The network link between two live members failed or recovered. */
   | { readonly type: 'linkBroken'; readonly link: LinkChange }

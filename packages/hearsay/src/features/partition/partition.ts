@@ -14,7 +14,7 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 /** The interface through which a plugin repairs and verifies its replicated data after a partition. */
 export interface DataRepair {
   readonly progress: RepairProgress
-  /** Forgets all progress, because data may have diverged again. */
+  /** Resets the repair progress, because data may have diverged again. */
   restart(): void
   /** Starts the remaining comparisons with peers' replicas. */
   resume(): void
@@ -113,8 +113,8 @@ export class Partition {
   /**
    * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster.
    *
-   * Call it on only one node; in strict mode, call it on every reachable node. If the unreachable members are still
-   * running, there can be two majorities (split brain) until the partition heals.
+   * In strict mode, call it on every reachable node. Otherwise, call it on only one node. If the unreachable members
+   * are still running, there can be two majorities (split brain) until the partition heals.
    *
    * @example
    * node.partition?.forgetMissing()
@@ -124,8 +124,8 @@ export class Partition {
   }
 
   /**
-   * @internal Registers replicated data to repair and verify after a partition. Each plugin with replicated data calls
-   * this method once.
+   * @internal Registers replicated data, so that it is repaired and verified after a partition. Each plugin with
+   *   replicated data calls this method once.
    */
   healWith(repair: DataRepair): void {
     this.#repairs.push(repair)
@@ -143,8 +143,8 @@ export class Partition {
   }
 
   /**
-   * Runs the graceful leave, in which the remaining members agree on a new set of voters. If that times out, this node
-   * still announces that it has left.
+   * Leaves gracefully: waits for the remaining members to agree on a new set of voters. On timeout, announces the leave
+   * anyway.
    */
   async #drain(drain: Drain, departed: Promise<void>): Promise<void> {
     const { signal } = drain

@@ -9,7 +9,7 @@ const CHUNKS_PER_TURN = 16
 /**
  * Returns the concatenated hashes of all chunks.
  *
- * @param onStep - Called with the number of bytes hashed so far. Throw from it to cancel.
+ * @param onStep - Called with the number of bytes hashed so far. It can throw to cancel the hashing.
  */
 export async function hashChunks(host: Host, content: Content, onStep: (bytes: number) => void): Promise<Uint8Array> {
   const { size } = content

@@ -34,7 +34,7 @@ export class Download {
   }
 
   /**
-   * Returns the complete, verified content, which continues to be served to peers.
+   * Returns the complete, verified content. This node keeps serving the content to peers afterwards.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE`, `ERR_TOO_LARGE`, `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`,
    *   `ERR_FILE`, or the error that canceled the operation.

@@ -22,14 +22,17 @@ const CONCURRENT_OFFERS = 8
  */
 const GRACE_MS = 1000
 
-/** The operations on a node's payload transfers that the handover needs. */
+/** The payload transfer operations that the handover needs from the node. */
 export interface HandoverHost {
   readonly local: LocalPayloads
   /** Returns the names of the other live members that support payloads. */
   peers(): string[]
-  /** Resolves when the fetch of a payload has ended, if one is in progress. */
+  /** If the payload is being fetched, returns a promise that resolves when the fetch ends. */
   fetched(id: string): Promise<unknown> | undefined
-  /** Stops sharing any of these payloads whose local copy is damaged. Rejects if the node is leaving or closed. */
+  /**
+   * Checks the local copies of these payloads, and stops sharing the damaged ones. Rejects if the node is leaving or
+   * closed.
+   */
   verify(ids: readonly string[]): Promise<void>
   /** Rejects the calls that are in progress. */
   cancelCalls(): void
@@ -85,8 +88,8 @@ export class Handover {
   }
 
   /**
-   * Returns the payload ids in `ids` for which this node has a verified copy. If this node is leaving, the result is
-   * empty.
+   * Returns the ids in `ids` whose payload this node holds and has verified. Returns an empty list if this node is
+   * leaving.
    */
   async #held(ids: readonly string[]): Promise<string[]> {
     const isShared = (id: string): boolean => this.#host.local.get(id) !== undefined
@@ -122,8 +125,8 @@ export class Handover {
   }
 
   /**
-   * Makes sure that another member holds each payload. Asks the members which payloads they hold, and offers them the
-   * rest.
+   * Makes sure that every payload has a copy on another member. Asks the members which payloads they have, and offers
+   * them the missing ones.
    */
   async #findHolders(signal: AbortSignal): Promise<void> {
     const { host } = this.#context

@@ -29,11 +29,12 @@ export interface PayloadsApi {
   share(pathOrBytes: string | Uint8Array, options?: ShareOptions): Promise<SharedPayload>
 
   /**
-   * Downloads a shared payload to a file, from any members that have all or part of the payload. After the download,
-   * this node shares the payload too.
+   * Downloads a shared payload to a file. The data can come from any member that has all or part of the payload. After
+   * the download, this node shares the payload too.
    *
-   * The download is written to `path` + `.part` until it is complete and its hash has been verified. An interrupted
-   * download resumes where it stopped. If another node or process is fetching to the same path, the call waits for it.
+   * The data stays in `path` + `.part` until the download is complete and its hash has been verified. An interrupted
+   * download resumes where it stopped. If another node or process is fetching to the same path, the call waits for that
+   * fetch.
    *
    * @param id - The id returned by {@link share}.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no member has the payload; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or
@@ -47,12 +48,12 @@ export interface PayloadsApi {
   fetch(id: string, path: string, options?: FetchOptions): Promise<SharedPayload>
 
   /**
-   * Registers a handler for payload offers. A leaving member offers each of its payloads that no other member holds.
-   * With a handler on every node, payloads survive the replacement of all nodes.
+   * Registers a handler for payload offers. A leaving member offers a payload to its peers if it holds the only copy.
+   * If every node has a handler, payloads survive even when all nodes are replaced.
    *
-   * @param handler - Called for each offer. To accept the offer, fetch the payload and return the promise. The offer is
-   *   accepted if this node shares the payload when the handler finishes. An exception declines the offer, and emits
-   *   the warning `ERR_CALLBACK`.
+   * @param handler - Called for each offer. To accept the offer, fetch the payload and return the promise. The offer
+   *   counts as accepted if this node is sharing the payload by the time the handler finishes. An exception declines
+   *   the offer, and emits the warning `ERR_CALLBACK`.
    * @returns A handle whose `close()` removes the handler.
    * @throws {HearsayError} `ERR_BUSY` if the node already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
@@ -67,8 +68,8 @@ export interface PayloadsStats {
 }
 
 /**
- * Adds peer-to-peer transfers of files and other data that is too large for a message, between the members that have this
- * plugin.
+ * Adds peer-to-peer transfers for files and other data that is too large for a message. Only members with this plugin
+ * take part.
  *
  * @example
  * import { payloads } from 'hearsay/plugins'

@@ -4,7 +4,7 @@ import type { Host } from '../../host/host.ts'
 import type { Operation } from './operation.ts'
 
 const RENEW_MS = 1000
-/** A lock that has not been renewed for this long belongs to a process that has crashed or is frozen. */
+/** If a lock is not renewed for this long, its process is assumed to have crashed or frozen. */
 const EXPIRY_MS = 5000
 const POLL_MS = 100
 
@@ -82,8 +82,8 @@ export class PartLock {
   }
 
   /**
-   * Removes an expired lock. If the lock was for a different payload, also removes the partial file. The old holder may
-   * only be frozen, and could later write that payload's bytes into the file.
+   * Removes an expired lock. If the lock was for a different payload, also removes the partial file. Otherwise, an old
+   * holder that was merely frozen could resume and write the wrong payload into the file.
    */
   async #break(): Promise<void> {
     const { files } = this.#host

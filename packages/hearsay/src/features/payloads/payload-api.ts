@@ -33,7 +33,7 @@ export interface PayloadProgress {
   readonly size: number
   /** Bytes that are available locally and verified. */
   readonly bytes: number
-  /** The part of `bytes` that was downloaded during this call. The rest was already available locally. */
+  /** How many of the available `bytes` this call has downloaded. The rest were already available locally. */
   readonly fetched: number
 }
 
@@ -45,20 +45,23 @@ export interface ShareOptions {
   readonly signal?: AbortSignal | undefined
   /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined
-  /** Called after each 64 KiB chunk. An exception emits the warning `ERR_CALLBACK`, and the operation continues. */
+  /**
+   * Called after each 64 KiB chunk. If it throws, the node emits the warning `ERR_CALLBACK` and the operation
+   * continues.
+   */
   readonly onProgress?: (progress: PayloadProgress) => void
 }
 
 /** Options for `node.fetch()`. */
 export interface FetchOptions extends ShareOptions {
   /**
-   * How long the fetch may go without progress before it rejects with `ERR_UNAVAILABLE`, in milliseconds. This includes
-   * time spent waiting for any member to share the payload. Default: 60000.
+   * How long the fetch may go without progress, in milliseconds. After that, it rejects with `ERR_UNAVAILABLE`. The
+   * timeout also applies while no member shares the payload. Default: 60000.
    */
   readonly idleTimeoutMs?: number
   /**
-   * Rejects with `ERR_TOO_LARGE` if the payload is larger than this many bytes. Default: no limit other than the
-   * maximum payload size of 110 GiB.
+   * Rejects with `ERR_TOO_LARGE` if the payload is larger than this many bytes. Default: the maximum payload size, 110
+   * GiB.
    */
   readonly maxBytes?: number
 }

@@ -34,8 +34,8 @@ import { TargetFile } from './target-file.ts'
 
 const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /**
- * The most bytes that this node rehashes to verify its copies when a leaving member hands payloads over. The limit
- * keeps that member's wait short.
+ * When a leaving member hands over payloads, this node rehashes its own copies to verify them. It rehashes at most this
+ * many bytes, so that the member does not wait long.
  */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 
@@ -127,7 +127,7 @@ export class Payloads {
     for (const operation of this.#operations) operation.fail(new HearsayError('ERR_CLOSED', message))
   }
 
-  /** Returns options whose `onProgress` emits a warning instead of throwing. */
+  /** Wraps `onProgress`, so that an error in it becomes a warning. */
   #guardProgress(options: FetchOptions): FetchOptions {
     const { onProgress } = options
     if (onProgress === undefined) return options
@@ -198,7 +198,7 @@ export class Payloads {
     }
   }
 
-  /** Checks the payloads in `ids`, and stops sharing any whose local copy has changed or is gone. */
+  /** Checks the payloads in `ids`. Stops sharing a payload if its local copy has changed or is gone. */
   #verify(ids: readonly string[]): Promise<void> {
     return this.#run({}, async (operation) => {
       let budget = MAX_REHASHED_BYTES

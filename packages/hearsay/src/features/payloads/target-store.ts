@@ -21,7 +21,7 @@ export class TargetStore extends ContentSource implements PartStore {
   #fetched = 0
 
   /**
-   * @param operation - The fetch, which is rejected if the file cannot be scanned or written.
+   * @param operation - The pending fetch. It is rejected if the file cannot be scanned or written.
    * @param onReadError - Called when a chunk cannot be read for a peer.
    */
   constructor(

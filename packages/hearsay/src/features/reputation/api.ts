@@ -22,10 +22,10 @@ export interface ReputationReport {
   readonly scores: readonly MemberScore[]
   /** The score at which a member is quarantined. */
   readonly threshold: number
-  /** How many members this node may currently hold in quarantine because of their scores. */
+  /** The current limit on how many members this node may quarantine because of their scores. */
   readonly limit: number
   readonly exempt: readonly string[]
-  /** The members that say that they have quarantined this node. */
+  /** The members that claim to have quarantined this node. */
   readonly quarantinedBy: readonly string[]
 }
 

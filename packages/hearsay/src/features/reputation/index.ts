@@ -11,7 +11,7 @@ export type { Reputation } from './reputation.ts'
 
 /** The API that {@link reputation} adds to a node. */
 export interface ReputationApi {
-  /** Manages the scores that this node gives to other members, and the members that it has quarantined. */
+  /** Manages this node's scores for other members, and its list of quarantined members. */
   readonly reputation: Reputation
 }
 

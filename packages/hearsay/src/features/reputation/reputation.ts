@@ -10,7 +10,7 @@ import { type Score, Scores } from './protocol/scores.ts'
 const MAX_TEXT = 512
 const MAX_EXEMPT = 10_000
 const OUTCOMES: readonly ReportOutcome[] = ['accept', 'reject', 'ignore']
-/** How long diagnostics report `ERR_QUARANTINE_LIMIT` after `maxShare` has prevented a quarantine. */
+/** After `maxShare` prevents a quarantine, diagnostics report `ERR_QUARANTINE_LIMIT` for this long. */
 const LIMIT_FINDING_MS = 60_000
 
 /**
@@ -91,8 +91,9 @@ export class Reputation {
   }
 
   /**
-   * Quarantines a member for `maxDurationMs`, unless the member is exempt. The limit on quarantined members does not
-   * apply. Call it only when this node has verified a proof of misbehavior, such as two conflicting signed messages.
+   * Quarantines a member for `maxDurationMs`, unless the member is exempt. This method ignores the limit on the number
+   * of quarantined members. Call it only when this node has verified a proof of misbehavior, such as two conflicting
+   * signed messages.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
@@ -122,10 +123,12 @@ export class Reputation {
   }
 
   /**
-   * Quarantines a member on this node, regardless of its score, its exemption and the limit on quarantined members.
+   * Quarantines a member on this node. Ignores the member's score, any exemption, and the limit on the number of
+   * quarantined members.
    *
    * @param options - `durationMs` defaults to `maxDurationMs`.
-   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_BAD_OPTION`, also for this node's name; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_BAD_OPTION` if an argument is invalid or `name` is this node;
+   *   `ERR_CLOSED`.
    */
   quarantine(name: string, options: { durationMs?: number | undefined; reason?: string | undefined } = {}): void {
     const { node } = this.#context
@@ -150,8 +153,8 @@ export class Reputation {
   }
 
   /**
-   * Releases a member, and exempts it from automatic quarantine until this node stops. Pass `false` to end the
-   * exemption.
+   * Releases a member from quarantine, and exempts it from automatic quarantine. The exemption lasts until this node
+   * stops. To end it sooner, pass `false` as `isExempt`.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */

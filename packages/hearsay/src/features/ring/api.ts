@@ -5,7 +5,7 @@ import type { RequestContext, RequestOptions } from '../rpc/index.ts'
 
 /** The method that the ring plugin adds to a node. */
 export interface RingApi {
-  /** Joins a ring whose requests, responses and state are all strings, or all bytes. */
+  /** Joins a ring that uses one format for requests, responses and state: either strings or bytes. */
   ring<C extends 'text' | 'bytes'>(
     name: string,
     options: RingOptions<Decoded<C>, Decoded<C>, Decoded<C>> & { readonly codec: C },
@@ -41,13 +41,13 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   /**
    * Merges two states of the same key. After a partition or a long pause, two members may each have state for the key.
    * `merge` may be called again with a state that it has already merged. Without `merge`, the node emits the warning
-   * `ERR_HANDOFF_CONFLICT` and keeps only one state. It keeps the local state if it is serving the key, and otherwise
-   * the received state.
+   * `ERR_HANDOFF_CONFLICT` and keeps only one state. If the node is serving the key, the local state wins. Otherwise,
+   * the received state wins.
    */
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
   /**
-   * This node's share of the keys relative to other members, from 0 to 1,000,000. With 0, the node only sends requests.
-   * Default: 1.
+   * This node's share of the keys relative to other members, from 0 to 1,000,000. A node with weight 0 owns no keys and
+   * only sends requests. Default: 1.
    */
   readonly weight?: number | undefined
   /** This node owns keys only while `node.tags` has all of these tags. Otherwise it only sends requests. Default: none. */
@@ -64,17 +64,18 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly balance?: boolean | BalanceOptions | undefined
   /**
    * How long a handoff may stall before the node emits the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. After the
-   * warning, the key's new owner keeps waiting as long as the old owner is alive. The timeout also limits `state`
-   * hooks, and running work that delays a key's move. Default: 10000.
+   * warning, the key's new owner keeps waiting as long as the old owner is alive. The timeout also limits how long a
+   * `state` hook may run, and how long work in progress may delay a key's move. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
-   * The maximum number of requests that wait on this node for a handoff. Further requests fail with `ERR_BUSY`.
-   * Default: 10000.
+   * The maximum number of requests that this node queues while they wait for a handoff. Further requests fail with
+   * `ERR_BUSY`. Default: 10000.
    */
   readonly maxWaiting?: number | undefined
   /**
-   * The codec for requests, responses and state: a single codec, or a separate codec for each. Default: `'structured'`.
+   * The codec for requests, responses and state. Give one codec for all three, or a separate codec for each. Default:
+   * `'structured'`.
    */
   readonly codec?:
     | CodecOption<Request | Response | State>
@@ -89,25 +90,27 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
 }
 
 /**
- * The handoff hooks of a ring. A `Map` implements them.
+ * The handoff hooks of a ring. A plain `Map` satisfies this interface.
  *
- * When a key moves, the old owner waits for the key's running requests and calls `get`. The new owner calls `set`, the old
- * owner calls `delete`, and only then does the new owner serve the key. If a hook fails, these steps are repeated.
+ * When a key moves, the old owner lets the key's running requests finish, and then calls `get`. Next, the new owner
+ * calls `set`, and the old owner calls `delete`. Only then does the new owner serve the key. If a hook fails, these
+ * steps are repeated.
  */
 export interface RingState<State> {
   /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
   keys(): Iterable<string>
   /**
-   * Returns the state of a key, or `undefined` if there is nothing to send. The state must be at most 15 MiB when
+   * Returns a key's state to hand over, or `undefined` if there is none to send. The state must be at most 15 MiB when
    * encoded. The new owner also calls `get` before `set`, to detect a conflict.
    */
   get(key: string): State | undefined | Promise<State | undefined>
   /**
-   * Installs the state of a key. If the hook returns a promise, the key is not served until the promise settles.
-   * `signal` is aborted after `handoffTimeoutMs`. The hook should then give up, so that the state can be sent again.
+   * Installs the state of a key. If the hook returns a promise, the key is not served until the promise settles. If the
+   * hook takes longer than `handoffTimeoutMs`, `signal` is aborted. The hook should then give up, so that the state can
+   * be sent again.
    */
   set(key: string, state: State, context: { readonly signal: AbortSignal }): unknown
-  /** Removes the state of a key that has moved. It may return a promise. */
+  /** Removes the state of a key that has moved to another member. This method may return a promise. */
   delete(key: string): unknown
 }
 
@@ -117,7 +120,10 @@ export interface BalanceOptions {
   readonly intervalMs?: number | undefined
   /** A member moves keys away when its load exceeds the mean by this fraction. Default: 0.25. */
   readonly tolerance?: number | undefined
-  /** The load, in requests per second, below which a member moves no keys away. Default: 10. */
+  /**
+   * The load threshold for balancing, in requests per second. A member with less load keeps all of its keys. Default:
+   * 10.
+   */
   readonly minLoad?: number | undefined
 }
 
@@ -125,8 +131,8 @@ export interface BalanceOptions {
  * A ring that this node has joined.
  *
  * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
- * `ready()` also waits for a majority. If this node owns keys, it then also waits for every member that may still hold
- * a lease.
+ * `ready()` also waits for a majority. With that option, a node that owns keys also waits for every member that may
+ * still hold a lease.
  *
  * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */
@@ -151,16 +157,16 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
   /**
    * Runs the `handle` function on the owner of a key, and resolves with its result.
    *
-   * While the key moves or its owner is unreachable, the request waits and is retried until its timeout. The handler runs
-   * at most once, unless the request is `idempotent`.
+   * If the key is moving or its owner is unreachable, the request waits and is retried until it times out. The handler
+   * runs at most once, unless the request is `idempotent`.
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @param request - At most 15 MiB when encoded. The response has the same limit.
    * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
    *   lost its lease while the handler ran.
-   * @throws {HearsayError} `ERR_EMPTY_RING`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`,
-   *   `ERR_TOO_LARGE` or `ERR_BAD_OPTION`, if the handler did not run. `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` or
-   *   `ERR_CLOSED`, if it may have run.
+   * @throws {HearsayError} These codes mean that the handler did not run: `ERR_EMPTY_RING`, `ERR_NO_HANDLER`,
+   *   `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE` and `ERR_BAD_OPTION`. These codes mean that it
+   *   may have run: `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` and `ERR_CLOSED`.
    */
   request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
   /**
@@ -174,24 +180,25 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
   acquire(key: string, options?: RequestOptions): Promise<KeyHold | undefined>
   /**
    * Moves a key to `member`. The key stays there until it is moved again or the member leaves the ring. Keys are
-   * grouped into 131,072 shards, and the key's whole shard moves. Resolves as soon as the ring's members know of the
-   * move, without waiting for the handoff.
+   * grouped into 131,072 shards, so all keys in the same shard move too. Resolves as soon as the ring's members know of
+   * the move, without waiting for the handoff.
    *
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards have
    *   been moved to it; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   move(key: string, member: string | { readonly name: string }, options?: RequestOptions): Promise<void>
   /**
-   * Changes this node's weight. With 0, it hands all of its keys over and stays in the ring to send requests.
+   * Changes this node's weight. With weight 0, the node hands over all of its keys, but stays in the ring and can still
+   * send requests.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED`.
    */
   setWeight(weight: number): void
   /**
-   * Hands this node's keys over permanently. The node stays in the ring to send requests, so that it can finish its
-   * other work. `node.leave()` drains all rings.
+   * Hands this node's keys over permanently. The node stays in the ring and can still send requests, so it can finish
+   * its other work. `node.leave()` drains all rings.
    *
-   * @returns The keys that no member took within `timeoutMs`. Their state stays in `state`. The default timeout is
+   * @returns The keys that no member took within `timeoutMs`. Their data remains in `state`. The default timeout is
    *   `handoffTimeoutMs` or 10000, whichever is larger.
    * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
@@ -204,8 +211,8 @@ export interface KeyHold {
   readonly release: () => void
   /**
    * Aborted when this node loses the key. Your work must then stop, and must not report success. The node loses the key
-   * if the ring closes or the `requireQuorum` lease ends. It also loses the key if the key has to move and you do not
-   * release the hold in time. You have `handoffTimeoutMs` to release it, or half as long if the ring has `state`.
+   * if the ring closes or the `requireQuorum` lease ends. If the key has to move, you must release the hold within
+   * `handoffTimeoutMs`, or the node loses the key too. That time is halved if the ring has the `state` option.
    */
   readonly signal: AbortSignal
 }
@@ -245,19 +252,22 @@ export interface RingChange {
   previousOwner(key: string): string | undefined
 }
 
-/** One ring in `node.stats().rings`: counters since the ring was opened, and current values. */
+/**
+ * The statistics of one ring in `node.stats().rings`. Counters start when the ring is opened. The other fields are
+ * current values.
+ */
 export interface RingStats {
   readonly name: string
-  /** The number of members that own keys, which may include this node. */
+  /** The number of members that own keys. This node is counted if it owns any. */
   readonly owners: number
   /** This node's current weight. It is 0 if the node owns no keys. */
   readonly weight: number
-  /** The number of requests that this node has made. `failed` counts those that were rejected. */
+  /** The number of requests that this node has made. `failed` counts how many of them were rejected. */
   readonly requests: number
   readonly failed: number
-  /** The requests that this node served, including calls of `acquire()`. */
+  /** The number of requests that this node has served, including calls of `acquire()`. */
   readonly served: number
-  /** The requests that are waiting on this node for a handoff. */
+  /** The number of requests on this node that are waiting for a handoff. */
   readonly waiting: number
   /**
    * The number of keys whose state this node has sent. `keysReceived` counts the keys that it has received, and
@@ -268,6 +278,6 @@ export interface RingStats {
   readonly keysToSend: number
   /** How many times a handoff to this node has stalled for `handoffTimeoutMs`. */
   readonly handoffTimeouts: number
-  /** The number of keys for which this node received a state that differed from its local state. */
+  /** The number of keys whose received state differed from this node's local state. */
   readonly conflicts: number
 }

@@ -3,7 +3,10 @@ import type { RingContext } from './context.ts'
 import type { BalanceSettings } from './options.ts'
 import type { Candidate } from './protocol/placement.ts'
 
-/** In each interval, this node reports its load to this many random members that own keys. */
+/**
+ * In each interval, this node reports its load to this many members. They are picked at random from the members that
+ * own keys.
+ */
 const FANOUT = 4
 /** Load reports expire after this many intervals. */
 const REPORT_INTERVALS = 2.5
@@ -11,10 +14,7 @@ const REPORT_INTERVALS = 2.5
 const IDLE_INTERVALS = 12
 /** A shard is moved only if it carries at least this fraction of its owner's load. */
 const MIN_SHARE = 0.005
-/**
- * The largest load that a shard may have to be moved, as a fraction of the load difference between its old and new
- * owner.
- */
+/** A shard is moved only if its load is at most this fraction of the load difference between its old and new owner. */
 const MAX_GAP_FRACTION = 0.75
 
 /** How a balancer reaches other members. */
@@ -30,7 +30,10 @@ export class Balancer {
   readonly #settings: BalanceSettings
   readonly #port: BalancerPort
   readonly #reports = new Map<string, { readonly load: number; readonly at: number }>()
-  /** The shards taken over from overloaded members. Each value counts the intervals that the shard has been idle. */
+  /**
+   * The shards that this node took over from overloaded members. Maps each shard to how many intervals it has been
+   * idle.
+   */
   readonly #accepted = new Map<number, number>()
   #requestsByShard = new Map<number, number>()
   /** Balancing pauses until this time, so that load reports can catch up with the last move. */
@@ -52,7 +55,7 @@ export class Balancer {
     this.#reports.set(member, { load, at: this.#ring.host.now() })
   }
 
-  /** Claims the shards that another member offers. Refuses them if this node has just moved or accepted shards. */
+  /** Accepts the shards that another member offers, unless this node has just moved or accepted shards. */
   accept(shards: readonly number[]): boolean {
     const { host, ownership, run } = this.#ring
     if (host.now() < this.#restUntil || !run(() => ownership.claim(shards))) return false
@@ -94,8 +97,8 @@ export class Balancer {
   }
 
   /**
-   * Offers this node's busiest shards to the least loaded member, if this node is overloaded. Loads are divided by
-   * weight before they are compared.
+   * Offers this node's busiest shards to the least loaded member, if this node is overloaded. For the comparison, each
+   * member's load is divided by its weight.
    */
   #shed(loads: { shard: number; load: number }[], total: number, others: readonly Candidate[]): void {
     const { self } = this.#ring.ownership

@@ -8,7 +8,7 @@ import type { RingContext } from './context.ts'
 import { shardOf } from './protocol/placement.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** The default timeout of every wait, as for `node.request()`. */
+/** The default timeout for every wait. `node.request()` has the same default. */
 export const DEFAULT_TIMEOUT_MS = 30_000
 /** The message that explains why a ring with `requireQuorum` is waiting. */
 export const NO_MAJORITY = 'this node does not reach a majority of the voters'
@@ -19,7 +19,7 @@ const MAX_BACKOFF_MS = 500
 const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
 
 /**
- * Sends requests to the owners of keys. If a member does not own the key, it redirects the client. Members never
+ * Sends each request to the owner of its key. A member that does not own the key redirects the client. Members never
  * forward requests, so they cannot end up waiting for each other.
  */
 export class RingClient {
@@ -71,7 +71,7 @@ export class RingClient {
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
       new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
     let lost: string | undefined
-    /** Returns `error`, or `ERR_MEMBER_LOST` if an earlier attempt may have run the handler. */
+    /** Returns `ERR_MEMBER_LOST` if an earlier attempt may have run the handler. Otherwise returns `error`. */
     const refusal = (error: HearsayError): HearsayError =>
       lost === undefined
         ? error

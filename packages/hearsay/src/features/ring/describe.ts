@@ -26,7 +26,7 @@ export interface RingParticipant extends RingReport {
   readonly member: Member
 }
 
-/** A description of a ring, built from its members' reports. It includes the resulting placement of shards. */
+/** A description of a ring, built from its members' reports. It includes the placement of shards. */
 export interface RingDescription {
   readonly name: string
   readonly participants: readonly RingParticipant[]
@@ -34,8 +34,8 @@ export interface RingDescription {
 }
 
 /**
- * Asks all live hearsay members for their rings. `silent` names the members that gave no valid answer. All lists are
- * sorted.
+ * Asks all live hearsay members for their rings. `silent` contains the names of members that gave no valid answer. All
+ * lists are sorted.
  *
  * @example
  * const { rings, silent } = await describeRings(node)

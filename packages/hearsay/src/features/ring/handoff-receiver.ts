@@ -6,14 +6,17 @@ import type { Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode } from './wire.ts'
 
-/** Installs the key states that previous owners send, and acknowledges each state only once it is installed. */
+/**
+ * Installs the key states that arrive from the keys' previous owners. Each state is acknowledged only after it is
+ * installed.
+ */
 export class HandoffReceiver {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
   /**
-   * The most recent unfinished install of each key's state. The next install waits for it, so that a key's hooks never
-   * overlap.
+   * For each key, the latest state install that is still running. The key's next install waits for it, so that a key's
+   * hooks never overlap.
    */
   readonly #installing = new Map<string, Promise<number>>()
 

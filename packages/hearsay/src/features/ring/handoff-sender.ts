@@ -23,7 +23,7 @@ interface Batch {
 }
 
 /**
- * Hands the keys that this node no longer owns to their new owners. Each owner has its own queue and gets one batch at
+ * Sends keys to their new owners once this node no longer owns them. Each owner has its own queue and gets one batch at
  * a time. A key with a large state or slow hooks is sent separately, so that it delays no other key.
  */
 export class HandoffSender {
@@ -31,13 +31,13 @@ export class HandoffSender {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #onProgress: () => void
-  /** The keys that this node must still hand over to their new owners, mapped to their shards. */
+  /** Maps each outgoing key to its shard. A key is outgoing until this node has handed it over to its new owner. */
   readonly #outgoing = new Map<string, number>()
   /** The number of outgoing keys in each shard. */
   readonly #keysByShard = new Map<number, number>()
   /**
-   * The keys in transit, mapped to their recipients. Until a key's transfer ends, this node must not serve the key or
-   * install state for it. This holds even if the node has become the key's owner again.
+   * The recipient of each key in transit. Until the transfer ends, this node must not serve the key or install its
+   * state, even if this node owns the key again.
    */
   readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
@@ -61,7 +61,7 @@ export class HandoffSender {
     return [...this.#keysByShard.keys()]
   }
 
-  /** Whether a key that must be handed over is still in use or in transit. */
+  /** Whether any key that awaits handover is still in use or in transit. */
   get isBusy(): boolean {
     return (
       this.#sending.size > 0 ||
@@ -69,7 +69,7 @@ export class HandoffSender {
     )
   }
 
-  /** Whether this node has regained ownership of a key that it is still sending. */
+  /** Whether this node is still handing off a key that it now owns again. */
   get isSendingOwnKey(): boolean {
     for (const key of this.#sending.keys()) if (this.#ring.ownership.isOwner(shardOf(key))) return true
     return false
@@ -80,8 +80,8 @@ export class HandoffSender {
   }
 
   /**
-   * Lets one more request run on a key that is waiting to move. Returns the request's hold on the key, or `undefined`
-   * if the key admits no requests now. See {@link Loans}.
+   * Admits one more request for a key that is waiting for its handoff. Returns the request's hold on the key, or
+   * `undefined` if no request can be admitted now. See {@link Loans}.
    */
   lend(key: string): Hold | undefined {
     const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
@@ -107,7 +107,7 @@ export class HandoffSender {
     }
   }
 
-  /** Advances the handoff of `key`, if the key has to move to another member. */
+  /** Starts or continues the handoff of `key`, if the key has to move to another member. */
   enqueue(key: string): void {
     const { ownership, settings } = this.#ring
     const shard = this.#outgoing.get(key)
@@ -252,7 +252,10 @@ export class HandoffSender {
     return (await batch.outcomes)[index]
   }
 
-  /** Sends states to their owner, and returns one outcome per state. If the call fails, all states count as refused. */
+  /**
+   * Sends key states to the keys' owner, and returns one outcome per state. If the call fails, all states count as
+   * refused.
+   */
   async #send(owner: string, states: readonly KeyState[]): Promise<Uint8Array> {
     const { settings, call } = this.#ring
     const refused = new Uint8Array(states.length).fill(OUTCOMES.refused)

@@ -6,7 +6,7 @@ export const MAX_BATCH_KEYS = 512
 /** How long a handoff batch waits for `state` hooks, on the sender and on the receiver. */
 export const BATCH_WAIT_MS = 250
 
-/** The outcome that the receiver of a batch reports for each key. A `pending` key is sent again, alone. */
+/** The outcomes that the receiver of a batch can report for a key. A `pending` key is sent again by itself. */
 export const OUTCOMES = { installed: 0, refused: 1, pending: 2, failed: 3 } as const
 
 /** The encoded state of a key. */
@@ -28,11 +28,13 @@ export class HookRunner {
   readonly #host: Host
   readonly #timeoutMs: number
   readonly #onWritten: () => void
-  /** For each key, the number of running hooks that may still change it. Hooks that have timed out are included. */
+  /**
+   * For each key, the number of running hooks that may still change the key. This includes hooks that have timed out.
+   */
   readonly #writing = new Map<string, number>()
   #progressAt = 0
 
-  /** @param onWritten - Called when an asynchronous hook that changes a key has ended. */
+  /** @param onWritten - Called at the end of each asynchronous hook that changes a key. */
   constructor(host: Host, timeoutMs: number, onWritten: () => void) {
     this.#onWritten = onWritten
     this.#host = host
@@ -65,7 +67,7 @@ export class HookRunner {
     })
   }
 
-  /** Calls a hook at once. Rejects if it throws, rejects or times out. */
+  /** Calls a hook immediately. Rejects if the hook fails or times out. */
   call(hook: () => unknown): Promise<unknown> {
     const host = this.#host
     return new Promise((resolve, reject) => {

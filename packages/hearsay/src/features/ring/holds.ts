@@ -1,6 +1,6 @@
 import type { HearsayError } from 'hearsay-common'
 
-/** One piece of work on a key. The key does not move until the hold is released or evicted. */
+/** Represents work in progress on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {
   readonly isEvictable: boolean
   /** Releases the hold. Further calls have no effect. */
@@ -45,12 +45,12 @@ export class Holds {
     return hold
   }
 
-  /** Tells all work to stop. Each key stays held until its work has stopped. */
+  /** Tells the work on every key to stop. Each key stays held until its work has stopped. */
   abortAll(error: HearsayError): void {
     for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
   }
 
-  /** Returns the application's holds on a key, without the ring's internal holds. */
+  /** Returns the holds that the application has on a key. Excludes the ring's internal holds. */
   evictable(key: string): Hold[] {
     return [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)
   }

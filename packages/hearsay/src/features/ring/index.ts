@@ -23,9 +23,9 @@ export { OpenRing } from './open-ring.ts'
 const OVERDUE_ADVICE = 'check the link to that member and its warnings, or stop it'
 
 /**
- * Divides keys among members, routes requests to their owners, and moves their state when owners change. It adds
- * `node.ring()`. Keys are placed by rendezvous hashing (Thaler and Ravishankar, 1998), and the ring serves the same
- * purpose as Uber's Ringpop.
+ * Adds `node.ring()`, which divides keys among members. A ring routes each request to the key's owner, and moves the
+ * key's state when the owner changes. Keys are placed by rendezvous hashing (Thaler and Ravishankar, 1998). The ring
+ * serves the same purpose as Uber's Ringpop.
  *
  * @example
  * const node = await createNode({ plugins: [ring()] })

@@ -1,8 +1,8 @@
 import type { Host } from '../../host/host.ts'
 
 /**
- * The minimum time for which a moving key admits requests, or refuses them (see {@link Loans}). It must exceed one
- * network round trip, so that a redirected request arrives while the key still admits it.
+ * The minimum length of an open or closed phase (see {@link Loans}). It must exceed one network round trip, so that a
+ * redirected request arrives while the phase is still open.
  */
 const MIN_PHASE_MS = 100
 
@@ -11,8 +11,8 @@ interface Loan {
   readonly startedAt: number
   readonly endsAt: number
   /**
-   * Whether the key currently admits new requests, and until when. Undefined until the key's new owner first asks this
-   * node to serve a request.
+   * The current phase. New requests are admitted only in an open phase. Undefined until the key's new owner first asks
+   * this node to serve a request.
    */
   phase?: { readonly isOpen: boolean; readonly endsAt: number }
 }
@@ -20,9 +20,9 @@ interface Loan {
 /**
  * Breaks a deadlock during handoffs. A key cannot move until its handler finishes, but the handler may be waiting for
  * another key that is also moving. The old owner therefore "lends" a moving key: it admits more requests, which is safe
- * because no other node serves the key yet. A busy key that always admitted requests would never move, so each key
- * alternates between open and closed phases of random length. During a closed phase, the key's handlers can finish and
- * the key can move.
+ * because no other node serves the key yet. If a busy key always admitted requests, it would never move. So each key
+ * alternates between admitting requests (open) and not admitting them (closed), for random periods. While the key is
+ * closed, its handlers can finish and it can move.
  */
 export class Loans {
   readonly #host: Pick<Host, 'now' | 'random'>
@@ -32,7 +32,10 @@ export class Loans {
     this.#host = host
   }
 
-  /** Lets a moving key admit more requests during the next `durationMs`, if its new owner asks for that. */
+  /**
+   * Starts a loan. For the next `durationMs`, this node may still serve requests for a moving key, if the key's new
+   * owner asks.
+   */
   start(key: string, durationMs: number): void {
     const startedAt = this.#host.now()
     this.#loans.set(key, { startedAt, endsAt: startedAt + durationMs })
@@ -47,8 +50,8 @@ export class Loans {
   }
 
   /**
-   * Called when the new owner of `key` has a waiting request. Returns true if this node is willing to serve that
-   * request.
+   * Returns whether this node will serve a request for `key`. Called when such a request is waiting at the key's new
+   * owner.
    */
   ask(key: string): boolean {
     const loan = this.#loans.get(key)

@@ -45,17 +45,17 @@ export interface RingOwner {
   onClose(): void
 }
 
-/** A ring on one node. The plugin calls the methods that are not part of {@link Ring}. */
+/** A ring on one node. Methods that are not part of {@link Ring} are for the plugin's use only. */
 export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly context: RingContext
   readonly server: RingServer
   readonly receiver: HandoffReceiver
   readonly balancer: Balancer | undefined
-  /** The error message from the last call of the `keys` hook, if that call threw. */
+  /** The error message of the last call to the `keys` hook. Undefined if that call did not throw. */
   scanFailure: string | undefined
   /**
-   * Replaces the ring's own report of a failed handover. Features built on a ring, such as singletons, set it so that
-   * the report names the feature.
+   * Overrides how a failed handover is reported. A feature built on a ring, such as a singleton, sets this so that the
+   * report names the feature instead of the ring.
    */
   reportAs: UnconfirmedState | undefined
   readonly #owner: RingOwner
@@ -64,9 +64,12 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly #client: RingClient
   readonly #waiters: Waiters
   #weight: number
-  /** The shard placement at the time of the last completed scan for keys to hand over. */
+  /** The shard placement as of the last completed handoff scan. */
   #scanned = new Placement([])
-  /** The running scan for keys to hand over. This node sends no status to its peers until the scan has ended. */
+  /**
+   * The scan in progress, which looks for keys to hand over. This node sends no status to its peers until the scan has
+   * ended.
+   */
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   /** The values of the handoff counters when they were last logged. */
   readonly #logged = { keysSent: 0, keysReceived: 0 }
@@ -109,8 +112,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Whether this node needs a quorum lease: the ring has `requireQuorum`, and the node may own keys or has work
-   * running.
+   * Whether this node needs a quorum lease. Only a ring with `requireQuorum` needs one, and only while the node may own
+   * keys or has work running.
    */
   get needsLease(): boolean {
     const { settings, ownership } = this.context
@@ -154,8 +157,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Like `acquire`, but may resolve with a `Member`: the old owner of a moving key, which must then do the work. This
-   * happens only after waiting `borrowAfterMs` for the key.
+   * Like `acquire`, but waits only `borrowAfterMs` for a key that is moving. It may then resolve with the key's old
+   * owner, which must do the work.
    */
   async acquireOrBorrow(
     key: string,
@@ -205,7 +208,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
   }
 
-  /** Describes the keys that remain after {@link handOver}, if there are any. */
+  /** Reports the keys that {@link handOver} could not transfer, if any. */
   unconfirmed(keys: readonly string[]): UnconfirmedState[] {
     if (keys.length === 0 && this.scanFailure === undefined) return []
     if (this.reportAs !== undefined) return [this.reportAs]
@@ -321,7 +324,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": not every member has confirmed the move in time`)
   }
 
-  /** Resumes the work that waits for the ownership to change. */
+  /** Resumes any work that was waiting for an ownership change. */
   onProgress(): void {
     const { ownership } = this.context
     this.#owner.updateLease()
@@ -387,10 +390,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     return !hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0)
   }
 
-  /**
-   * Schedules a status update after a handoff has made progress. The more keys remain, the longer the update is
-   * delayed.
-   */
+  /** Schedules a status update after a handoff has made progress. The delay grows with the number of remaining keys. */
   onHandoffProgress(): void {
     const { host, ownership, run } = this.context
     if (this.#isProgressDue) return

@@ -52,7 +52,7 @@ export interface RingSettings extends Pick<RingOptions, 'handle' | 'state' | 'me
   readonly codecs: Readonly<Record<'request' | 'response' | 'state', Codec<unknown>>>
 }
 
-/** Applies the defaults to options that satisfy {@link RING_RULES}. @throws {HearsayError} `ERR_BAD_OPTION` */
+/** Applies the defaults. `options` must already satisfy {@link RING_RULES}. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function ringSettings(node: BaseNode, name: string, options: RingOptions): RingSettings {
   const handle = options.handle && bindContext(traced(node, name, options.handle))
   const merge = options.merge && bindContext(options.merge)
@@ -81,9 +81,7 @@ function traced(node: BaseNode, ring: string, handle: Handler): Handler {
       : handle(key, request, call)
 }
 
-/**
- * Wraps the state hooks with `bindCallbacks`. A plain `Map` is returned unchanged, because it runs no application code.
- */
+/** Wraps the state hooks with `bindCallbacks`. A plain `Map` is not wrapped, because it runs no application code. */
 function bindState(state: RingState<unknown>): RingState<unknown> {
   if (Object.getPrototypeOf(state) === Map.prototype) return state
   return bindCallbacks<RingState<unknown>>({

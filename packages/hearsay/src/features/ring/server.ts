@@ -9,15 +9,18 @@ import type { Hold, Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** How often a key's new owner asks the old owner to serve a request while the key has not arrived. See `Loans`. */
+/** While a key is moving, its new owner asks the old owner at this interval to serve a request. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
 
-/** The old owner of a moving key, which has agreed to serve one more request for the key. */
+/** A moving key's old owner that has agreed to serve one more request for the key. */
 interface Lender {
   readonly lender: string
 }
 
-/** Counts the requests that are waiting for one key to arrive. They may be redirected to the key's old owner. */
+/**
+ * Counts the requests that are waiting for a key's handoff to this node. These requests may be redirected to the key's
+ * old owner.
+ */
 interface Borrowers {
   count: number
   loan?: Lender | undefined
@@ -26,8 +29,7 @@ interface Borrowers {
 type Admission = Hold | Lender | 'moved' | 'busy' | undefined
 
 /**
- * The context that is passed to a ring's handler. `signal` is created on first use, and is also aborted if the key is
- * evicted.
+ * The context that is passed to a ring's handler. `signal` is created on first use. Evicting the key also aborts it.
  */
 class HandlerContext implements RequestContext {
   readonly from: string
@@ -57,8 +59,8 @@ class HandlerContext implements RequestContext {
 }
 
 /**
- * The serving side of a ring. It runs work on a key once the key has been handed to this node. Work on another member's
- * key is redirected.
+ * The serving side of a ring. It handles requests for a key once the key has been handed off to this node. It redirects
+ * requests for other members' keys.
  */
 export class RingServer {
   /** The work that waits for a handoff. */
@@ -82,10 +84,10 @@ export class RingServer {
   }
 
   /**
-   * Acquires a hold on a key, so that work on the key can run. If the key has not been handed to this node yet, returns
-   * a promise. The promise resolves with `undefined` on timeout.
-   * @param borrowAfterMs - If set, a request that has waited this long for the key may be redirected to the key's old
-   *   owner. If this node is the old owner, it may serve the request at once.
+   * Acquires a hold on a key, which lets the caller work on that key. If the key has not been handed to this node yet,
+   * returns a promise. The promise resolves with `undefined` on timeout.
+   * @param borrowAfterMs - If set, the key's old owner may serve the request. The new owner waits this long for the key
+   *   before it redirects the request. The old owner does not wait.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
     const { host, ownership, counters, settings } = this.#ring
@@ -117,7 +119,7 @@ export class RingServer {
     return this.#holds.has(key) ? Uint8Array.of(Number(this.#sender.loans.ask(key))) : new Uint8Array(0)
   }
 
-  /** While requests are waiting for a key to arrive, repeatedly asks the key's old owner to serve them. */
+  /** Repeatedly asks a key's old owner to serve the requests that are waiting for the handoff. */
   async #borrow(key: string, borrowers: Borrowers): Promise<void> {
     const { host, ownership, settings, call } = this.#ring
     const writer = writerFor(settings.name)
@@ -180,8 +182,8 @@ export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8
 }
 
 /**
- * Waits for a handler's result. Rejects if the key is evicted (moved by force) first, because the new owner will not
- * see the handler's writes.
+ * Waits for a handler's result. Rejects if the key is evicted (forcibly moved) during the wait, because the new owner
+ * will not see the handler's writes.
  */
 function untilEvicted(result: PromiseLike<unknown>, hold: Hold, context: HandlerContext): Promise<unknown> {
   return new Promise((resolve, reject) => {

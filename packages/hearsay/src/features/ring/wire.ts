@@ -4,12 +4,12 @@ import { type Codec, decodeValue, encodeValue, SchemaCodec } from '../../plugin-
 const MAX_KEY_BYTES = 1024
 const MAX_VALUE_BYTES = 15 * 1024 * 1024
 
-/** The rpc methods of rings. Each payload starts with the ring's name. */
+/** The RPC methods that rings use. Each payload starts with the ring's name. */
 export const METHODS = {
   request: 'hearsay.ring.request',
   /**
-   * Used instead of `request` while the sender is itself running handlers. To avoid a deadlock, the receiver may
-   * redirect such a request to the key's old owner (see `Loans`).
+   * Replaces `request` while the sender has handlers of its own running. To avoid a deadlock, the receiver may redirect
+   * such a request to the key's old owner (see `Loans`).
    */
   nested: 'hearsay.ring.nested',
   borrow: 'hearsay.ring.borrow',
@@ -18,8 +18,8 @@ export const METHODS = {
 } as const
 
 /**
- * The values of a reply's first byte. `served` is followed by the response. `moved` and `lent` are followed by the name
- * of the member to ask next.
+ * The reply types, stored in a reply's first byte. After `served` comes the response. After `moved` or `lent` comes the
+ * name of the member to ask next.
  */
 export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
 
@@ -30,7 +30,7 @@ export function writerFor(ring: string): ByteWriter {
   return writer
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` if the key would not arrive unchanged. */
+/** @throws {HearsayError} `ERR_BAD_OPTION` unless the key is a string that UTF-8 can encode. */
 export function checkWellFormed(key: string): void {
   if (hasLoneSurrogate(checkString('a key', key)))
     throw badOption('the key contains half of a surrogate pair, which UTF-8 cannot encode')
@@ -47,8 +47,8 @@ type Part = 'request' | 'response' | 'state'
 type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
 
 /**
- * Encodes a request, response or state. The first byte says whether a value follows. `undefined` is encoded as no
- * value, unless the codec has a schema, which may reject it.
+ * Encodes a request, response or state. The first byte says whether a value follows. For `undefined`, no value follows.
+ * The exception is a codec with a schema: it receives `undefined` and may reject it.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
 export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {

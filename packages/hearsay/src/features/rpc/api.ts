@@ -16,11 +16,12 @@ export interface RpcApi {
     options: HandlerOptions<'json' | 'structured'> & { readonly codec: unknown },
   ): Handle
   /**
-   * Registers the handler for a method that members call with {@link request}. Handlers run concurrently. If the codec
-   * rejects a request, the handler does not run, and the caller gets a `RemoteError` with the code `ERR_UNDECODABLE`.
+   * Registers a handler for a method. Members call the method with {@link request}. Handlers run concurrently. If the
+   * codec rejects a request, the handler does not run, and the caller gets a `RemoteError` with the code
+   * `ERR_UNDECODABLE`.
    *
    * @param method - 1 to 128 bytes of UTF-8.
-   * @returns A handle whose `close()` removes the handler, and waits for the requests that are running.
+   * @returns A handle. Its `close()` removes the handler and waits for running requests.
    * @throws {HearsayError} `ERR_BUSY` if the method already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * node.handle('greet', (text, { from }) => `${from} said ${text}`, { codec: 'text' })
@@ -69,8 +70,8 @@ export interface RpcApi {
 }
 
 /**
- * Handles a request. The response is at most 16 MiB. By default, the response is a string (sent as UTF-8), bytes or
- * nothing.
+ * Handles a request. The response is at most 16 MiB. With the default codec, the handler returns a string (sent as
+ * UTF-8), bytes or nothing.
  */
 export type RequestHandler<Request = Uint8Array, Response = string | Uint8Array | void> = (
   request: Request,
@@ -105,18 +106,21 @@ export interface RequestOptions {
 
 /** The rpc part of `node.stats()`. */
 export interface RpcStats {
-  /** The number of requests that this node has made. `failed` counts those that were rejected. */
+  /** The number of requests that this node has made. The rejected ones are also counted in `failed`. */
   readonly requests: number
   readonly failed: number
   /** This node's requests that are waiting for a response. */
   readonly pending: number
-  /** The number of requests that this node has passed to a handler. `running` counts the unfinished ones. */
+  /**
+   * The number of requests that this node has passed to a handler. The `running` field counts those that have not
+   * finished.
+   */
   readonly handled: number
   readonly running: number
 }
 
 /**
- * An error that a handler on another member threw.
+ * An error thrown by a handler on another member.
  *
  * @example
  * try {

@@ -54,8 +54,8 @@ export function resolveCallCodec(codec: CallCodec = 'bytes'): Record<'request' |
 }
 
 /**
- * Implements `handle()` of a node or of a federation.
- * @param register - Installs a handler of bytes, and returns a function that removes it.
+ * The shared implementation of `node.handle()` and the federation's `handle()`.
+ * @param register - Installs a handler for raw bytes. Returns a function that removes the handler.
  */
 export function openHandler<Call>(
   context: Context,

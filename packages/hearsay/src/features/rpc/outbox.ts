@@ -9,8 +9,8 @@ export class Outbox {
   readonly #context: Pick<PluginContext, 'run' | 'membership'>
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   /**
-   * The waiting messages by send queue, in order. Each peer has one queue for small messages and one for large
-   * messages.
+   * The waiting messages of each send queue, in order. Each peer has two queues: one for small messages and one for
+   * large messages.
    */
   readonly #queues = new Map<number, Set<RpcMessage>>()
   readonly #responseBytes = new Map<PeerId, number>()
@@ -71,8 +71,8 @@ function queueOf(to: PeerId, message: RpcMessage): number {
 }
 
 /**
- * Estimates the memory of a queued response or failure, in bytes. Returns 0 for a request, because the application
- * controls how many requests it sends.
+ * Estimates how many bytes of memory a queued response or failure uses. Requests count as 0, because the application
+ * controls how many it sends.
  */
 function responseBytes(message: RpcMessage): number {
   if (message.tag === RPC_TAGS.response) return 256 + message.payload.length

@@ -38,7 +38,7 @@ export type RpcMessage = { readonly id: number } & (
       readonly tag: typeof RPC_TAGS.failure
       readonly code: string
       readonly message: string
-      /** Whether the handler threw the error, rather than the rpc plugin. */
+      /** True if the error came from the handler, and false if it came from the rpc plugin. */
       readonly isFromHandler: boolean
     }
   /**
@@ -48,7 +48,7 @@ export type RpcMessage = { readonly id: number } & (
   | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
   /**
    * Asks the receiver to reply with `flushed`, which proves that all earlier responses have arrived. A leaving node
-   * sends `flush` as the last message on both its small and its bulk queue.
+   * sends `flush` last on each of its two queues: the one for small messages and the one for large messages.
    */
   | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
   | { readonly tag: typeof RPC_TAGS.flushed }

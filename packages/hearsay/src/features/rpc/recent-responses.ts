@@ -3,15 +3,13 @@ import type { Host } from '../../host/host.ts'
 import type { Outbox } from './outbox.ts'
 import { RPC_TAGS } from './protocol.ts'
 
-/** A response that is older than this is assumed to have arrived. */
+/** A response that was sent longer ago than this is assumed to have reached the caller. */
 const RECENT_MS = 60_000
 
 interface LastResponse {
   readonly method: string
   readonly at: number
-  /**
-   * The ids of the `flush` messages that followed this response and still await a reply. Unset until a `flush` is sent.
-   */
+  /** The ids of the unanswered `flush` messages that were sent after this response. Unset until the first `flush`. */
   flushes?: Set<number>
 }
 
@@ -27,7 +25,7 @@ export class RecentResponses {
     this.#outbox = outbox
   }
 
-  /** The method name of each response whose arrival is unconfirmed. Call {@link flush} before reading this. */
+  /** The method names of the responses that are not yet confirmed as delivered. Call {@link flush} first. */
   get unconfirmed(): string[] {
     return [...this.#callers.values()].map(({ method }) => method)
   }
@@ -42,8 +40,8 @@ export class RecentResponses {
   }
 
   /**
-   * Asks each caller to confirm that it has received its last response. No caller is asked twice. Returns whether all
-   * callers have confirmed.
+   * Asks each caller to confirm that the last response arrived. No caller is asked twice. Returns whether all callers
+   * have confirmed.
    */
   flush(): boolean {
     for (const [peer, response] of this.#callers) {

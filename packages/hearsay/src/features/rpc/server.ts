@@ -5,7 +5,7 @@ import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
 import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage, type RpcRequest } from './protocol.ts'
 
-/** The limits on the requests that one member may have running on this node. Further requests fail with `ERR_BUSY`. */
+/** The limits on one member's concurrent requests to this node. Further requests fail with `ERR_BUSY`. */
 const MAX_RUNNING = 10_000
 const MAX_RUNNING_BYTES = 16 * MAX_PAYLOAD_BYTES
 /** A remote error's message and code are cut to this many characters. */
@@ -38,7 +38,7 @@ class RunningRequest implements RequestContext {
   }
 }
 
-/** The running requests of one caller, by id. */
+/** One caller's in-progress requests, by id. */
 interface Caller {
   readonly requests: Map<number, RunningRequest>
   /** The number of running requests for each method. */

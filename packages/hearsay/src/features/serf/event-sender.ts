@@ -3,7 +3,7 @@ import type { Drain } from '../../node/leave.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
 
-/** An event that waits for the node to join. */
+/** An event that is held back until the node has joined. */
 interface HeldEvent {
   readonly name: string
   readonly payload: Uint8Array
@@ -52,7 +52,7 @@ export class EventSender {
       run(() => membership.serf.layer.sendEvent(name, payload, coalesce, this.#track(name), true))
   }
 
-  /** Counts an event as queued, and returns a function that undoes the count. */
+  /** Increments the count of queued events, and returns a function that decrements it. */
   #track(name: string): () => void {
     const add = (change: number): void => {
       const count = (this.#queued.get(name) ?? 0) + change
@@ -64,8 +64,8 @@ export class EventSender {
   }
 
   /**
-   * Waits for this node's events to be gossiped, and reports any that may be lost. Serf has no acknowledgments, so an
-   * event counts as sent once it leaves the gossip queue.
+   * Waits until this node's events have been gossiped. Reports the events that may be lost. Serf has no
+   * acknowledgments, so an event counts as sent once it leaves the gossip queue.
    */
   async #drain({ report }: Drain): Promise<void> {
     const isAlone = (): boolean => this.#context.membership.swim.layer.liveCount === 1

@@ -131,13 +131,13 @@ function assertSerf(context: PluginContext, feature: string): void {
   throw new HearsayError('ERR_UNSUPPORTED', `cannot use ${feature} in a plain memberlist cluster: use the serf dialect`)
 }
 
-/** Records user events before they are delivered, so that a node that crashes does not deliver them again. */
+/** Records each user event before delivery, so that the node does not deliver it again after a crash. */
 export interface DeliveryLog {
   /** Calls `deliver` once the event's Lamport time has been recorded. Events are delivered in the order of the calls. */
   record: (ltime: number, deliver: () => void) => void
 }
 
-/** The internal plugin through which the `snapshot` plugin records the events of the `serf` plugin. */
+/** An internal plugin that lets the `snapshot` plugin record the `serf` plugin's events. */
 export function deliveryLog(): Plugin<DeliveryLog> {
   return { name: 'delivery-log', isInternal: true, setup: () => ({ record: (_ltime, deliver) => deliver() }) }
 }

@@ -8,18 +8,18 @@ import type { QueryEngine } from './query-engine.ts'
 /** The query that asks each member which address owns a name. */
 const CONFLICT_QUERY = '_serf_conflict'
 /**
- * The query that asks a node with the same name which of the two is older. Serf agents ignore it, like any unknown
+ * When two nodes have the same name, this query asks which is older. Serf agents ignore it, as they do any unknown
  * `_serf_` query.
  */
 const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
- * How long to wait before voting on a name conflict. After a restart, peers may remember a member's old instance for up
- * to 60 seconds, which looks like a conflict. A vote during that time could close the restarted member.
+ * How long to wait before voting on a name conflict. After a member restarts, peers may remember its old instance for
+ * up to 60 seconds. This looks like a conflict, and a vote could shut down the restarted member.
  */
 const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */
 const VOTE_JITTER_MS = 10_000
-/** After telling a node with the same name to close, this node stays open for this long, even if it loses the vote. */
+/** After this node tells a duplicate to close, it stays open for this long, even if it loses the vote on the name. */
 const KEEP_MS = 60_000
 const SENIORITY_ATTEMPTS = 5
 /** The maximum number of conflicting addresses that are queried in one round. */
@@ -28,13 +28,13 @@ const MAX_CLAIMANTS = 8
 /** The outcome of a vote on which address owns this node's name. */
 interface Vote {
   /**
-   * The number of other live members that have answered a ping. Without admission control, all other live members
-   * count.
+   * The number of voters. Each other live member is a voter once it has answered a ping. Without admission control, no
+   * ping is required.
    */
   readonly voters: number
   /** The votes for this node's address. */
   readonly own: number
-  /** The highest number of votes for an address other than this node's. */
+  /** The most votes received by any address other than this node's. */
   readonly rival: number
 }
 
@@ -71,7 +71,10 @@ export class NameConflicts {
     })
   }
 
-  /** Encodes the address that this node has on record for a name. A node does not vote on its own name. */
+  /**
+   * Encodes this node's vote in a name conflict: the address that it has on record for the name. A node does not vote
+   * on its own name.
+   */
   #holderOf(name: string): Uint8Array | undefined {
     const { node, membership } = this.#context
     if (name === node.name) return undefined
@@ -170,8 +173,8 @@ export class NameConflicts {
 }
 
 /**
- * Reads the address in a response to a name conflict query. Returns `undefined` if the response is malformed or names
- * no live member.
+ * Reads the address from a response to a name conflict query. Returns `undefined` if the response is malformed or
+ * contains no live member.
  */
 function readHolder(payload: Uint8Array): Address | undefined {
   try {

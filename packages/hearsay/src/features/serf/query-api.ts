@@ -7,16 +7,18 @@ export interface QueryOptions {
    * syntax, as Serf does.
    */
   readonly tags?: Readonly<Record<string, string>>
-  /** Whether members acknowledge receipt of the query, whether or not they respond. Default: `true`. */
+  /**
+   * Whether members acknowledge receipt of the query. An acknowledgment is separate from a response. Default: `true`.
+   */
   readonly ack?: boolean
   /**
-   * The number of additional members that relay a copy of each response, up to 255. Useful on lossy networks. Default:
-   * 0.
+   * How many members relay a copy of each response, in addition to the direct response. At most 255. Useful on lossy
+   * networks. Default: 0.
    */
   readonly relay?: number
   /**
-   * How long to wait for responses, in milliseconds, up to one hour. The default is computed as in Serf: with the `lan`
-   * profile and up to nine members, it is 3.2 seconds.
+   * How long to wait for responses, in milliseconds. The maximum is one hour. The default is computed as in Serf. For
+   * example, it is 3.2 seconds with the `lan` profile and up to nine members.
    */
   readonly timeoutMs?: number
   /** Ends the query when aborted. */
@@ -39,8 +41,8 @@ export interface QueryAnswer {
  */
 export interface QuerySummary {
   /**
-   * The live members that match the query's filters, as far as this node knows. Also includes any other member that
-   * replied.
+   * The members that were asked. These are the live members that match the query's filters, as far as this node knows,
+   * plus any member that replied.
    */
   readonly asked: readonly string[]
   /** Members that responded. */

@@ -17,7 +17,7 @@ const LENGTH_BYTES = 4
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
 /**
- * Handles an internal query. Returns `undefined` to send no response, and never rejects.
+ * Handles an internal query. It may return `undefined` to send no response. It must never reject.
  * @param maxBytes - The maximum size of the response.
  */
 export type InternalQueryHandler = (
@@ -25,12 +25,12 @@ export type InternalQueryHandler = (
   maxBytes: number,
 ) => Uint8Array | undefined | Promise<Uint8Array>
 
-/** The internal plugin that sends and answers Serf queries for the `serf`, `keys` and `diagnostics` plugins. */
+/** The internal plugin that sends and answers Serf queries. The `serf`, `keys` and `diagnostics` plugins use it. */
 export function queryEngine(): Plugin<QueryEngine> {
   return { name: 'query-engine', isInternal: true, setup: (context) => new QueryEngine(context) }
 }
 
-/** Tracks a node's outgoing queries as streams and dispatches its incoming queries. */
+/** Dispatches a node's incoming queries, and tracks each outgoing query as a stream. */
 export class QueryEngine {
   readonly #context: PluginContext
   readonly #serf: SerfLayer
@@ -78,8 +78,8 @@ export class QueryEngine {
   }
 
   /**
-   * Sends a query without checking its name, so internal queries are allowed.
-   * @param alsoTo - An additional recipient, which need not be a member.
+   * Sends a query without checking its name. This allows internal queries.
+   * @param alsoTo - A peer that also receives the query. It need not be a member.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`.
    */
   sendUnchecked(name: string, payload: Uint8Array, options: QueryOptions, alsoTo?: PeerId): RunningQuery {

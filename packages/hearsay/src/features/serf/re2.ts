@@ -13,8 +13,8 @@ type CharSet = (char: string) => boolean
 type Assertion = (before: string, after: string) => boolean
 
 /**
- * A state of the automaton. If its condition holds, it leads to all states in `next`. A state without `next` is the
- * accepting state.
+ * A state of the automaton. If its condition holds, the automaton moves to all states in `next`. The accepting state
+ * has no `next`.
  */
 interface State {
   readonly next: State[]
@@ -63,7 +63,7 @@ const ASCII_CLASSES = new Map([
 ])
 
 /**
- * Compiles an expression to a function that returns whether it matches anywhere in a text.
+ * Compiles a regular expression. The returned function tests whether the expression matches anywhere in a text.
  *
  * @throws {SyntaxError} If the expression is invalid.
  * @example
@@ -99,7 +99,7 @@ class Parser {
   readonly #source: string
   readonly #groupNames = new Set<string>()
   #position = 0
-  /** The active flags, out of `i`, `m`, `s` and `U`. */
+  /** The active flags: any of `i`, `m`, `s` and `U`. */
   #flags = ''
 
   constructor(source: string) {
@@ -235,7 +235,7 @@ class Parser {
     return this.#flags.includes('i') ? this.#charSet(escaped(char)) : (other) => other === char
   }
 
-  /** @param ranges - The inside of a JavaScript character class. */
+  /** @param ranges - The text between the brackets of a JavaScript character class. */
   #charSet(ranges: string, isNegated = false): CharSet {
     const pattern = new RegExp(`[${ranges}]`, this.#flags.includes('i') ? 'iu' : 'u')
     return memoize((char) => pattern.test(char) !== isNegated)

@@ -47,7 +47,7 @@ export class ReceivedQuery {
   }
 
   /**
-   * Sends the response. A query can be responded to only once.
+   * Sends the response. You can respond to a query only once.
    *
    * @param payload - A string (sent as UTF-8) or bytes, up to about 950 bytes.
    * @throws {HearsayError} `ERR_DEADLINE_EXCEEDED` after the deadline; `ERR_ALREADY_RESPONDED` on a second response; `ERR_TOO_LARGE` if

@@ -11,7 +11,7 @@ import type { QueryAnswer, QueryOptions, QuerySummary } from './query-api.ts'
  * const { silent } = await query.summary
  */
 export class RunningQuery extends BoundedStream<QueryAnswer> {
-  /** Resolves when the query ends, with the members that did and did not reply. Never rejects. */
+  /** Resolves when the query ends. The result shows which members replied and which did not. Never rejects. */
   readonly summary: Promise<QuerySummary>
   readonly #asked: Set<string>
   readonly #received: Readonly<Record<QueryAnswer['type'], Set<string>>> = { ack: new Set(), response: new Set() }

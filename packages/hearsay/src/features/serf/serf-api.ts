@@ -8,12 +8,12 @@ export interface SerfApi {
   /**
    * Gossips a Serf user event to every member, including this node. Members receive it as `event`.
    *
-   * Each member delivers the event at most once, also across restarts if it has a `snapshot`. If a member is
+   * Each member delivers the event at most once. With a `snapshot`, this also holds across restarts. If a member is
    * unreachable while the event clock advances by more than 512 (`serf.eventBuffer`), it misses the event without
    * notice. Use `topic()` for ordering, gap detection or larger payloads.
    *
-   * An event that is sent before the node is ready is delivered locally at once, and to the other members after the
-   * join, with a later Lamport time. `leave()` waits until the node's events have been gossiped.
+   * If the node is not ready yet, it still delivers the event locally at once. The other members receive the event
+   * after the join, with a later Lamport time. `leave()` waits until the node's events have been gossiped.
    *
    * @param payload - A string (sent as UTF-8) or bytes.
    * @throws {HearsayError} `ERR_EVENT_TOO_LARGE` if the name and payload exceed `serf.userEventLimit` (default: 512
@@ -24,13 +24,13 @@ export interface SerfApi {
    */
   sendEvent(name: string, payload?: string | Uint8Array, options?: SendOptions): SendResult
   /**
-   * Sends a Serf query to all members, including this node, or to those that match the filters in `options`. Members
-   * receive it as `query`.
+   * Sends a Serf query to all members, including this node. Filters in `options` can restrict the recipients. Each
+   * recipient emits a `query` event.
    *
    * @param payload - A string (sent as UTF-8) or bytes.
    * @returns An async iterator of acks and responses. Its `summary` promise resolves when the query ends.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option or tag expression; `ERR_TOO_LARGE` above 1024 encoded
-   *   bytes; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option or tag expression; `ERR_TOO_LARGE` if the encoded
+   *   query exceeds 1024 bytes; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * for await (const { type, from, payload } of node.query('load')) {
    *   if (type === 'response') console.log(from, Buffer.from(payload).toString())
@@ -41,8 +41,9 @@ export interface SerfApi {
    * Marks a failed member as left throughout the cluster, so that members stop trying to reconnect to it. This is
    * Serf's `force-leave`. Resolves once the change has been gossiped.
    *
-   * @throws {HearsayError} Without `force`, `ERR_NO_SUCH_MEMBER`, or `ERR_MEMBER_ALIVE` for a live member;
-   *   `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member and `ERR_MEMBER_ALIVE` for a live member, unless
+   *   `force` is set; `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect;
+   *   `ERR_CLOSED`.
    * @example
    * await node.remove('web-3', { prune: true })
    */
@@ -52,8 +53,8 @@ export interface SerfApi {
    * the round-trip time.
    *
    * @param name - Default: this node.
-   * @returns Undefined until this node has probed the member (for its own coordinate, any member), or if
-   *   `serf.coordinates` is disabled.
+   * @returns Undefined until this node has probed the member. This node's own coordinate is undefined until its first
+   *   probe of any member. Always undefined if `serf.coordinates` is disabled.
    * @example
    * console.log(node.coordinate('db-1')?.vec)
    */
@@ -108,11 +109,14 @@ export interface SendResult {
 
 /** Options for `node.remove()`. */
 export interface RemoveOptions {
-  /** Whether to delete the member from every member list. Default: `false`, which lists it as `left` for 24 hours. */
+  /**
+   * Whether to delete the member from every member list. If `false`, the member stays listed as `left` for 24 hours.
+   * Default: `false`.
+   */
   readonly prune?: boolean
   /**
-   * Whether to remove the member even if it appears alive, or this node has not seen it since starting. If the member
-   * really is alive, it refutes the removal and stays. Default: `false`.
+   * Whether to force the removal. This removes even a member that appears alive, or one that this node has not seen
+   * since startup. A member that really is alive refutes the removal and stays. Default: `false`.
    */
   readonly force?: boolean
 }

@@ -3,7 +3,7 @@ import { compileExpression } from './re2.ts'
 
 /**
  * Limits the total cost of a query's filters, so that an expression such as `(a?b?c?){1000}` cannot block this node.
- * The unit is matching steps per character of a tag. A typical expression needs about 100.
+ * The cost is the number of steps that matching takes per character of a tag. A typical expression needs about 100.
  */
 const MAX_STEPS = 1000
 const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g
@@ -21,7 +21,7 @@ export function matchesTags(tags: Readonly<Record<string, string>>, filters: rea
 }
 
 /**
- * Returns the number of matching steps that the filters need per tag character. Throws if that exceeds the limit.
+ * Returns the filters' cost, in regular expression steps per character of a tag. Throws if the cost exceeds the limit.
  *
  * @example
  * assertWithinStepLimit([{ expression: '^web-' }])

@@ -6,9 +6,9 @@ import type { StrongStore } from '../strong-store/index.ts'
 /** The method that the singleton plugin adds to a node. */
 export interface SingletonApi {
   /**
-   * Runs a task on the member that holds a lease in a strong store. The task's signal is aborted before the lease can
-   * expire, unless the process is paused. To guard against pauses, pass the task's `fencingToken` with each write, so
-   * that the receiver can reject writes from a former owner.
+   * Runs a task on one member: the holder of a lease in a strong store. The task's signal is aborted before the lease
+   * can expire, unless the process is paused. To guard against pauses, pass the task's `fencingToken` with each write,
+   * so that the receiver can reject writes from a former owner.
    *
    * @throws {HearsayError} `ERR_BUSY`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
@@ -18,11 +18,11 @@ export interface SingletonApi {
    */
   singleton(name: string, task: SingletonTask<number>, options: StrictSingletonOptions): Singleton
   /**
-   * Runs a task on one of the members that call this method with the same name. The task stays on that member until
-   * that member leaves or fails, and then starts on another.
+   * Runs a task on a single member, chosen from the members that call this method with the same name. If that member
+   * leaves or fails, the task starts on another member. Otherwise the task does not move.
    *
-   * During a partition, each side runs the task, unless you set `requireQuorum`. A paused process can only abort its task
-   * when it resumes.
+   * During a partition, each side runs the task, unless you set `requireQuorum`. If a process is paused, its task
+   * cannot be aborted until the process resumes.
    *
    * @param name - 1 to 100 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the singleton; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -40,11 +40,11 @@ export interface SingletonApi {
  * The task of a singleton. It must stop when `signal` aborts. On a graceful handover, the next owner starts the task
  * only after the returned promise has settled.
  *
- * A task that returns is not started again while this node remains the owner. A task that throws is restarted, with the
- * warning `ERR_SINGLETON_FAILED`. The restart delay begins at 1 second and doubles up to 30 seconds.
+ * If the task returns, it is not started again while this node remains the owner. If the task throws, it is restarted,
+ * with the warning `ERR_SINGLETON_FAILED`. The restart delay begins at 1 second and doubles up to 30 seconds.
  *
- * With the `store` option, `fencingToken` is higher than that of every earlier run on any member. It is the
- * `createRevision` of the store's key `singleton/NAME`.
+ * With the `store` option, each run gets a higher `fencingToken` than all earlier runs on any member. The token is the
+ * `createRevision` of the key `singleton/NAME` in that store.
  */
 export type SingletonTask<Token = number | undefined> = (context: {
   readonly signal: AbortSignal
@@ -53,7 +53,10 @@ export type SingletonTask<Token = number | undefined> = (context: {
 
 /** Options for `node.singleton()`. */
 export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
-  /** How long to wait for the previous run to finish after its signal was aborted, in milliseconds. Default: 10000. */
+  /**
+   * How long to wait for the previous run to finish, in milliseconds. The time counts from when that run's signal is
+   * aborted. Default: 10000.
+   */
   readonly handoffTimeoutMs?: number | undefined
   /** Closes the singleton when aborted. */
   readonly signal?: AbortSignal | undefined
@@ -62,8 +65,8 @@ export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuo
 /** Options for `node.singleton()` in strict mode. All members must use the same store. */
 export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffTimeoutMs' | 'signal'> {
   /**
-   * The result of `etcdStore()`, or the `node.strongStore` of `embeddedStore()`. The task does not run while the store
-   * is unavailable.
+   * The strong store to use. Pass the result of `etcdStore()`, or pass `node.strongStore` if the node uses
+   * `embeddedStore()`. The task does not run while the store is unavailable.
    */
   readonly store: StrongStore
   /**
@@ -76,14 +79,17 @@ export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffT
 /**
  * This node's handle to a singleton.
  *
- * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. `close()` leaves the
- * task to the other members. If the task runs here, `close()` first stops it and waits for it to finish, by default for
- * up to `handoffTimeoutMs`.
+ * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. After `close()`, only
+ * other members can run the task. If the task is running on this node, `close()` first stops it and waits for it to
+ * finish. By default, it waits at most `handoffTimeoutMs`.
  */
 export interface Singleton extends Handle<SingletonEvents> {
   /** Whether the task has been started on this node, and its signal has not been aborted. */
   readonly isRunning: boolean
-  /** Returns the member that runs the task or is about to, as far as this node knows. Undefined if there is none. */
+  /**
+   * Returns the member that is running the task or is about to run it, as far as this node knows. Returns undefined if
+   * there is none.
+   */
   owner(): Member | undefined
 }
 

@@ -24,7 +24,7 @@ export interface Election {
    * runs.
    */
   reassert?(): void
-  /** Returns the condition that the singleton's `ready()` waits for. */
+  /** Returns the readiness condition for the singleton's `ready()`. */
   readyCheck(): ReadyCheck
   claim(): Promise<Term | undefined>
   owner(): Member | undefined

@@ -11,8 +11,8 @@ import { overlapOf, SingletonRunner } from './runner.ts'
 const CLAIM_TIMEOUT_MS = 30_000
 
 /**
- * Creates an election from a hash ring. The member that owns `key` wins, and pins the key so that new members cannot
- * take it over.
+ * Creates an election from a hash ring. The winner is the owner of `key`. It pins the key, so that new members cannot
+ * take the key over.
  */
 function ringElection(owners: OpenRing, key: string, self: string): Election {
   let listener = (): void => {}
@@ -60,8 +60,8 @@ const RULES: Rules<AnyOptions> = {
 }
 
 /**
- * Runs a task on one member of the cluster, and moves it to another member when the first leaves or fails. It adds
- * `node.singleton()`, and installs the ring plugin.
+ * Runs a task on one member of the cluster. If that member leaves or fails, the task moves to another member. This
+ * plugin adds `node.singleton()`, and installs the ring plugin.
  *
  * @example
  * const node = await createNode({ plugins: [singleton()] })

@@ -9,8 +9,8 @@ import type { StrictSingletonOptions } from './api.ts'
 import type { Election, Term } from './election.ts'
 
 /**
- * This node renews its lease after this fraction of the TTL. If renewal keeps failing, the node aborts the task after
- * `VALID_FOR` of the TTL. The remaining time allows for clock drift and for stopping the task.
+ * The fraction of the TTL after which this node renews its lease. If renewal keeps failing, the node aborts the task at
+ * `VALID_FOR` × TTL. The rest of the TTL allows for clock drift and for stopping the task.
  */
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8
@@ -140,8 +140,8 @@ export class LeaseElection implements Election {
   }
 
   /**
-   * Renews the lease until it is lost or released. This node counts the TTL from when it sends a renewal, and the store
-   * starts counting later. This node therefore always gives up the lease first.
+   * Renews the lease until it is lost or released. This node starts the TTL when it sends a renewal, which is before
+   * the store starts it. The lease therefore always expires on this node first.
    */
   async #keepAlive({ validity }: Hold, { id, ttlMs }: StrongLease, grantedAt: number): Promise<void> {
     const { host } = this.#context

@@ -76,7 +76,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     return Math.max(super.closeTimeoutMs, this.#timeoutMs)
   }
 
-  /** Aborts the task permanently, without waiting for it. */
+  /** Aborts the task permanently. Does not wait for the task to end. */
   stop(): void {
     if (this.#isStopped) return
     const error = this.closedError()
@@ -109,8 +109,8 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
   }
 
   /**
-   * Runs the task, and waits until its signal is aborted and the task has settled. If the task fails before the abort,
-   * returns its error.
+   * Runs the task. Resolves after the task's signal has aborted and the task has settled. Returns the task's error if
+   * it failed before the abort.
    */
   async #run(fencingToken: number | undefined): Promise<HearsayError | undefined> {
     if (this.#isStopped || !this.#election.isOwner) return undefined

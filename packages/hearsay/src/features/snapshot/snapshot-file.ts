@@ -2,7 +2,7 @@ import { encodeUtf8 } from 'hearsay-common'
 import type { FileHandle } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 
-/** The node functions that a {@link SnapshotFile} needs. */
+/** The functions that a {@link SnapshotFile} needs from the node. */
 export interface SnapshotContext {
   /** Returns the current state as a minimal set of lines. */
   compactedText(): string
@@ -11,7 +11,7 @@ export interface SnapshotContext {
 }
 
 /**
- * The file is compacted once it exceeds this many bytes and has more than doubled since the last compaction. Serf uses
+ * The minimum file size for compaction. The file must also have more than doubled since the last compaction. Serf uses
  * the same threshold.
  */
 const MIN_COMPACTION_BYTES = 128 << 10
@@ -59,8 +59,8 @@ export class SnapshotFile {
   }
 
   /**
-   * Calls `callback` once every line appended so far has been written, or its write has failed. If the disk stalls, the
-   * callback runs after a second. Callbacks run in order.
+   * Calls `callback` once all lines appended so far have been written or have failed to be written. If the disk stalls,
+   * the callback runs after one second. Callbacks run in order.
    */
   afterWrite(callback: () => void): void {
     if (this.#settled === this.#appended) return callback()
@@ -73,7 +73,7 @@ export class SnapshotFile {
     await this.#writing
   }
 
-  /** Resolves once pending lines have been flushed to disk or have failed. */
+  /** Resolves once all pending lines have been flushed to disk, or the write has failed. */
   async close(): Promise<void> {
     await this.written()
     this.#stopRecovery()

@@ -7,7 +7,7 @@ export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
 export type ClockName = (typeof CLOCKS)[number]
 
 /**
- * The cluster state that results from replaying a snapshot's lines. The format is that of Serf 0.8 and 0.9, so hearsay
+ * The cluster state, rebuilt by replaying a snapshot's lines. The format is the same as in Serf 0.8 and 0.9, so hearsay
  * and Serf can read each other's snapshots.
  */
 export class SnapshotState {
@@ -15,11 +15,11 @@ export class SnapshotState {
   readonly alive: Map<string, string> = new Map()
   /** The latest observed time of each clock. */
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
-  /** Whether the node has left the cluster, and has recorded no member or clock since. */
+  /** Whether the node has left the cluster. Recording a member or a clock resets this flag. */
   hasLeft = false
   readonly #rejoins: boolean
 
-  /** @param rejoins - Whether the members are kept after a leave. */
+  /** @param rejoins - Whether to keep the saved members after this node leaves. */
   constructor(rejoins: boolean) {
     this.#rejoins = rejoins
   }
@@ -68,8 +68,8 @@ export class SnapshotState {
   }
 
   /**
-   * Applies a `leave` line. Unlike Serf, it keeps the Lamport clocks, so that a node that rejoins does not deliver old
-   * events again.
+   * Applies a `leave` line. Unlike Serf, this keeps the Lamport clocks. Otherwise, the node would deliver old events
+   * again when it rejoins.
    */
   #leave(): void {
     this.hasLeft = true

@@ -9,8 +9,8 @@ import { SnapshotFile } from './snapshot-file.ts'
 import { type ClockName, CLOCKS, SnapshotState } from './snapshot-state.ts'
 
 /**
- * The size limit of the file, enough for half a million members. It keeps the node from exhausting its memory if the
- * path points to some other, huge file.
+ * The maximum file size, enough for half a million members. The limit protects the node's memory if the path points to
+ * a huge, unrelated file.
  */
 const MAX_BYTES = 64 << 20
 
@@ -49,8 +49,9 @@ function notASnapshot(path: string, reason: string): HearsayError {
 const BATCH_SIZE = 3
 
 /**
- * The addresses of the members that a node knew before it restarted. While alone, the node tries them a few at a time.
- * After joining, it tries each missing member once more, in case the restarted cluster has formed separate groups.
+ * The addresses of the members that a node knew before it restarted. Until it has joined, the node tries a few
+ * addresses at a time. It then tries each missing member once more, because the restarted cluster may have formed
+ * separate groups.
  */
 export class FormerMembers {
   #addresses: readonly string[]
@@ -79,23 +80,24 @@ export class FormerMembers {
   }
 }
 
-/** The snapshot keeps at most this many members that have not been seen since the restart. */
+/** Limits how many members the snapshot keeps without having seen them since the restart. */
 const MAX_UNCONFIRMED = 1000
 
 /**
  * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
- * without seeds and to receive the events it missed without duplicates. Disk errors are reported as warnings.
+ * without seeds. It then receives the events that it missed, but not those that it has already seen. Disk errors are
+ * reported as warnings.
  */
 export class Snapshot {
   readonly #context: PluginContext
   readonly #state: SnapshotState
   /** The snapshot file, or `undefined` if the existing file is unreadable or is not a snapshot. */
   readonly #file: SnapshotFile | undefined
-  /** The members in the snapshot that this node has not seen since its restart, oldest first. */
+  /** The members that are in the snapshot but have not been seen since this node restarted, oldest first. */
   readonly #unconfirmed = new Set<string>()
   /**
-   * Whether this node is leaving in order to restart. While it is, members that leave are not removed from the
-   * snapshot: they may be restarting too.
+   * Whether this node is leaving in order to restart. If so, other members stay in the snapshot when they leave,
+   * because they may be restarting too.
    */
   #isRestarting = false
 
@@ -162,8 +164,8 @@ export class Snapshot {
   }
 
   /**
-   * Trims `#unconfirmed` to `MAX_UNCONFIRMED` members, dropping the oldest. Otherwise, members that left while this
-   * node was down would stay in the snapshot forever.
+   * Drops the oldest members from `#unconfirmed` until at most `MAX_UNCONFIRMED` remain. Without this limit, members
+   * that left while this node was down would stay in the snapshot forever.
    */
   #limitUnconfirmed(): void {
     for (const node of this.#unconfirmed) {

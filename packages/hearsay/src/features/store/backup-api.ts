@@ -1,9 +1,12 @@
-/** Receives a backup chunk by chunk. The next chunk is produced when the returned promise has resolved. */
+/**
+ * Receives a backup chunk by chunk. If the function returns a promise, the next chunk is produced after that promise
+ * resolves.
+ */
 export type BackupWriter = (chunk: Uint8Array) => unknown
 
 /**
- * Returns a backup as chunks of any size. The function is called twice: first to verify the backup, and then to restore
- * it.
+ * Reads a backup and returns it in chunks. The chunks can have any size. The function is called twice: first to verify
+ * the backup, and then to restore it.
  */
 export type BackupReader = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
@@ -12,7 +15,7 @@ export interface BackupProgress {
   readonly phase: 'backup' | 'verify' | 'restore'
   /** The number of records, including tombstones, that this phase has processed. */
   readonly records: number
-  /** The total number of records. It is an estimate, except in the phase `'restore'`. */
+  /** The total number of records. It is exact in the `'restore'` phase, and an estimate in the other phases. */
   readonly totalRecords: number
 }
 
@@ -27,7 +30,7 @@ export interface BackupOptions {
   readonly signal?: AbortSignal | undefined
   /** Stops the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined
-  /** Called after each step of up to 1,024 records. An exception stops the operation. */
+  /** Called after each step, which covers up to 1,024 records. If the callback throws, the operation stops. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined
 }
 
@@ -48,7 +51,7 @@ export interface KeySelection {
   readonly keys?: readonly string[] | undefined
 }
 
-/** A key that a restore changes or quarantines. */
+/** A key that is changed or quarantined by a restore. */
 export interface RestoreChange {
   readonly key: string
   readonly change: 'added' | 'replaced' | 'deleted' | 'quarantined'
@@ -58,14 +61,15 @@ export interface RestoreChange {
 export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelection {
   /**
    * How to apply the backup. `'merge'` (the default) keeps the records' timestamps, so newer writes and deletions win.
-   * `'overwrite'` writes the backup's values as new writes, which undoes later changes to those keys.
+   * `'overwrite'` applies the backup's values as new writes. This undoes any changes made to those keys since the
+   * backup.
    */
   readonly mode?: 'merge' | 'overwrite' | undefined
   /** Writes nothing, and reports what the restore would do now. Default: false. */
   readonly dryRun?: boolean | undefined
   /** Called for each change, in key order, and awaited. An exception stops the restore. */
   readonly onChange?: ((change: RestoreChange) => unknown) | undefined
-  /** The name of the store that was backed up. Default: the name of this store. */
+  /** The name of the store from which the backup was made. Default: the name of this store. */
   readonly fromStore?: string | undefined
 }
 
@@ -74,18 +78,18 @@ export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelecti
  * `skipped`.
  */
 export interface RestoreResult {
-  /** The number of keys that got a value from the backup, including keys that already had the same value. */
+  /** The number of keys that were set from the backup. A key counts even if it already had the same value. */
   readonly restored: number
   /** The number of keys that were deleted, because the backup has a newer deletion. Always 0 with `'overwrite'`. */
   readonly deleted: number
   /**
-   * The number of keys moved to `store.quarantine`, because they may have been deleted since the backup. Always 0 with
-   * `'overwrite'`.
+   * The number of keys that were moved to `store.quarantine`. These keys may have been deleted since the backup. Always
+   * 0 with `'overwrite'`.
    */
   readonly quarantined: number
   /**
-   * The number of records that were skipped. A record is skipped if it has expired, or is a tombstone that deletes
-   * nothing. It is also skipped if the store has the same or a newer version.
+   * The number of records that were skipped. These are expired records, tombstones with nothing to delete, and records
+   * for which the store has the same or a newer version.
    */
   readonly skipped: number
   /**

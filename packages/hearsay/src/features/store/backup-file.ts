@@ -23,8 +23,8 @@ export function writeBackupFile<R extends { readonly keys: number }>(
 }
 
 /**
- * Returns whether an existing backup file may contain keys. A file that cannot be decoded counts as containing keys: it
- * may be damaged or use a newer format.
+ * Returns whether an existing backup file may contain keys. Returns true if the file cannot be decoded, because it may
+ * be damaged or use a newer format.
  */
 async function mayHaveKeys(files: FileSystem, path: string): Promise<boolean> {
   const chunks = readFileChunks(files, path)

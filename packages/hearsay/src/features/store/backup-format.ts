@@ -84,7 +84,7 @@ export class BackupEncoder {
  * undefined. Both throw `ERR_CORRUPT` if the backup is damaged or truncated.
  */
 export class BackupDecoder {
-  /** The checksum of the last frame, which depends on everything before it. */
+  /** The checksum of the last frame. Checksums are chained, so it also covers all earlier data. */
   checksum = 0
   readonly #nextChunk: () => Promise<Uint8Array | undefined>
   readonly #label: string

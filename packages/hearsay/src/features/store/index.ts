@@ -37,8 +37,8 @@ export interface StoreApi {
    * The `durable` option persists the replica across restarts.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT`,
-   *   `ERR_UNSUPPORTED` or `ERR_BAD_OPTION` if the folder is damaged, has a newer format or holds something else;
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT` if
+   *   the folder is damaged; `ERR_UNSUPPORTED` if it has a newer format; `ERR_BAD_OPTION` if it holds other data;
    *   `ERR_FILE`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const config = await node.store('config')
@@ -57,7 +57,7 @@ export interface StoreApi {
 }
 
 /**
- * Adds replicated key-value stores. Only the members that have this plugin hold or relay them.
+ * Adds replicated key-value stores. Only members with this plugin keep or relay the stores' data.
  *
  * @example
  * import { store } from 'hearsay/plugins'

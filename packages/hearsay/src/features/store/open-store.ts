@@ -48,8 +48,8 @@ export type AnyOpenStore = Pick<
 >
 
 /**
- * An open store. It wraps the store's protocol layer with promises and the codec. All public handles of the store share
- * it.
+ * An open store. It adds promises and the codec on top of the store's protocol layer. All public handles of a store
+ * share one instance.
  */
 export class OpenStore<T> {
   readonly name: string
@@ -107,7 +107,9 @@ export class OpenStore<T> {
     this.replica = this.multiplexed.replica
   }
 
-  /** Whether the handle is closed. The replica may still be copying its records to a peer. */
+  /**
+   * Whether the handle is closed. Even after the handle closes, the replica may still be copying its records to a peer.
+   */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -204,7 +206,7 @@ export class OpenStore<T> {
     if (this.#turn.next !== undefined) await this.#turn.next // so that a loop of writes cannot starve the network
   }
 
-  /** Resolves when this replica has synced with a peer, or has found that no peer has the store open. */
+  /** Resolves when this replica has synced with a peer, or has found that the store is not open on any peer. */
   async catchUp(): Promise<void> {
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
@@ -241,7 +243,7 @@ export class OpenStore<T> {
   }
 
   /**
-   * Retries the failed storage writes, after which the store accepts writes again. Rejects if the storage still fails.
+   * Retries the failed storage writes. If they succeed, the store accepts writes again. Otherwise the promise rejects.
    */
   async recover(): Promise<void> {
     const failure = this.#failure
@@ -264,7 +266,7 @@ export class OpenStore<T> {
     this.pending.rejectAll(this.#closedError())
   }
 
-  /** Refuses further writes, and waits until a peer has confirmed all records, or the signal aborts. */
+  /** Refuses further writes, and waits until a peer has confirmed all records. Stops waiting if the signal aborts. */
   async handOver(signal: AbortSignal): Promise<UnconfirmedState[]> {
     this.#handover ??= this.#runHandover()
     const stop = (): void => this.#stopHandover()
@@ -297,7 +299,10 @@ export class OpenStore<T> {
     assertMayWrite(this.name, this.#options.policy, this.#services.detector.partition)
   }
 
-  /** Commits a write locally. Returns a promise only if the write is not durable immediately. */
+  /**
+   * Commits a write locally. Returns undefined if the write is already durable, or else a promise that resolves when it
+   * is.
+   */
   #commitLocally(apply: (callbacks: WriteCallbacks) => void, more?: WriteCallbacks): Promise<void> | undefined {
     let onDurable: (() => void) | undefined
     const status = { isDurable: false }

@@ -33,8 +33,8 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
 /**
  * An eventually consistent key-value store with a full replica on every node that opens it.
  *
- * Reads are local. Any node can write at any time, even while partitioned. A write is readable locally at once, is
- * pushed to peers when it is durable locally, and reaches the remaining nodes through anti-entropy (Demers et al.,
+ * Reads are local. Any node can write at any time, even while partitioned. A write is visible on its own node at once.
+ * Once durable there, it is pushed to peers. It reaches the remaining nodes through anti-entropy (Demers et al.,
  * "Epidemic algorithms for replicated database maintenance", PODC 1987).
  *
  * `ready()` resolves when this node has joined the cluster and caught up. To catch up, the node must sync with a
@@ -80,7 +80,7 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   }
 
   /**
-   * When the last completed sync with a peer started, in milliseconds since the Unix epoch. The local replica has
+   * The start time of the last completed sync with a peer, in milliseconds since the Unix epoch. The local replica has
    * everything that this peer had at that time. Undefined before the first sync.
    */
   get syncedAt(): number | undefined {
@@ -168,7 +168,7 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
    * Starts a causally consistent session for one client.
    *
    * @param token - The `token` of an earlier session on this or another node. If you pass one, await `session.ready()`
-   *   first.
+   *   before you use the session.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the token is invalid; `ERR_CLOSED` after `close()`.
    * @example
    * const session = store.session()
@@ -228,15 +228,15 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   }
 
   /**
-   * Writes a backup of the local replica, which keeps serving meanwhile. The backup includes every write and deletion
-   * that the replica had when you called, and may include later writes. On a node that has just started, await {@link
-   * ready} first.
+   * Writes a backup of the local replica. The store stays usable during the backup. The backup includes every write and
+   * deletion that the replica had at the time of the call, and may include later writes. On a node that has just
+   * started, await {@link ready} first.
    *
-   * @param target - The path of a file, which is replaced atomically, or a function that receives the chunks.
-   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is corrupt;
-   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. Without `force`, also `ERR_NOT_CAUGHT_UP` if the replica has not
-   *   finished its first sync, and `ERR_EMPTY_BACKUP` if the store has no keys but the existing file may have some. An
-   *   existing file is unchanged after any error.
+   * @param target - A file path, or a function that receives the chunks. A file is replaced atomically.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is
+   *   corrupt; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. `ERR_NOT_CAUGHT_UP` if the replica has not finished its
+   *   first sync. `ERR_EMPTY_BACKUP` if the store is empty but the existing file may contain keys. `force` disables
+   *   these last two checks. An existing file is unchanged after any error.
    * @example
    * const { keys, bytes } = await store.backup('inventory.backup')
    */
@@ -291,7 +291,7 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
     return replica.changedSince(prefix, since) ?? replayAll(replica.keys(prefix), replica.version)
   }
 
-  /** Returns the change for a key, or undefined if the key is unreadable. */
+  /** Describes a change to a key. Returns undefined if the key is unreadable. */
   #changeOf(key: string, version: number): StoredChange<T> | undefined {
     try {
       const change = this.#store.orWarn(() => ({ key, entry: this.get(key), version }))
@@ -305,8 +305,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
 }
 
 /**
- * Pairs each key with the version from which a watcher can resume after that key. Only the last key gets `version`. The
- * others get 0, so an interrupted watcher starts over and misses no key.
+ * Pairs each key with a version that a watcher can resume from. The last key gets `version`, and all others get 0. A
+ * watcher that is interrupted partway therefore starts over and misses no key.
  */
 function* replayAll(keys: Iterable<string>, version: number): Generator<readonly [key: string, version: number]> {
   let previous: string | undefined

@@ -5,8 +5,8 @@ import type { ConflictPolicy as ReplicaPolicy } from './protocol/replica/policie
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
 /**
- * Stands in for the result of a merge function that threw. The error is returned this way because throwing it would
- * abort any iteration over the store.
+ * A placeholder that carries the error from a merge function. Throwing the error would abort any iteration over the
+ * store.
  */
 class FailedMerge extends Uint8Array {
   readonly cause: unknown
@@ -39,7 +39,7 @@ export function storedEntry<T>(
   return writers === undefined ? entry : Object.assign(entry, { writer: writers[0], writers })
 }
 
-/** Converts merge functions on values to merge functions on bytes. */
+/** Wraps merge functions so that they work on bytes instead of decoded values. */
 export function encodedPolicies<T>(
   codec: Codec<T>,
   conflicts: Readonly<Record<string, ConflictPolicy<T>>>,
@@ -50,8 +50,8 @@ export function encodedPolicies<T>(
 }
 
 /**
- * Decodes the values, merges them and encodes the result. If decoding a value fails, returns its raw bytes, so that the
- * read reports the key as undecodable.
+ * Decodes the values, merges them and encodes the result. If a value cannot be decoded, returns its raw bytes. Reading
+ * the key then reports the decoding error.
  */
 function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {
   const values: T[] = []

@@ -5,8 +5,8 @@ import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
 
 /**
- * How many times a store is synced with one peer before verification accepts the remaining differences. Under constant
- * writes, the replicas might never match.
+ * The maximum number of syncs with one peer during verification. After that, any remaining differences are accepted,
+ * because replicas under constant writes might never match.
  */
 const MAX_ROUNDS = 3
 
@@ -15,7 +15,7 @@ interface PeerProgress {
   isBusy: boolean
   /** Whether this node has everything that the peer had when the healing started. */
   isRepaired: boolean
-  /** The number of times that the peer has confirmed having all of this node's records. */
+  /** How many times the peer has confirmed that it has all of this node's records. */
   rounds: number
   isVerified: boolean
 }
@@ -29,9 +29,7 @@ export class StoreHealing implements DataRepair {
   readonly #stores: () => readonly MultiplexedStore[]
   #progress = new WeakMap<MultiplexedStore, Map<PeerId, PeerProgress>>()
 
-  /**
-   * @param stores - Returns the open stores. Those whose storage has failed are skipped.
-   */
+  /** @param stores - Returns the open stores. Healing skips a store if its storage has failed. */
   constructor(context: Context, stores: () => readonly MultiplexedStore[]) {
     this.#context = context
     this.#stores = () => stores().filter(({ hasFailed }) => !hasFailed)
@@ -48,8 +46,7 @@ export class StoreHealing implements DataRepair {
   }
 
   /**
-   * Restarts the healing. It also searches for peers again, because a member may have opened a store while it was
-   * unreachable.
+   * Restarts healing, and searches for peers again. A member may have opened a store while that member was unreachable.
    */
   restart(): void {
     this.#progress = new WeakMap()

@@ -19,7 +19,7 @@ export function assertStoreFormat(storage: RecordStorage, place: string): void {
  * Checks that a storage is empty, or holds the store `name` in a known format. An empty storage is then marked as
  * belonging to that store.
  * @param place - Names the storage in error messages.
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. Nothing is written then.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. In that case, nothing is written.
  */
 export function claimStorage(storage: RecordStorage, name: string, place: string): void {
   const row = storage.get(METADATA_KEYS.identity)

@@ -37,7 +37,7 @@ import {
 import { verifyStorage } from './strict-records.ts'
 import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
 
-/** After a store rejects a record from an untrusted writer, it reports a finding for this long. */
+/** How long a store reports a finding after it has rejected a record from an untrusted writer. */
 const UNTRUSTED_FINDING_MS = 60_000
 
 /** Opens, tracks and closes the stores of one node. */
@@ -48,7 +48,7 @@ export class StoreRegistry {
   /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
-  /** The running storage verifications, by store name. A verification runs while its store opens. */
+  /** The storage verifications in progress, by store name. Each store is verified while it opens. */
   readonly #verifying = new Map<string, Waiters>()
   /** When each store last rejected the record of an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
@@ -162,7 +162,7 @@ export class StoreRegistry {
     if (folder !== undefined) this.#disk.clear(folder)
   }
 
-  /** Runs the verification of a storage, and reports its result. */
+  /** Verifies a store's storage, and reports the result. */
   async #verify(name: string, steps: ReturnType<typeof verifyStorage>, signal?: AbortSignal): Promise<VerifiedStorage> {
     const context = this.#context
     const waiters = new Waiters(context.host)

@@ -16,7 +16,7 @@ export function rejectedWarning({ membership }: Context, store: string, event: S
   return { code: 'ERR_STORE_REJECTED', message: `store "${store}"${key}, ${where}: ${event.reason}`, peer }
 }
 
-/** Builds the finding that this node rejects records from an untrusted writer. */
+/** Builds the finding for records that were rejected because their writer is untrusted. */
 export function untrustedFinding(store: string): Finding {
   return {
     code: 'ERR_STORE_UNTRUSTED',
@@ -32,7 +32,7 @@ export function unverifiedWarning(store: string, keys: readonly string[]): NodeW
   return { code: 'ERR_STORE_REJECTED', message, subject: subjectOf('store', store) }
 }
 
-/** Builds the warning that this node found unsigned records in its storage and signed them itself. */
+/** Builds the warning for unsigned records that this node found in its storage and signed. */
 export function adoptedWarning(store: string, count: number): NodeWarning {
   const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
   return { code: 'ERR_STORE_UNSIGNED', message, subject: subjectOf('store', store) }
@@ -85,7 +85,7 @@ export function clockWarning(context: Context, { peer, skewMs }: StoreClockSkewE
   }
 }
 
-/** Describes a closing store when no peer has confirmed receiving its records. */
+/** Builds the report for a store that is closing without a peer's confirmation of its records. */
 export function unconfirmedStore(
   name: string,
   reason: UnconfirmedState['reason'],
@@ -99,13 +99,13 @@ export function unconfirmedStore(
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
 }
 
-/** Describes a closing store that no other node has on disk. */
+/** Builds the report for a store that is closing while no other node has it on disk. */
 export function unconfirmedOnDisk(name: string): UnconfirmedState {
   const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
   return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }
 }
 
-/** Describes the quarantined keys of a closing store, which are never handed over to a peer. */
+/** Builds the report for a store that closes with quarantined keys. These keys are never handed over to a peer. */
 export function unconfirmedQuarantine(name: string, size: number, isOnDisk: boolean): UnconfirmedState {
   const outcome = isOnDisk ? "it remains in this node's folder" : 'it is lost'
   const message = `store "${name}" has ${plural(size, 'quarantined key')}, and a quarantine is not handed over: ${outcome}`

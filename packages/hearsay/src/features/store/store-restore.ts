@@ -21,7 +21,7 @@ interface Pass {
   readonly checksums: readonly [number, number]
 }
 
-/** One call of `store.restore()`. It reads the backup twice: to verify it, and to write its records. */
+/** Runs one `store.restore()` call. It reads the backup twice: first to verify it, then to write its records. */
 export class StoreRestore<T> {
   readonly #store: OpenStore<T>
   readonly #read: BackupReader

@@ -9,7 +9,8 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
 
 /**
  * A causally consistent view of a store for one client. The session reads its own writes, and its reads are monotonic.
- * It sees a write only after all of that write's dependencies. Use {@link token} to resume the session on another node.
+ * A write becomes visible only after all its dependencies are visible. Use {@link token} to resume the session on
+ * another node.
  *
  * Source: Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual" (COPS), SOSP 2011.
  *
@@ -112,7 +113,7 @@ export class StoreSession<T = Uint8Array> {
    * {@link set}.
    *
    * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
-   *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
+   *   `ERR_TOO_MANY_DEPENDENCIES`. With these two errors, nothing was written.
    * @example
    * await session.batch([
    *   { key: 'orders/9', value: 'tea' },

@@ -1,19 +1,19 @@
 import { BoundedStream } from 'hearsay-common/io'
 import type { StoredChange } from './store-api.ts'
 
-/** The store services that a {@link StoreWatch} uses. */
+/** The services that a store provides to a {@link StoreWatch}. */
 export interface WatchHost<T> {
   /**
-   * Returns the current state of a key, or undefined if it is unreadable. Repairing an unreadable key triggers a new
-   * change.
+   * Returns a key's current state, or undefined if the key is unreadable. A later repair of the key is reported as a
+   * new change.
    */
   changeOf(key: string, version: number): StoredChange<T> | undefined
   onEnd(watch: StoreWatch<T>): void
 }
 
 /**
- * One watcher's queue of unread changes, oldest first. Each key is queued at most once, and its value is read on
- * delivery. A slow consumer therefore skips intermediate values but always gets the current one.
+ * One watcher's queue of unread changes, oldest first. Each key appears in the queue at most once, and its value is
+ * read on delivery. A slow consumer therefore skips intermediate values but always gets the current one.
  */
 export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
   readonly #host: WatchHost<T>
@@ -41,7 +41,10 @@ export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
     return this.#wakeups.isEnded
   }
 
-  /** Queues a change. A waiting consumer resumes in a microtask, so it never runs in the middle of a store update. */
+  /**
+   * Queues a change. A waiting consumer resumes in a microtask, and therefore never runs in the middle of a store
+   * update.
+   */
   add(key: string, version: number): void {
     this.#waiting.delete(key) // moves the key to the end of the queue
     this.#waiting.set(key, version)

@@ -6,16 +6,16 @@ import { storedKeys, type VerifiedStorage } from './protocol/replica/record-tabl
 import { decodeRecord, type EncodedRecord, isSigned, type StoreRecord } from './protocol/replica/record.ts'
 import type { StorageMac } from './protocol/replica/storage-mac.ts'
 
-/** The maximum size of one batch of records that {@link verifyStorage} signs. */
+/** {@link verifyStorage} signs at most this many records per batch. */
 const STEP_RECORDS = 256
 const STEP_BYTES = 4_194_304
-/** The bytes of records that are hashed in one step, which takes about 10 ms. */
+/** How many bytes of records are hashed in one step. A step takes about 10 ms. */
 const HASH_BYTES = 524_288
 
 /**
- * Verifies the records of a storage, and signs any unsigned records with this node's identity. Signature checks are
- * skipped if the stored MAC proves that this node has already verified the records.
- * @param mac - A new MAC, to which the valid records are added.
+ * Verifies the stored records. Unsigned records are signed with this node's identity. Signature checks are skipped if
+ * the stored MAC proves that this node has already verified the records.
+ * @param mac - A new MAC. The valid records are added to it.
  * @returns The keys of the invalid records, and the number of newly signed records. Invalid records are not changed.
  */
 export function* verifyStorage(

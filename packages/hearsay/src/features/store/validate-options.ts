@@ -91,7 +91,7 @@ const ACK_RULES: Rules<WriteAckOptions> = { ...WAIT_RULES, replicas: integers(1)
 const SET_RULES: Rules<StoredWriteOptions> = { ttlMs: 'number', seen: SEEN, ifChanged: 'boolean', ...ACK_RULES }
 
 /**
- * Validates the arguments of `set`. It rejects an undefined value, which would otherwise delete the key by accident.
+ * Validates the arguments of `set`. Rejects `undefined` as a value, because writing it would delete the key.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function validateSet(key: string, value: unknown, options: StoredWriteOptions | undefined): void {
@@ -111,7 +111,10 @@ export function validateAckOptions(options: WriteAckOptions | undefined): void {
   if (options !== undefined) checkOptions(options, ACK_RULES)
 }
 
-/** Validates the types in a batch. The codec checks the values. @throws {HearsayError} `ERR_BAD_OPTION` */
+/**
+ * Validates the shape of each write in a batch. The values are left for the codec to check. @throws {HearsayError}
+ * `ERR_BAD_OPTION`
+ */
 export function validateWrites<T>(writes: readonly StoredWrite<T>[]): void {
   const batch: unknown = writes
   if (!Array.isArray(batch)) throw badOption('a batch must be an array of writes, such as [{ key, value }]')

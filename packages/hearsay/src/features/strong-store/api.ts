@@ -5,10 +5,7 @@ export type StrongRange = { readonly key: string } | { readonly prefix: string }
 export interface StrongEntry {
   readonly key: string
   readonly value: Uint8Array
-  /**
-   * The revision of the transaction that created the key. A key that is deleted and put again gets a new
-   * `createRevision`.
-   */
+  /** The revision of the transaction that created the key. It changes if the key is deleted and created again. */
   readonly createRevision: number
   /** The revision of the transaction that last put the key. */
   readonly modRevision: number
@@ -20,8 +17,8 @@ export interface StrongEntry {
  * A condition of a transaction.
  *
  * - `{ key, modRevision }` and `{ key, createRevision }`: the key has exactly this revision. 0 means that it is absent.
- * - `{ prefix, maxModRevision }`: no key with this prefix was put after this revision. As in etcd, this guard does not
- *   detect deletions; use a guard on the key to detect them.
+ * - `{ prefix, maxModRevision }`: no key with this prefix has been written since this revision. As in etcd, this guard
+ *   does not detect deletions; use a guard on the key to detect them.
  */
 export type StrongGuard =
   | { readonly key: string; readonly modRevision: number }
@@ -41,17 +38,13 @@ export type StrongOperation =
       readonly keysOnly?: boolean | undefined
       /** Returns at most this many entries. */
       readonly limit?: number | undefined
-      /**
-       * Returns only the entries whose keys sort after this key. The value of `after` must start with the range's
-       * `prefix`.
-       */
+      /** Limits the result to keys that sort after this key. It must start with the range's `prefix`. */
       readonly after?: string | undefined
     } & StrongRange)
 
 /**
  * Operations that are applied together if all guards hold. The limits are etcd's defaults: at most 128 guards, 128
- * operations and 1 MiB of keys and values. If a transaction puts a key, it must not also delete that key or put it
- * twice.
+ * operations and 1 MiB of keys and values. A transaction must not put the same key twice, or both put and delete it.
  */
 export interface StrongTransaction {
   readonly guards?: readonly StrongGuard[] | undefined
@@ -60,13 +53,13 @@ export interface StrongTransaction {
 
 /** The result of {@link StrongStore.transact}. */
 export interface StrongResult {
-  /** Whether all guards held. Otherwise nothing was changed. */
+  /** Whether all guards were satisfied. If false, nothing was changed. */
   readonly succeeded: boolean
   /** The store's revision after the transaction. It is also the `modRevision` of the keys that the transaction put. */
   readonly revision: number
   /**
-   * One array per operation: the entries that a `get` found, or an empty array for other operations. The outer array is
-   * empty if the transaction did not succeed.
+   * The results, as one array per operation. A `get` yields the entries that it found. Any other operation yields an
+   * empty array. If the transaction did not succeed, `results` itself is empty.
    */
   readonly results: readonly (readonly StrongEntry[])[]
 }
@@ -79,7 +72,7 @@ export interface StrongSnapshot {
   readonly entries: readonly StrongEntry[]
 }
 
-/** A change that {@link StrongStore.watch} reports. The changes of one transaction have the same revision. */
+/** A change reported by {@link StrongStore.watch}. All changes in one transaction have the same revision. */
 export interface StrongChange {
   readonly key: string
   readonly revision: number
@@ -116,38 +109,37 @@ export interface StrongCallOptions {
  * A linearizable key-value store with transactions, leases and watches, modeled on etcd. Each transaction that changes
  * something increases the store's revision. Revisions never decrease, and can skip numbers.
  *
- * A call that rejects with `ERR_OUTCOME_UNKNOWN` may have been applied, or may be applied later. With any other code it
- * was not applied: `ERR_UNAVAILABLE` (the store could not be reached in time), `ERR_ABORTED`, `ERR_BAD_OPTION`,
- * `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_NO_SUCH_LEASE` or `ERR_CLOSED`.
+ * If a call rejects with `ERR_OUTCOME_UNKNOWN`, it may have been applied, or may be applied later. All other codes mean
+ * that the call was not applied: `ERR_UNAVAILABLE` (the store could not be reached in time), `ERR_ABORTED`,
+ * `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_NO_SUCH_LEASE` or `ERR_CLOSED`.
  */
 export interface StrongStore {
-  /** Returns the entries in a range. It sees every write that was acknowledged before the call. */
+  /** Returns the entries in a range. The result reflects every write that was acknowledged before the call. */
   read(range: StrongRange, options?: StrongCallOptions): Promise<StrongSnapshot>
   /**
    * Applies a transaction atomically, and resolves once it is durable. The transaction is never sent twice.
    *
-   * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN`; `ERR_NO_SUCH_LEASE` if a `put` names a lease that has ended.
+   * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN`; `ERR_NO_SUCH_LEASE` if the lease of a `put` has ended.
    */
   transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
   /**
    * Creates a lease. When the lease expires or is revoked, its keys are deleted in one revision. The lease lasts at
-   * least `ttlMs`, and possibly longer. That time counts from the start of this call, and restarts with each call of
-   * `renewLease`.
+   * least `ttlMs` from the start of this call, and possibly longer. Each call of `renewLease` restarts that period.
    *
    * @param ttlMs - From 1000 to 604,800,000 (7 days).
    */
   grantLease(ttlMs: number, options?: StrongCallOptions): Promise<StrongLease>
   /** Restarts a lease's time to live. Resolves to `false` if the lease has ended. */
   renewLease(id: string, options?: StrongCallOptions): Promise<boolean>
-  /** Ends a lease and deletes its keys. Does nothing if it has already ended. */
+  /** Ends a lease and deletes its keys. Does nothing if the lease has already ended. */
   revokeLease(id: string, options?: StrongCallOptions): Promise<void>
   /**
-   * Yields the changes in a range that have a revision above `afterRevision`, in order and without gaps or duplicates.
-   * A batch is never empty and never splits a transaction. The iterator waits while the store is unreachable, and ends
-   * when the signal aborts or the store closes.
+   * Yields a key range's changes after revision `afterRevision`, in batches. Changes arrive in order, without gaps or
+   * duplicates. A batch is never empty and never splits a transaction. The iterator waits while the store is
+   * unreachable, and ends when the signal aborts or the store closes.
    *
    * @throws {HearsayError} `ERR_COMPACTED` if the store no longer has those changes, or has not reached that revision.
-   *   Read again, and watch from the revision of that read.
+   *   To recover, read the range again and watch from that read's revision.
    */
   watch(
     range: StrongRange,

@@ -18,7 +18,7 @@ const DEFAULT_TIMEOUT_MS = 5000
 const MIN_BACKOFF_MS = 20
 const MAX_BACKOFF_MS = 500
 /**
- * The minimum timeout for one attempt of a retryable call. An attempt normally gets half of the call's remaining time.
+ * The minimum timeout for one attempt of a retryable call. Normally, the timeout is half of the call's remaining time.
  */
 const MIN_ATTEMPT_MS = 1000
 
@@ -29,9 +29,9 @@ export interface ChangeBatch {
 }
 
 /**
- * The transport to a store. Each call is a single attempt, and settles as soon as its signal aborts. A call rejects
- * with `ERR_UNAVAILABLE` if the request was certainly not applied, and with `ERR_OUTCOME_UNKNOWN` if the request may
- * have been applied. Other errors are never retried.
+ * The transport to a store. Each call makes a single attempt. Aborting its signal settles the call at once. A call
+ * rejects with `ERR_UNAVAILABLE` if the request was certainly not applied, and with `ERR_OUTCOME_UNKNOWN` if the
+ * request may have been applied. Other errors are never retried.
  */
 export interface StrongBackend {
   transact(transaction: StrongTransaction, signal: AbortSignal): Promise<StrongResult>
@@ -46,7 +46,7 @@ export interface StrongBackend {
 /** Whether a call is safe to retry. A `read` or an `idempotent` write can be sent twice, but a plain `write` cannot. */
 type CallKind = 'read' | 'idempotent' | 'write'
 
-/** Adds validation, deadlines, safe retries and the resumption of watches to a backend. */
+/** Wraps a backend. It validates input, enforces deadlines, retries when that is safe, and resumes watches. */
 export class StrongClient implements StrongStore {
   readonly #backend: StrongBackend
   readonly #clock: Pick<Host, 'schedule' | 'elapsed'>
@@ -178,7 +178,7 @@ export class StrongClient implements StrongStore {
     }
   }
 
-  /** Aborts a controller when a signal aborts or the store closes. Returns a function that removes this link. */
+  /** Aborts `controller` when `signal` aborts or the store closes. Returns a function that stops listening for both. */
   #link(controller: AbortController, signal: AbortSignal | undefined): () => void {
     const abort = (): void => controller.abort()
     if (this.#closed !== undefined || signal?.aborted === true) abort()

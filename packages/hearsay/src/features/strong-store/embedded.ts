@@ -23,19 +23,19 @@ const METHOD = 'hearsay.strong-store'
 const DEFAULT_MAX_BYTES = 268_435_456
 /** An effectively infinite RPC timeout. The client has its own deadline, which aborts the request. */
 const NO_TIMEOUT_MS = 0x7fffffff
-/** The rpc error codes after which the request may or may not have run. */
+/** The rpc error codes that leave it unknown whether the request ran. */
 const INTERRUPTIONS: readonly unknown[] = ['ERR_MEMBER_LOST', 'ERR_TIMEOUT', 'ERR_ABORTED', 'ERR_CLOSED']
 
 /** Options for {@link embeddedStore}. */
 export interface EmbeddedStoreOptions {
-  /** The name of the one node that holds the data. It must be the same on all nodes. */
+  /** The name of the one node that holds the data. Set this option to the same value on all nodes. */
   readonly server: string
   /**
    * The folder in which the `server` node saves the data. Default: none, so a restart of that node loses all keys and
    * leases.
    */
   readonly path?: string | undefined
-  /** The limit on the size of the data, all of which is kept in memory. Default: 256 MiB. */
+  /** The maximum size of the data. All data is kept in memory. Default: 256 MiB. */
   readonly maxBytes?: number | undefined
 }
 
@@ -58,8 +58,8 @@ type Request =
 type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
 
 /**
- * A {@link StrongStore} on one named node, which the other nodes reach through rpc. It is not highly available: while
- * that node is down, all calls fail. Use `etcdStore()` in production.
+ * A {@link StrongStore} that runs on one designated node. The other nodes reach it through rpc. It is not highly
+ * available: while that node is down, all calls fail. Use `etcdStore()` in production.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -116,7 +116,7 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
   })
 }
 
-/** Runs a request after validating it again, because it comes from the network. */
+/** Validates and runs a request. The request comes from the network, so the sender's validation cannot be trusted. */
 function execute(engine: StrongEngine, address: string, request: Request, call: { signal: AbortSignal }): unknown {
   switch (request[0]) {
     case 'transact':

@@ -22,8 +22,8 @@ import { KeySpace, OVERHEAD_BYTES, sizeOf } from './key-space.ts'
 export const POLL_MS = 10_000
 
 /**
- * The keys and key prefixes used in storage. An entry is saved under a hash, because its own key may exceed the
- * storage's length limit.
+ * Storage keys and key prefixes. Entries are stored under a hash of their key, because the key itself may be too long
+ * for the storage.
  */
 const FORMAT = 'format'
 const REVISION = 'revision'
@@ -34,15 +34,15 @@ const FORMAT_VERSION = 1
 interface Lease extends StrongLease {
   readonly keys: Set<string>
   /**
-   * When the lease expires, on the `host.now()` clock. That clock stops while this process is paused, so a pause cannot
-   * expire a lease.
+   * The lease's expiry time, on the `host.now()` clock. That clock stops while this process is paused, so a pause
+   * cannot expire a lease.
    */
   expiresAt: number
   cancelTimer: () => void
 }
 
 /**
- * The server of the embedded store. It applies requests in memory, in order of arrival. It answers only once all
+ * The server of the embedded store. It applies requests in memory, in order of arrival. It delays each answer until all
  * applied writes are durable, so clients never see a write that a crash could undo.
  */
 export class StrongEngine {
@@ -143,7 +143,7 @@ export class StrongEngine {
     return { revision: history.revision, changes: history.since(range, after) }
   }
 
-  /** Refuses further requests, and ends the waits for changes. */
+  /** Refuses further requests, and stops all requests from waiting for changes. */
   stop(reason: string): void {
     this.#stopped ??= new HearsayError('ERR_UNAVAILABLE', reason)
     this.#polls.close(this.#stopped)
@@ -258,7 +258,10 @@ export function assertStrongFormat(storage: RecordStorage, place: string): void 
   throw new HearsayError('ERR_UNSUPPORTED', `${place} ${problem}: upgrade hearsay`)
 }
 
-/** Writes the format version to a storage. @throws {HearsayError} If the storage holds a newer format or other data. */
+/**
+ * Marks a storage with the format version. @throws {HearsayError} If the storage holds a newer format or unrelated
+ * data.
+ */
 function claimStorage(storage: RecordStorage): void {
   assertStrongFormat(storage, 'the folder of the embedded store')
   if (storage.get(FORMAT) !== undefined) return

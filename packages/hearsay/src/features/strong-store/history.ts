@@ -7,7 +7,7 @@ import { isInRange } from './validate.ts'
 /** The size limit of the history. The whole history must fit in one RPC response. */
 const MAX_BYTES = 4_194_304
 
-/** The most recent changes of the embedded store, for watches. */
+/** The embedded store's most recent changes, kept so that watches can read them. */
 export class ChangeHistory {
   /** The revision of the last batch. */
   revision: number

@@ -1,6 +1,6 @@
 import type { StrongEntry, StrongRange } from './api.ts'
 
-/** An estimate of the memory that an entry, a change or a lease takes besides its key and value. */
+/** The estimated memory overhead per entry, change or lease, excluding keys and values. */
 export const OVERHEAD_BYTES = 200
 
 /** Returns the approximate memory that a key and its value take. */

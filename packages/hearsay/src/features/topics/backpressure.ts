@@ -14,8 +14,8 @@ interface QueuedPublish {
 }
 
 /**
- * How many queued messages are sent at a time when a paused topic resumes. The breaks between batches let subscribers
- * request another pause.
+ * The batch size for sending queued messages when a paused topic resumes. Between batches, subscribers can request
+ * another pause.
  */
 const RESUME_BATCH_SIZE = 64
 const RESUME_INTERVAL_MS = 10
@@ -34,7 +34,7 @@ export class Backpressure {
   readonly #queued = new Map<string, QueuedPublish[]>()
   #blocked = 0
 
-  /** @param onEmpty - Called when a topic's last waiting publish has been sent. */
+  /** @param onEmpty - Called when a topic's queue of waiting messages has been sent in full. */
   constructor(context: PluginContext, onEmpty: () => void) {
     this.#context = context
     this.#onEmpty = onEmpty
@@ -78,7 +78,8 @@ export class Backpressure {
   }
 
   /**
-   * Returns whether a new message must {@link wait}, because the topic is paused or earlier messages are still queued.
+   * Returns whether a new message must {@link wait}. It must if the topic is paused or earlier messages are still
+   * queued.
    */
   mustWait(topic: string): boolean {
     return this.#queued.has(topic) || this.#flow.isPaused(topic)

@@ -7,14 +7,14 @@ export const MAX_VALIDATION_MS = 60_000
 /** The cross-validation operations for one topic. */
 export interface Confirmer {
   /**
-   * Records whether this node accepted a message, so that it can answer confirmation requests from other members.
+   * Records whether this node accepted a message, so that the node can answer confirmation requests from other members.
    * @returns A function that requests confirmations and calls `done` once, with an error if too few members confirm.
    */
   record(message: TopicMessage<unknown>, isAccepted: boolean): (done: (error?: Error) => void) => void
   close(): void
 }
 
-/** The hook through which the optional cross-validation plugin attaches to topics. That plugin sets `open`. */
+/** A hook that connects topics to the optional cross-validation plugin. That plugin sets `open`. */
 export const confirmers: Plugin<{ open?: (topic: string, options: ConfirmOptions | undefined) => Confirmer }> = {
   name: 'confirmers',
   isInternal: true,

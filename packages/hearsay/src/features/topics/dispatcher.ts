@@ -8,14 +8,14 @@ import type { Subscription } from './topic.ts'
 
 /** How long listeners run before the event loop gets a turn, in milliseconds. */
 const SLICE_MS = 4
-/** How many messages are pushed to async iterators before the dispatcher yields to let consumers read them. */
+/** The dispatcher yields after pushing this many messages to async iterators, so that consumers can read them. */
 const SLICE_MESSAGES = 256
 
 /** A batch that is being delivered. */
 interface Delivery {
   readonly event: TopicBatchEvent
   readonly reader: VarintReader
-  /** The number of the batch's messages that have been delivered. */
+  /** How many of the batch's messages have been delivered. */
   count: number
 }
 
@@ -41,8 +41,8 @@ export class Dispatcher {
   #sinceYield = 0
 
   /**
-   * @param onConsumed - Called when some, or all, of a batch's messages have been delivered.
-   * @param onSlice - Called with the time that one turn of the event loop spent delivering the backlog.
+   * @param onConsumed - Called after messages from a batch have been delivered, even if more remain.
+   * @param onSlice - Called with the time spent delivering the backlog in one turn of the event loop.
    */
   constructor(
     host: Host,
@@ -94,7 +94,9 @@ export class Dispatcher {
     })
   }
 
-  /** Delivers a batch's messages until `endsAt`. Returns whether the whole batch has been delivered. */
+  /**
+   * Delivers a batch's messages, but stops at the time `endsAt`. Returns whether the whole batch has been delivered.
+   */
   #deliver(delivery: Delivery, endsAt: number): boolean {
     const { event, reader } = delivery
     const { stream, batch, hops, isNew, isInOrder } = event

@@ -31,8 +31,8 @@ export interface TopicsApi {
    * Returns a handle for publishing and subscribing to a pub/sub topic. The handle subscribes when you add a listener
    * or start iterating. From then on, it gets every message that any member publishes, or a `gap` event.
    *
-   * Messages go only to the members that subscribe. Publishers retain them for a minute, and retransmit what a
-   * subscriber has missed.
+   * Messages go only to the members that subscribe. Publishers retain each message for a minute, and retransmit it if a
+   * subscriber has missed it.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -63,7 +63,7 @@ export interface TopicsApi {
    * Sends a message to every member that has broadcasts enabled, including this node. Members receive it as a
    * `broadcast` event.
    *
-   * Broadcasts have the same guarantees as a topic that every member subscribes to from its start. A member that misses
+   * Broadcasts have the same guarantees as a topic, as if every member had subscribed at startup. A member that misses
    * a broadcast emits `broadcast-gap`. Resolves once the message is queued for sending, not when it has been delivered.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most 16 MiB.
@@ -90,8 +90,8 @@ export interface TopicsApi {
   trace(id: string, options?: TraceOptions): Promise<MessageTrace>
 
   /**
-   * Sends an empty message to every member that has broadcasts enabled, for use with {@link trace}. It takes the route
-   * of a broadcast, but is not retransmitted, and no member emits it.
+   * Sends an empty message to every member that has broadcasts enabled, for use with {@link trace}. The message follows
+   * the same route as a broadcast. It is not retransmitted, and no member emits it as an event.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_CLOSED`.
    * @example

@@ -55,8 +55,8 @@ export interface TopicGap {
   readonly topic: string
   /**
    * - `lost`: the messages are no longer retained.
-   * - `unconfirmed`: a publisher is gone, and did not confirm that this node has its last messages. Often, no message
-   *   is missing.
+   * - `unconfirmed`: a publisher is gone, and never confirmed that its last messages reached this node. Often, no
+   *   message is missing.
    * - `quarantined`: this node has quarantined the publisher. If `sequence` is undefined, the number of missed
    *   messages is unknown.
    * - `slow`: an iterator's buffer overflowed.
@@ -87,23 +87,21 @@ export interface TopicGap {
 
 /** Options for `node.topic()`. */
 export interface TopicOptions<T = Uint8Array> {
-  /**
-   * Converts the values that you publish to payloads, and payloads to `message.value`. Default: `'bytes'`.
-   */
+  /** The codec that encodes published values and decodes received payloads into `message.value`. Default: `'bytes'`. */
   readonly codec?: CodecOption<T>
   /**
    * The delivery order.
    *
    * - `'sender'` (default): FIFO per publisher.
-   * - `'causal'`: FIFO, and each message also follows all messages that its publisher had received. The publisher must
-   *   use `'causal'` too.
+   * - `'causal'`: FIFO per publisher. In addition, a message is delivered after all messages that its publisher had
+   *   received before sending it. The publisher must use `'causal'` too.
    * - `'none'`: in order of arrival.
    */
   readonly order?: OrderName
   /**
    * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost messages. With
-   * `'best-effort'`, messages are not retained or recovered, and nothing waits for them. Use it when each message makes
-   * the previous one obsolete.
+   * `'best-effort'`, messages are not retained or recovered, and nothing waits for them. Use `'best-effort'` when each
+   * message makes the previous one obsolete.
    */
   readonly delivery?: Delivery
   /** Whether to also deliver this node's own messages. Default: `true`. */
@@ -112,29 +110,31 @@ export interface TopicOptions<T = Uint8Array> {
   readonly limit?: number
   /**
    * What happens when an iterator has `limit` messages buffered. `'drop'` (default) drops the oldest message and emits
-   * `gap`. With `'block'`, every member's `publish()` calls on this topic wait until half of the buffer has been read.
+   * `gap`. `'block'` pauses publishing to this topic on every member: `publish()` waits until half of the buffer has
+   * been read.
    */
   readonly overflow?: OverflowPolicy
   /**
-   * With `overflow: 'block'`, publishers stop waiting for a subscriber that has read nothing for this many
-   * milliseconds. The subscriber then drops messages until it has caught up. Default: 30000.
+   * With `overflow: 'block'`, how long publishers wait for a subscriber that reads nothing, in milliseconds. After
+   * that, the subscriber drops messages until it has caught up. Default: 30000.
    */
   readonly blockTimeoutMs?: number
   /**
-   * Checks each message from another member before this handle delivers it. Messages stay in order, and each message
-   * that is not accepted causes a `gap`. Only `'reject'` counts against the publisher. If the function throws, times
-   * out or returns no valid verdict, the node also emits an `ERR_CALLBACK` warning. Up to 64 calls per publisher run at
-   * once.
+   * Checks each message from another member before this handle delivers it. Up to 64 calls per publisher run at once,
+   * but messages are delivered in order. A message that is not accepted causes a `gap`. Only the verdict `'reject'`
+   * counts against the publisher. If the function throws, times out or returns an invalid verdict, the message causes a
+   * `gap` and the node emits an `ERR_CALLBACK` warning.
    *
-   * Only one handle per topic can subscribe with `validate` or `confirm`. A second such handle throws `ERR_BUSY` when
-   * it subscribes.
+   * Only one handle per topic can subscribe with `validate` or `confirm`. If a second handle tries to, it throws
+   * `ERR_BUSY`.
    */
   validate?(this: void, message: TopicMessage<T>): Verdict | PromiseLike<Verdict>
-  /** How long one call of `validate` may take, in milliseconds, at most 60000. Default: 5000. */
+  /** The time limit for one call of `validate`, in milliseconds. Default: 5000. Maximum: 60000. */
   readonly validationTimeoutMs?: number
   /**
-   * Delivers a message from another member only after additional members have confirmed the message. This option needs
-   * the `crossValidation()` plugin; without the plugin, `node.topic()` throws `ERR_UNSUPPORTED`.
+   * Holds each incoming message until members other than its publisher have confirmed it. This node's own messages are
+   * not held. This option needs the `crossValidation()` plugin; without the plugin, `node.topic()` throws
+   * `ERR_UNSUPPORTED`.
    */
   readonly confirm?: ConfirmOptions
   /** Closes the topic when aborted. */
@@ -142,26 +142,29 @@ export interface TopicOptions<T = Uint8Array> {
 }
 
 /**
- * The `confirm` option of a topic. For each message, this node asks several members and needs `quorum` confirmations. A
- * member confirms if it has received the same payload under the same id, and its own validator has accepted the
+ * The `confirm` option of a topic. This node asks several members to confirm each message, and needs `quorum`
+ * confirmations. A member confirms if it has received the same id and payload, and its own validator has accepted the
  * message. The publisher and this node are never asked.
  */
 export interface ConfirmOptions {
   /** The number of confirmations that a message needs, from 1 to 1024. */
   readonly quorum: number
-  /** How many members are asked, chosen at random. Default: the length of `names`, or else `2 * quorum - 1`. */
+  /**
+   * The number of randomly chosen members to ask. Default: the length of `names` if that is set, otherwise `2 * quorum
+   * - 1`.
+   */
   readonly members?: number
   /** Only members with these names are asked. Default: all live members that have the plugin. */
   readonly names?: readonly string[]
   /** Only members that have all of these tags are asked. Members choose their own tags. */
   readonly tags?: Readonly<Record<string, string>>
-  /** How long to wait for the quorum, in milliseconds, at most 60000. Default: 5000. */
+  /** How long to wait for the quorum, in milliseconds. Default: 5000. Maximum: 60000. */
   readonly timeoutMs?: number
 }
 
 /**
- * Counts for the topics that use `validate` or `confirm`: how many messages were accepted, and how many were skipped
- * for each gap reason.
+ * Message counts for the topics that use `validate` or `confirm`. Skipped messages are counted by gap reason,
+ * separately from accepted messages.
  */
 export interface ValidationStats {
   readonly accepted: number
@@ -174,9 +177,9 @@ export interface ValidationStats {
 /** Options for `topic.publish()`. */
 export interface PublishOptions {
   /**
-   * Ends the wait when aborted. A publish that is waiting for slow subscribers rejects with `ERR_ABORTED`, and its
-   * message is not sent. A publish that is waiting for a congested connection resolves, because its message is already
-   * queued.
+   * Aborting this signal ends a waiting publish. If the publish is waiting for slow subscribers, it rejects with
+   * `ERR_ABORTED` and the message is not sent. If it is waiting for a congested connection, it resolves, because the
+   * message is already queued.
    */
   readonly signal?: AbortSignal | undefined
   /**
@@ -193,9 +196,9 @@ export interface PublishResult {
   /** The per-publisher sequence number. */
   readonly sequence: number
   /**
-   * The number of other members that were known to subscribe when the message was published. The count can be too low:
-   * subscribers that this node discovers later also get the message. For a node's first message, the count is 0 unless
-   * you have awaited `topic.ready()`.
+   * The number of other members that were known subscribers when the message was published. The message may reach more
+   * members, because subscribers that this node discovers later also get it. For a node's first message, the count is 0
+   * unless you have awaited `topic.ready()`.
    */
   readonly sentTo: number
 }
@@ -208,11 +211,11 @@ export interface TopicEvents<T = Uint8Array> extends HandleEvents {
 
 /** Pub/sub statistics: counters since the node started, and current values. */
 export interface BroadcastStats {
-  /** The other live members that have broadcasts enabled. */
+  /** The number of other live members that have broadcasts enabled. */
   readonly peers: number
   /** The topics that this node subscribes to. */
   readonly subscriptions: number
-  /** Messages sent to other members, counted once per recipient. Includes forwarded and retransmitted ones. */
+  /** Messages sent to other members, counted once per recipient. Includes forwarded and retransmitted messages. */
   readonly sent: number
   /** Distinct messages received or published by this node. */
   readonly delivered: number
@@ -230,7 +233,7 @@ export interface BroadcastStats {
   readonly missed: number
   /** Local subscribers that are currently blocking publishers. */
   readonly blockingSubscribers: number
-  /** Local publishes that had to wait for a slow subscriber on any member. */
+  /** The number of local publishes that had to wait for a slow subscriber. The subscriber may be on any member. */
   readonly blockedPublishes: number
 }
 

@@ -34,12 +34,15 @@ const PUBLISHES_PER_TURN = 4096
 
 /** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
 const LINGER_MS = 5000
-/** How long `leave()` waits for `publish()` calls that a slow subscriber blocks. The calls then reject. */
+/**
+ * How long `leave()` waits for `publish()` calls that are blocked by a slow subscriber. After that time, the calls
+ * reject.
+ */
 const BLOCKED_PUBLISH_MS = 1500
-/** The maximum number of members that are named in a report. */
+/** A report lists at most this many members. */
 const MAX_NAMED = 10
 
-/** A node's topics: connects the handles to the topic layer. */
+/** Connects a node's topic handles to the topic layer. */
 export class TopicRegistry implements TopicHost {
   readonly clock: Host
   readonly backpressure: Backpressure
@@ -285,7 +288,7 @@ export class TopicRegistry implements TopicHost {
     })
   }
 
-  /** Applies backpressure to a publish: resolves with `published` once the next message may be sent. */
+  /** Applies backpressure to a publisher. Resolves with `published` once the next message may be sent. */
   async #pace(
     published: PublishResult,
     topic: string,
@@ -312,7 +315,8 @@ export class TopicRegistry implements TopicHost {
   }
 
   /**
-   * Waits for the subscribers to acknowledge this node's messages, and reports the topics that remain unacknowledged.
+   * Waits for the subscribers to acknowledge this node's messages. Reports the topics that still have unacknowledged
+   * messages.
    */
   async #drain({ signal, report }: Drain): Promise<void> {
     const { publisher } = this.#layer
@@ -338,7 +342,9 @@ export class TopicRegistry implements TopicHost {
     }
   }
 
-  /** Returns the names of the members that may lack messages, by topic. Members that have left are excluded. */
+  /**
+   * Returns, for each topic, the names of the members that may be missing messages. Excludes members that have left.
+   */
   #membersBehind(): Map<string, string[]> {
     const byTopic = new Map<string, string[]>()
     for (const [peer, topics] of this.#layer.publisher.unconfirmed) {

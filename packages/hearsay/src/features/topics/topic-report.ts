@@ -4,17 +4,17 @@
  */
 export const TOPICS_METHOD = 'hearsay.topics.describe'
 
-/** A member reports at most this many topics. */
+/** The maximum number of topics that a member reports. */
 export const MAX_TOPIC_REPORTS = 500
 
 /** One member's use of one topic. */
 export interface TopicReport {
   readonly name: string
-  /** The messages that the member has published since it started. */
+  /** The number of messages that the member has published since it started. */
   readonly published: number
-  /** Whether the member's publishes are currently waiting for slow subscribers. */
+  /** Whether the member's `publish()` calls are currently waiting for slow subscribers. */
   readonly isBlocked: boolean
-  /** The number of the member's handles that subscribe to the topic. */
+  /** The number of subscribed handles that the member has for this topic. */
   readonly subscriptions: number
   /** The number of messages received since the member subscribed. */
   readonly received: number

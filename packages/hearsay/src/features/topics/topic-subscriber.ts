@@ -11,12 +11,15 @@ export interface SubscriberHost {
   schedule(delayMs: number, action: () => void): () => void
   /** Called when a message is dropped because the subscriber is too slow. */
   onMissed(message: Message): void
-  /** Pauses a publisher until this subscriber is released. */
+  /** Pauses a publisher until `release` is called for `subscriber`. */
   hold(subscriber: TopicSubscriber, publisher: string): void
   release(subscriber: TopicSubscriber): void
 }
 
-/** An async iterator over a topic that drops the oldest message on overflow and reports the drop. */
+/**
+ * An async iterator over a topic's messages. When its buffer overflows, it drops the oldest message and reports the
+ * loss.
+ */
 export class TopicSubscriber extends BoundedStream<Message> {
   protected readonly host: SubscriberHost
 
@@ -31,16 +34,16 @@ export class TopicSubscriber extends BoundedStream<Message> {
 }
 
 /**
- * The maximum number of buffered bytes. The limit is generous, because messages in flight still arrive after the
- * publishers are paused.
+ * The maximum number of buffered bytes. The limit is generous, because in-flight messages keep arriving after a pause.
  */
 const MAX_BYTES = 64 * 1024 * 1024
-/** The approximate memory used by a message in addition to its payload, in bytes. */
+/** The approximate memory overhead of one message, in bytes. It excludes the payload. */
 const OVERHEAD = 256
 
 /**
- * A subscriber that pauses publishers while its buffer is full, and resumes them at half full. If the application reads
- * nothing for `blockTimeoutMs`, the subscriber drops messages instead, until the application catches up.
+ * A subscriber that pauses publishers when its buffer fills up, and resumes them when the buffer is half empty. If the
+ * application reads nothing for `blockTimeoutMs`, the subscriber drops messages instead, until the application catches
+ * up.
  */
 export class BlockingSubscriber extends TopicSubscriber {
   readonly #blockTimeoutMs: number

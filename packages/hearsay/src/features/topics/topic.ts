@@ -32,7 +32,7 @@ import type { QueueOutput, ValidationQueue } from './validation-queue.ts'
 /** A message before its payload is decoded. */
 export type RawMessage = Omit<TopicMessage, 'text' | 'value'>
 
-/** The interface through which the node delivers to a topic handle. */
+/** The interface through which the node delivers messages to a topic handle. */
 export interface Subscription {
   readonly name: string
   readonly order: OrderName
@@ -112,11 +112,12 @@ class Message<T> implements TopicMessage<T> {
 /**
  * A handle for publishing and subscribing to a pub/sub topic. Create one with `node.topic()`.
  *
- * The handle subscribes when it gets its first listener or iterator, and stays subscribed until it is closed. Each message
- * that is published from then on reaches every listener and iterator once, or is reported by a `gap` event.
+ * The handle subscribes when it gets its first listener or iterator, and stays subscribed until it is closed. While it
+ * is subscribed, each new message is delivered once to every listener and iterator. A `gap` event reports any message
+ * that was missed.
  *
- * `close()` unsubscribes, and iterators end after their buffered messages. `close()` does not wait for published
- * messages, because the node keeps retransmitting them.
+ * `close()` unsubscribes. Iterators then yield their buffered messages and end. `close()` does not wait for published
+ * messages to be delivered, because the node keeps retransmitting them.
  *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
@@ -159,15 +160,15 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
    * from this node, or receive a `gap` event if it is no longer retained. End a process with `node.leave()`, which waits
    * for the subscribers.
    *
-   * The call waits while a subscriber is about 1 MiB behind on this topic, or a subscriber with `overflow: 'block'` is
-   * full. It does not wait for a subscriber that has made no progress for about a second. Other topics do not delay the
-   * call. Await each call when you publish a burst.
+   * The call waits while a subscriber is about 1 MiB behind on this topic. It also waits while a subscriber with
+   * `overflow: 'block'` has a full buffer. It does not wait for a subscriber that has made no progress for about a
+   * second. Other topics do not delay the call. Await each call when you publish a burst.
    *
    * @param value - A value for the topic's codec. By default, a string (sent as UTF-8) or bytes. At most 16 MiB when
    *   encoded.
    * @returns The message id and its per-publisher sequence number.
    * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if the codec rejects the
-   *   value, or `ERR_NOT_PLAIN` if that codec is `'structured'`; `ERR_ABORTED`; `ERR_TIMEOUT`; `ERR_CLOSED` if the topic or
+   *   value (`ERR_NOT_PLAIN` with the `'structured'` codec); `ERR_ABORTED`; `ERR_TIMEOUT`; `ERR_CLOSED` if the topic or
    *   the node is closed. Nothing is sent in these cases.
    * @example
    * await node.topic('orders').publish('order 42')
@@ -182,8 +183,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   /**
-   * Sends this node's queued messages immediately, instead of when the current callback returns. Call it before slow
-   * synchronous work. Each call costs a write per subscriber, so do not call it for each message of a burst.
+   * Sends this node's queued messages immediately. Normally they are sent when the current callback returns. Call
+   * `flush()` before slow synchronous work. Each call costs one write per subscriber, so do not call it for each
+   * message of a burst.
    *
    * @example
    * void topic.publish('order 42')
@@ -194,12 +196,12 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   /**
-   * Resolves once the node is ready and has exchanged subscriptions with every live member, including suspects. For a
-   * handle that has subscribed, this means that all publishers know of the subscription. For a handle that only
-   * publishes, it means that this node knows the topic's subscribers.
+   * Resolves once the node is ready and has exchanged subscriptions with every live member, including suspected
+   * members. For a handle that has subscribed, this means that all publishers know of the subscription. For a handle
+   * that only publishes, it means that this node knows the topic's subscribers.
    *
-   * You need to await `ready()` only for best-effort messages. Other messages are delivered, or reported as a gap, even
-   * if you do not.
+   * You need to await `ready()` only for best-effort messages. Even without it, other messages are either delivered or
+   * reported as a gap.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example

@@ -23,16 +23,16 @@ export interface MessageArrival {
   /** The time from publication to arrival, in milliseconds. */
   readonly afterMs: number
   /**
-   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of two round-trip times: to
-   * this member, and to the publisher. If the publisher did not respond, the second round trip is to the member that
-   * received the message first.
+   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of the round-trip times to this
+   * member and to the publisher. If the publisher did not respond, the message's earliest recipient takes the
+   * publisher's place.
    */
   readonly errorMs: number
   /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */
   readonly hops: number | undefined
   /** The member that forwarded the message. Undefined at the publisher. */
   readonly via: string | undefined
-  /** The number of duplicates that the member received after the first copy of the message. */
+  /** How many more copies of the message the member received after the first. */
   readonly duplicates: number
 }
 
@@ -40,8 +40,8 @@ export interface MessageArrival {
 export interface MessageTrace {
   readonly id: string
   /**
-   * The member that published the message. Undefined if the publisher did not respond to the trace. Times are then
-   * measured from the earliest known arrival.
+   * The member that published the message. Undefined if the publisher did not respond to the trace. In that case, times
+   * are measured from the earliest known arrival.
    */
   readonly publisher: string | undefined
   /**
@@ -52,8 +52,8 @@ export interface MessageTrace {
   /** The arrivals, earliest first. */
   readonly arrivals: readonly MessageArrival[]
   /**
-   * The members that have no record of the message, because they do not subscribe, have not received it, or no longer
-   * remember it.
+   * The members that have no record of the message. Such a member does not subscribe, has not received the message, or
+   * no longer remembers it.
    */
   readonly noRecord: readonly string[]
   /** Members that did not respond in time. */

@@ -12,15 +12,15 @@ const MAX_CONFIRMING = 1024
 /** How many messages are validated or delivered before the event loop gets a turn. */
 const STEPS_PER_TURN = 256
 
-/** The services that the validation of a topic needs from its node. */
+/** The node services that are needed to validate a topic's messages. */
 export interface ValidationHost {
   readonly context: Context
   readonly stats: { -readonly [K in keyof ValidationStats]: number }
   readonly confirmer: Confirmer | undefined
   readonly reputation: Reputation
   /**
-   * Adds `ms` to the time that this node has spent on a publisher's messages. Call it only for deferred work, because
-   * the dispatcher already times the message handlers.
+   * Adds `ms` to the time that this node has spent on a publisher's messages. Call this function only for deferred
+   * work, because the dispatcher already measures the message handlers.
    */
   countTime(this: void, publisher: string, ms: number): void
 }
@@ -49,13 +49,16 @@ class Stage {
   }
 }
 
-/** A sequence of messages that must stay in order: one publisher's messages or, with causal order, all messages. */
+/**
+ * A sequence of messages that must stay in order. Normally each publisher has its own lane. With causal order, all
+ * messages share one lane.
+ */
 interface Lane {
   readonly key: string
   readonly slots: Fifo<Slot>
   /**
-   * The validation tasks. They must never wait for confirmations. A member confirms a message only after validating it,
-   * so two members could deadlock.
+   * The validation tasks. They must never wait for confirmations, or two members could deadlock: a member confirms a
+   * message only after validating it.
    */
   readonly validating: Stage
   readonly confirming: Stage
@@ -139,8 +142,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Discards the messages that are still being checked. The other queued actions still run, because blocked publishers
-   * may be waiting for them.
+   * Discards the messages that are still being checked. Everything else in the queue still runs, because blocked
+   * publishers may be waiting for it.
    */
   close(): void {
     const lanes = [...this.#lanes.values()]
@@ -166,8 +169,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Processes a lane: synchronously during {@link add}, and otherwise in a microtask. Without the microtask, listeners
-   * could run while this node handles a member's confirmation. Their running time would then be charged to that member.
+   * Processes a lane. Outside {@link add}, the work is deferred to a microtask. Otherwise listeners could run while
+   * this node handles a member's confirmation, and their running time would be charged to that member.
    */
   #advance(lane: Lane): void {
     this.#ready.add(lane)

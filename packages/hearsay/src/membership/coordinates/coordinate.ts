@@ -9,20 +9,20 @@ export interface Coordinate {
   readonly height: number
   /** A correction based on the average error of recent measurements. */
   readonly adjustment: number
-  /** The relative error of estimates, from 0 to 1.5 (no confidence). */
+  /** The relative error of the coordinate's estimates, from 0 to 1.5. A value of 1.5 means no confidence. */
   readonly error: number
 }
 
 /**
- * The number of dimensions of a coordinate. All nodes must use the same number, and Serf uses 8. More than 7 add no
- * accuracy (Ledlie, Gardner and Seltzer, section 5).
+ * The number of dimensions of a coordinate. All nodes must use the same number, and Serf uses 8. Accuracy stops
+ * improving at 7 dimensions (Ledlie, Gardner and Seltzer, section 5).
  */
 export const DIMENSIONS = 8
 /** The maximum `error` of a coordinate, which is also its initial value. */
 export const ERROR_MAX = 1.5
 /**
- * The minimum height, in seconds. An update is proportional to the two nodes' heights, so heights of zero would stay
- * zero.
+ * The minimum height, in seconds. Each height adjustment is proportional to the two nodes' heights, so heights of zero
+ * would never grow.
  */
 export const HEIGHT_MIN = 1e-5
 /** The largest plausible value of a coordinate's component, in seconds. */

@@ -24,8 +24,8 @@ export class LatencyFilter {
   }
 
   /**
-   * Adds a round-trip sample for a member, and returns the median of its recent samples. With two samples, returns the
-   * larger one.
+   * Adds a round-trip sample for a member, and returns the median of its recent samples. If there are only two samples,
+   * returns the larger one.
    */
   filter(node: string, rtt: number): number {
     const row = this.#rows.getOrAdd(node).copyWithin(1, 0, SAMPLES - 1)
@@ -55,8 +55,8 @@ export interface CoordinateCodec {
 }
 
 /**
- * Tracks the network coordinates of this node and the members it has probed, to estimate round-trip times. It sends no
- * messages of its own: coordinates are piggybacked on probe acks.
+ * Tracks the network coordinates of this node and of the members it has probed. The coordinates give estimates of
+ * round-trip times. This layer sends no messages of its own: coordinates are piggybacked on probe acks.
  *
  * @example
  * const coordinates = new Coordinates(env, swim, {
@@ -70,7 +70,10 @@ export class Coordinates implements Layer {
   readonly #node: string
   readonly #codec: CoordinateCodec
   readonly #own: Vivaldi
-  /** One row per peer, with the peer's latency samples and its coordinate: height, adjustment, error and position. */
+  /**
+   * One row per peer. A row holds the peer's latency samples and its coordinate (height, adjustment, error and
+   * position).
+   */
   readonly #others = new MemberRows(SAMPLES + 3 + DIMENSIONS)
   readonly #latencies = new LatencyFilter(this.#others)
   #rejected = 0

@@ -9,7 +9,7 @@ export class MemberRows {
     this.#width = width
   }
 
-  /** Returns a view of a member's row, which is valid until the next call of {@link getOrAdd}. */
+  /** Returns a view of a member's row. The view is valid until the next call to {@link getOrAdd}. */
   get(node: string): Float64Array | undefined {
     const offset = this.#offsets.get(node)
     return offset === undefined ? undefined : this.#values.subarray(offset, offset + this.#width)

@@ -10,18 +10,21 @@ import {
   rawDistance,
 } from './coordinate.ts'
 
-/** How strongly a measurement moves the node and changes its error (Dabek et al., section 3.5). */
+/** How strongly one measurement affects the node's coordinate and error estimate (Dabek et al., section 3.5). */
 const GAIN = 0.25
-/** The number of measurements averaged for the adjustment (Lee et al., section VI). The value is Serf's. */
+/**
+ * How many measurements are averaged to compute the adjustment term (Lee et al., section VI). Serf uses the same
+ * number.
+ */
 const WINDOW = 20
 /**
- * Scales the gravity that pulls coordinates toward the origin: higher values weaken it (Ledlie, Gardner and Seltzer,
- * section 7.2). The value is Serf's.
+ * Controls the gravity that pulls coordinates toward the origin (Ledlie, Gardner and Seltzer, section 7.2). Higher
+ * values mean weaker gravity. Serf uses the same value.
  */
 const GRAVITY_RHO = 150
 /**
- * The furthest that one measurement can pull this node toward a peer, in seconds. Without the limit, one false
- * coordinate could cause an error that takes hours to correct.
+ * The maximum distance that one measurement can move this node's coordinate toward a peer, in seconds. Without the
+ * limit, one false coordinate could cause an error that takes hours to correct.
  */
 const MAX_STEP_S = 0.25
 /** Lengths below this, in seconds, count as zero. */
@@ -64,7 +67,7 @@ export class Vivaldi {
     return this.#updates
   }
 
-  /** The number of resets caused by an update that produced an invalid coordinate. */
+  /** How many times the coordinate was reset because an update made it invalid. */
   get resets(): number {
     return this.#resets
   }

@@ -26,7 +26,7 @@ export interface SerfMemberEvent extends LayerEvent {
   readonly previousPeer?: PeerId
 }
 
-/** Emitted the first time this node receives a user event. */
+/** Emitted once per user event, when this node first receives that event. */
 export interface SerfUserEvent extends LayerEvent {
   readonly type: 'user-event'
   readonly ltime: number
@@ -42,7 +42,7 @@ export interface EventsSkippedEvent extends LayerEvent {
   readonly ltime: number
 }
 
-/** Emitted for a query that matches this node, including its own queries. */
+/** Emitted for each query that matches this node, even if this node sent the query. */
 export interface QueryEvent extends LayerEvent {
   readonly type: 'query'
   readonly query: Query

@@ -17,7 +17,7 @@ export const SERF_TAGS = {
  * that unknown fields survive.
  */
 
-/** Announces a join. Receivers compare Lamport times to tell whether the join or a leave is newer. */
+/** Announces a join. If a receiver also has a leave for the member, the Lamport times decide which is newer. */
 export interface JoinIntent extends Message {
   readonly tag: typeof SERF_TAGS.joinIntent
   readonly ltime: number
@@ -94,7 +94,7 @@ export interface Query extends Message {
   readonly flags: number
   /** The number of members that relay each response to the query's sender, in addition to the direct response. */
   readonly relayFactor: number
-  /** The time to respond, counted from the query's arrival. */
+  /** How long the receiver has to respond, counted from the query's arrival. */
   readonly timeoutMs: number
   readonly name: string
   readonly payload: Uint8Array
@@ -115,7 +115,10 @@ export interface QueryResponse extends Message {
   readonly wire?: Uint8Array | undefined
 }
 
-/** Asks the receiver to forward a query response to the query's sender, in case the direct response is lost. */
+/**
+ * Asks the receiver to forward a query response to the node that started the query. This helps if the direct response
+ * is lost.
+ */
 export interface Relay extends Message {
   readonly tag: typeof SERF_TAGS.relay
   readonly destination: PeerId

@@ -1,13 +1,13 @@
 /** Options for the Serf layer. The defaults are in {@link SERF_DEFAULTS}. */
 export interface SerfOptions {
-  /** How often failed and left members are checked for reaping, in milliseconds. */
+  /** The interval between checks for failed or left members to remove, in milliseconds. */
   readonly reapIntervalMs: number
   /**
-   * How long a failed member stays in the member list, in milliseconds. After this time, only nodes on the minority
-   * side of a partition keep pinging the member.
+   * How long a failed member stays in the member list, in milliseconds. After this time, a node stops pinging the
+   * member, unless that node is on the minority side of a partition.
    */
   readonly reconnectTimeoutMs: number
-  /** How long a member that left is kept, in milliseconds. */
+  /** How long a member is remembered after it leaves, in milliseconds. */
   readonly tombstoneTimeoutMs: number
   /** The interval between attempts to reconnect to a random failed member over TCP, in milliseconds. */
   readonly reconnectIntervalMs: number
@@ -16,18 +16,18 @@ export interface SerfOptions {
    * partition.
    */
   readonly reconnectPingIntervalMs: number
-  /** How long a join or leave intent for an unknown member is kept, in milliseconds. */
+  /** How long to keep a join or leave intent if its member is unknown, in milliseconds. */
   readonly recentIntentMs: number
-  /** How many Lamport clock ticks of recent user events are buffered. Serf peers expect 512. */
+  /** The size of the buffer of recent user events, in Lamport clock ticks. Serf peers expect 512. */
   readonly eventBuffer: number
   /**
-   * The maximum size of a user event's name and payload together, in bytes. Serf agents also count the encoding
-   * overhead. Larger events from other members are dropped.
+   * The maximum combined size of a user event's name and payload, in bytes. Larger events from other members are
+   * dropped. Serf agents also count the encoding overhead toward this limit.
    */
   readonly userEventLimit: number
   /**
-   * Scales the default query timeout, which is this value × the gossip interval × the number of digits in the member
-   * count.
+   * The multiplier for the default query timeout. The timeout is this value × the gossip interval × the number of
+   * digits in the member count.
    */
   readonly queryTimeoutMult: number
   /** The maximum encoded size of a query, sent or received, in bytes. */
@@ -35,15 +35,15 @@ export interface SerfOptions {
   /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
   /**
-   * Whether this node closes after losing a name conflict. It loses if another node still holds the name after two
-   * minutes.
+   * Whether this node closes after losing a name conflict. A conflict is lost if another node still holds the name
+   * after two minutes.
    */
   readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean
   /** How long a leaving node waits for its leave broadcast to be sent, in milliseconds. */
   readonly broadcastTimeoutMs: number
-  /** How long a leaving node keeps responding after its broadcast, in milliseconds. */
+  /** How long a leaving node keeps responding after it has broadcast its leave, in milliseconds. */
   readonly leavePropagateMs: number
   /** `false` for a plain memberlist member, which sends no Serf messages and ignores those it receives. */
   readonly enabled: boolean

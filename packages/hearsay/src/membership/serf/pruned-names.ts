@@ -10,7 +10,7 @@ interface PrunedMember {
 }
 
 /**
- * Tombstones for members that an operator has pruned. They keep a peer with an outdated member list from adding those
+ * Tombstones for members that an operator has pruned. Without them, a peer with an outdated member list could add those
  * members again.
  */
 export class PrunedNames {
@@ -29,8 +29,8 @@ export class PrunedNames {
   }
 
   /**
-   * Returns whether an alive record may predate its member's prune, because the incarnation has not risen since.
-   * Returns `false` if the member was not pruned.
+   * Returns whether an alive record may date from before the member was pruned. That is the case if its incarnation has
+   * not increased since then. Returns `false` if the member was not pruned.
    */
   isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)
@@ -41,13 +41,17 @@ export class PrunedNames {
     return this.#members.delete(node)
   }
 
-  /** Removes a member's tombstone if its join at `ltime` is later than the prune. */
+  /**
+   * Removes a pruned member's tombstone if the member joined again after it was pruned. `ltime` is the time of the
+   * join.
+   */
   clearIfLater(node: string, ltime: number): boolean {
     return ltime > (this.#members.get(node)?.ltime ?? Number.POSITIVE_INFINITY) && this.#members.delete(node)
   }
 
   /**
-   * Yields the prunes that a peer has missed. `statusLtimes` holds the Lamport time that the peer has for each member.
+   * Yields the pruned members that a peer has not yet removed. `statusLtimes` holds the peer's Lamport time for each
+   * member.
    */
   *missedBy(statusLtimes: ReadonlyMap<string, number>): Iterable<{ readonly node: string; readonly ltime: number }> {
     for (const [node, { ltime }] of this.#members) {
@@ -60,5 +64,5 @@ export class PrunedNames {
   }
 }
 
-/** The maximum number of tombstones. It bounds memory during a flood of invented names. */
+/** The maximum number of tombstones. This limits memory use if a peer sends many fake member names. */
 const MAX_NAMES = 4096

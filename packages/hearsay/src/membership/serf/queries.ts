@@ -18,11 +18,14 @@ import type { SerfOptions } from './options.ts'
 import { matchesFilters, type TagMatcher } from './query-filter.ts'
 import { RecentRing } from './recent-ring.ts'
 
-/** The number of members that receive a query directly, in addition to gossip. */
+/** The number of members to which a query is sent directly. The query is also gossiped. */
 const DIRECT_FANOUT = 16
 /** The first memberlist protocol version that supports relaying responses. */
 const RELAY_VERSION = 5
-/** The maximum number of unknown nodes that may respond to one query. It bounds memory if names are forged. */
+/**
+ * The maximum number of unknown nodes that may respond to one query. The limit bounds memory use if responses carry
+ * forged names.
+ */
 const MAX_UNKNOWN_RESPONDERS = 1024
 /** The longest query timeout: one hour. */
 export const MAX_QUERY_TIMEOUT_MS = 3_600_000
@@ -62,7 +65,7 @@ export class Queries {
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
-  /** Deadlines for missed queries. At the time `overAt`, this node starts to ignore queries older than `ltime`. */
+  /** Deadlines for missed queries. Once `overAt` has passed, this node ignores queries older than `ltime`. */
   #missed: { readonly ltime: number; readonly overAt: number }[] = []
   #matchesTags: TagMatcher = () => false
 
@@ -90,7 +93,8 @@ export class Queries {
   }
 
   /**
-   * Records that this node has missed some queries. If they still arrive, they are accepted only for a limited time.
+   * Records that this node has missed some queries. If those queries arrive later, they are accepted only for a limited
+   * time.
    */
   noteMissed(): void {
     this.#expireMissed()
@@ -155,8 +159,8 @@ export class Queries {
   }
 
   /**
-   * Sends a query directly to some members, because gossip may not reach new members yet. Members named in the query
-   * are preferred.
+   * Sends a query directly to some members, because gossip may not reach new members yet. If the query names specific
+   * members, they are chosen first.
    */
   #sendDirectly(query: Query): void {
     const named = query.filters.find((filter) => filter.kind === 'nodes')?.nodes
@@ -201,7 +205,7 @@ export class Queries {
   }
 
   /**
-   * Forwards a response, but only to a known member, so that this node cannot be used to send traffic to arbitrary
+   * Forwards a response, but only to a known member. Otherwise, anyone could use this node to send traffic to arbitrary
    * addresses.
    */
   #onRelay(from: PeerId, { destination, node, response }: Relay): void {

@@ -1,8 +1,8 @@
 import type { QueryFilter, TagFilter } from './messages.ts'
 
 /**
- * Returns whether this node's tags match all filters. Filters come from the network, so the function must return
- * `false` for an invalid or overly expensive filter.
+ * Returns whether this node's tags match all filters. The function must return `false` if a filter is invalid or too
+ * expensive to evaluate, because filters are untrusted network input.
  */
 export type TagMatcher = (filters: readonly TagFilter[]) => boolean
 

@@ -17,7 +17,7 @@ export class RecentRing<T> {
   #bytes = 0
   #minTime = 0
 
-  /** @param sizeOf - Returns the bytes that an item retains. */
+  /** @param sizeOf - Returns an item's memory use, in bytes. */
   constructor(size: number, equals: (a: T, b: T) => boolean, sizeOf: (item: T) => number) {
     this.#slots = new Array<Slot<T> | undefined>(size).fill(undefined)
     this.#equals = equals
@@ -35,7 +35,7 @@ export class RecentRing<T> {
   }
 
   /**
-   * Records an item, if it is new and fits.
+   * Records an item if it is new and there is room for it.
    * @param clock - The node's clock after witnessing `ltime`.
    */
   admit(ltime: number, item: T, clock: number): Admission {
@@ -84,7 +84,5 @@ const MAX_PER_TIME = 1024
  * too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
-/**
- * The free space to make before storing the first item of a new Lamport time, in bytes. Old items are evicted for it.
- */
+/** How many bytes must be free before a new Lamport time gets a slot. Older slots are evicted to make room. */
 const RESERVED_BYTES = 1 << 20

@@ -8,31 +8,36 @@ import type { SerfMemberTable } from './serf-member-table.ts'
 /** Returns the process instance id from a member's metadata, or `undefined` if the metadata has none. */
 export type InstanceOf = (meta: Uint8Array) => number | undefined
 
-/** The average number of members that ping lost members in each interval, regardless of the cluster size. */
+/**
+ * In each interval, this many members on average send pings to lost members. The number does not depend on the cluster
+ * size.
+ */
 const PINGERS = 3
 /**
  * The local health score at which this node assumes that it is cut off. It then pings lost members in every interval.
  */
 const CUT_OFF_HEALTH = 2
-/** The number of extra ping rounds after a lost member returns, to find out quickly whether others are back too. */
+/**
+ * The number of extra ping rounds to run after a lost member returns. They quickly reveal whether other lost members
+ * are back too.
+ */
 const QUICK_ROUNDS = 3
 /** The interval between quick ping rounds, as a fraction of `reconnectPingIntervalMs`. */
 const QUICK_FRACTION = 0.3
 /**
- * Index ranges into the list of lost members, which is sorted newest first. Each ping round picks one member from each
- * range, so recently lost members are pinged most often.
+ * Ranges of indexes in the list of lost members. The most recently lost member comes first. Each ping round picks one
+ * member from each range, so recently lost members are pinged most often.
  */
 const RECENCY_RANGES = [
   [0, 1],
   [1, 8],
   [8, Number.POSITIVE_INFINITY],
 ] as const
-/** The maximum number of reaped members that this node still tries to reconnect to. */
+/** How many members this node keeps trying to reconnect to after it has reaped them. */
 const MAX_REAPED = 32
 /**
- * How often, and for how long, to try reconnecting to reaped members after pings to them have stopped. The cluster
- * makes about one attempt every `intervals` × `reconnectIntervalMs`. It gives up after `timeouts` ×
- * `reconnectTimeoutMs`.
+ * The schedule for reconnecting to reaped members that are no longer pinged. The cluster makes about one attempt every
+ * `intervals` × `reconnectIntervalMs`. It gives up after `timeouts` × `reconnectTimeoutMs`.
  */
 const DORMANT = { intervals: 6, timeouts: 30 } as const
 
@@ -130,8 +135,8 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members. If this node is on the majority side of a partition, it also stops pinging the
-   * other reaped members. Occasional reconnect attempts continue, because both sides may believe that they are the
+   * Forgets the oldest reaped members. On the majority side of a partition, the remaining reaped members are no longer
+   * pinged. This node still tries to reconnect to them occasionally, because both sides may believe that they are the
    * majority.
    */
   prune(): void {
@@ -145,8 +150,8 @@ export class Reconnector {
   }
 
   /**
-   * May try to reconnect to a random failed member over TCP, as Serf does. The whole cluster makes about one attempt
-   * per failed member per interval.
+   * Randomly decides whether to reconnect to a failed member over TCP, as Serf does. Across the cluster, each failed
+   * member gets about one attempt per interval.
    */
   onReconnectTimer(): void {
     this.#env.setTimer(this.#options.reconnectIntervalMs, this.#timers.reconnect, 0)
@@ -200,7 +205,7 @@ export class Reconnector {
     if (lost.state !== 'suspect') this.#pullIfDue(lost.peer)
   }
 
-  /** Fetches a peer's member list, unless this node has just fetched one from any peer. */
+  /** Fetches a peer's member list. Does nothing if this node has just fetched a member list from any peer. */
   #pullIfDue(peer: PeerId): void {
     if (this.#env.now() < this.#nextPullAt || this.#isStopped) return
     this.#nextPullAt = this.#env.now() + this.#options.reconnectPingIntervalMs * QUICK_FRACTION
@@ -222,8 +227,8 @@ export class Reconnector {
   /**
    * Returns whether a peer's member list belongs to this node's cluster. Any one of these is enough:
    *
-   * - The list has a live process that this node knows.
-   * - The list's only live member has restarted at its old address, and this node has not reaped it.
+   * - The list has a known live member that has not restarted.
+   * - The list's only live member has restarted at its old address, and this node has not reaped that member.
    * - Two known members have restarted at their old addresses. Members that this node no longer pings do not count,
    *   because their machines may now run another cluster.
    */

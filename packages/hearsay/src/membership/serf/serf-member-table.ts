@@ -3,7 +3,7 @@ import type { MemberView } from '../../core/ports.ts'
 import type { SerfMember, SerfStatus } from './events.ts'
 
 /**
- * An entry in Serf's member table. It is kept after SWIM has dropped the member, so that this node can reconnect to
+ * An entry in Serf's member table. The entry remains after SWIM drops the member, so that this node can reconnect to
  * failed members.
  */
 export interface SerfMemberEntry {
@@ -72,7 +72,10 @@ export class SerfMemberTable {
     return names
   }
 
-  /** Returns the oldest failed members in excess of {@link MAX_GONE}, and likewise for members that have left. */
+  /**
+   * Returns the oldest members that exceed the {@link MAX_GONE} limit. The limit applies separately to failed members
+   * and to members that have left.
+   */
   excessGone(): SerfMemberEntry[] {
     if (this.#entries.size <= MAX_GONE) return []
     return (['failed', 'left'] as const).flatMap((status) =>
@@ -108,7 +111,7 @@ export class SerfMemberTable {
   }
 }
 
-/** Copies SWIM's record of a member into its entry. */
+/** Updates a member's Serf entry from SWIM's record of that member. */
 export function update(entry: SerfMemberEntry, view: MemberView): void {
   entry.peer = view.peer
   entry.meta = view.meta
@@ -122,11 +125,11 @@ export function snapshot(entry: SerfMemberEntry): SerfMember {
   return { node, peer, meta, versions, incarnation, status: entry.status, statusLtime: entry.statusLtime }
 }
 
-/** The maximum number of buffered intents. It bounds memory during a flood of invented names. */
+/** The maximum number of buffered intents. This limits memory use if a peer sends many fake member names. */
 const MAX_INTENTS = 4096
 
 /**
- * The table keeps at most this many failed members, and this many members that have left. The limit keeps push-pulls
- * small when members are short-lived.
+ * The maximum number of failed members in the table. The same limit applies separately to members that have left. It
+ * keeps push-pulls small when members are short-lived.
  */
 const MAX_GONE = 1000

@@ -27,8 +27,8 @@ import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-
 
 const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4, reconnectPing: 5 } as const
 /**
- * If a member is still `leaving` after this many milliseconds, it counts as `alive` again. A real leave takes at most
- * 11 seconds.
+ * If a member is still `leaving` after this many milliseconds, it counts as `alive` again. Leaving normally takes at
+ * most 11 seconds.
  */
 const LEAVING_TIMEOUT_MS = 60_000
 /**
@@ -36,20 +36,23 @@ const LEAVING_TIMEOUT_MS = 60_000
  * about 1% of recipients in small clusters.
  */
 const DIRECT_FANOUT = 16
-/** The minimum time between two directly sent user events, in milliseconds. Events in between are only gossiped. */
+/**
+ * The minimum interval between direct sends of user events, in milliseconds. An event that comes sooner is only
+ * gossiped.
+ */
 const DIRECT_SEND_GAP_MS = 20
 /** The size of memberlist's type byte, which precedes a Serf message. */
 const USER_BYTE = 1
-/** The maximum number of events and queries that are held back until this node's first join is answered. */
+/** Events and queries are held back until this node's first join is answered. At most this many are held. */
 const MAX_HELD = 256
 
 /** A join that this node has started. */
 interface PendingJoin {
   /** Whether to deliver the cluster's past events. */
   readonly replay: boolean
-  /** Whether this is a first join: the node had never known another member before. */
+  /** Whether the node had never known another member before this join. */
   readonly isFirst: boolean
-  /** A sample of the members that this node knew before the join. It is used to recognize the node's own cluster. */
+  /** A sample of the members that this node knew before the join. The node uses them to recognize its own cluster. */
   readonly known: readonly string[]
 }
 
@@ -58,7 +61,7 @@ interface HeldMessage {
   readonly message: UserEvent | Query
 }
 
-/** The peer of a push-pull, and how the exchange came about. */
+/** Describes a push-pull exchange: its peer, and why it started. */
 type Exchange = Pick<StateEvent, 'from' | 'join' | 'isSolicited' | 'mayBeReplay'>
 
 interface SeenEvent {
@@ -98,7 +101,10 @@ export class Serf implements Layer<SerfMessage> {
   #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
 
-  /** @param instanceOf - Returns the instance id in a member's metadata. By default, restarts are not detected. */
+  /**
+   * @param instanceOf - Returns the instance id in a member's metadata. Without this function, restarts are not
+   *   detected.
+   */
   constructor(env: Env, membership: Membership, options: SerfOptions, instanceOf: InstanceOf = () => undefined) {
     this.#env = env
     this.#membership = membership
@@ -150,15 +156,15 @@ export class Serf implements Layer<SerfMessage> {
     return this.#env.packetBudget - PART_OVERHEAD - USER_BYTE
   }
 
-  /** Returns the encoded size of a message in bytes, as Serf counts it for its limits. */
+  /** Returns a message's encoded size in bytes, counted as Serf does for its size limits. */
   sizeOf(message: SerfMessage): number {
     return this.#env.sizeOf(message) - USER_BYTE
   }
 
   /**
    * Joins a peer's cluster.
-   * @param replay - Whether to deliver events from before the join. A node that returns to its cluster always delivers
-   *   them.
+   * @param replay - Whether to deliver events from before the join. A node that rejoins its cluster always delivers
+   *   those events.
    */
   join(peer: PeerId, replay = false): void {
     const isFirst = !this.#hasKnownMember
@@ -188,8 +194,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Marks a failed member as left, which stops reconnect attempts. With `prune`, the member is also removed from the
-   * table once it is gone. A member that is still running refutes the removal.
+   * Marks a failed member as left, which stops reconnect attempts. With `prune`, the member is also deleted from the
+   * table once it is gone. If the member is still running, it refutes the claim that it has left.
    * @param onSent - Called once the broadcast has been sent.
    */
   remove(node: string, prune: boolean, onSent: () => void): void {
@@ -201,8 +207,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Restores the Lamport clocks of this node's previous instance. Events and queries up to the times in `seen` count as
-   * delivered.
+   * Restores the Lamport clocks of this node's previous instance. Events and queries are treated as delivered if they
+   * are no later than the times in `seen`.
    */
   resume(seen: { readonly member: number; readonly event: number; readonly query: number }): void {
     this.#resumed = seen
@@ -214,7 +220,7 @@ export class Serf implements Layer<SerfMessage> {
   /**
    * Broadcasts a user event, which this node also receives. Returns its Lamport time.
    * @param onSent - Called when the event leaves the gossip queue.
-   * @param isDelivered - Whether this node has already received it, through {@link deliverEvent}.
+   * @param isDelivered - Whether this node has already received the event through {@link deliverEvent}.
    */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean, onSent?: () => void, isDelivered = false): number {
     const ltime = this.#eventClock.tick()
@@ -329,7 +335,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Cancels the prune of a member that has sent an ack, unless the member is leaving. */
+  /** Stops pruning a member when it sends an ack, unless the member is leaving. */
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
@@ -405,7 +411,7 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  /** Prunes a member. A member that is still leaving is removed once it is gone. */
+  /** Removes a member from the member list. If the member is still leaving, the removal waits until it has left. */
   #prune(entry: SerfMemberEntry): void {
     this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now())
     if (entry.status === 'left') this.#forget(entry)
@@ -492,8 +498,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns the names of the members that have left, for a push-pull. A leaving node includes its own name, so that
-   * peers do not mistake its leave for a join.
+   * Returns the names that a push-pull reports as having left. While this node is leaving, it adds its own name.
+   * Otherwise, peers would think that it is joining.
    */
   #leftMembers(): readonly string[] {
     const left = this.#members.namesWithStatus('left')
@@ -536,8 +542,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns whether a join reconnects this node to its previous cluster. After reaping a failed member, this node may
-   * no longer recognize that cluster. From then on, every join counts as a reconnection.
+   * Returns whether a join reconnects this node to its previous cluster. Once this node has reaped a failed member, it
+   * may not recognize that cluster, so every later join counts as a reconnection.
    */
   #isReturning({ isFirst, known }: PendingJoin, { statusLtimes }: SerfState): boolean {
     return (
@@ -545,7 +551,7 @@ export class Serf implements Layer<SerfMessage> {
     )
   }
 
-  /** Returns whether this node's first join is pending and does not replay past events. */
+  /** Returns whether this node's first join is still pending, and will skip past events instead of replaying them. */
   #isAboutToSkip(): boolean {
     return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
   }
@@ -556,8 +562,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Sends this node's restored Lamport clocks to other members if their clocks are behind, as after a cluster restart.
-   * Otherwise their new events and queries would have old Lamport times, and this node would ignore them.
+   * Sends this node's restored Lamport clocks to members whose clocks are behind, for example after a cluster restart.
+   * Without this, their new events and queries would have old Lamport times, and this node would ignore them.
    */
   #shareResumedClocks({ eventLtime, queryLtime }: SerfState): void {
     const resumed = this.#resumed
@@ -574,7 +580,7 @@ export class Serf implements Layer<SerfMessage> {
     for (const { from, message } of held) this.#onEventOrQuery(from, message)
   }
 
-  /** Sends a peer the prunes that it missed while it was unreachable. */
+  /** Sends a peer the prune messages (member removals) that it missed while it was unreachable. */
   #sendMissedPrunes(from: PeerId, { statusLtimes }: SerfState): void {
     for (const { node, ltime } of this.#pruned.missedBy(statusLtimes)) {
       if (isLive(this.#membership.find(node))) continue // the peer may be right
@@ -582,7 +588,7 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  /** Delivers the events in a peer's buffer that this node has missed, oldest first. */
+  /** Takes a peer's event buffer, and delivers the events that this node has missed, oldest first. */
   #recoverEvents(from: PeerId, slots: readonly (EventSlot | undefined)[]): void {
     for (const { ltime, events } of slots.filter((slot) => slot !== undefined).sort((a, b) => a.ltime - b.ltime)) {
       for (const { name, payload } of events) {

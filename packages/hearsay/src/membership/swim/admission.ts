@@ -5,11 +5,11 @@ import { suspicionTimeoutMs } from './formulas.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 
-/** The maximum number of members that may be added without a ping before the next audit succeeds. */
+/** At most this many members may be added without a ping. After that, an audit must succeed first. */
 const MAX_NEWCOMERS = 2048
 /**
- * The settings of an audit, which pings `sample` unproven members to find out whether they exist. An audit starts after
- * `newcomers` members have been added.
+ * The settings of an audit, which pings `sample` unproven members to find out whether they exist. An audit starts once
+ * the table has gained `newcomers` members.
  */
 const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriods: 10 } as const
 /**
@@ -18,20 +18,21 @@ const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriod
  */
 const MAX_GONE = 128
 /**
- * The maximum number of challenge pings per period. Each proven member has this budget for the members that it
- * announces. Announcements by unproven senders share one more budget. Pings to members already in the table share
+ * The maximum number of challenge pings per period, for each of several budgets. Each proven member has its own budget
+ * for the members that it announces. All unproven senders share one budget. Pings to members already in the table share
  * another.
  */
 const CHALLENGES_PER_PERIOD = 256
 /** The maximum number of challenges that await an ack. It also limits how many unproven senders are tracked. */
 const MAX_PENDING = 4096
-/** The number of challenge pings that an unproven member gets before it is evicted. */
+/** How many challenge pings an unproven member is sent before it is evicted. */
 const ATTEMPTS = 5
 /**
- * Challenge mode ends after this many periods in which there were no unproven members and no flood of alive messages.
+ * Challenge mode ends after this many quiet periods. A period is quiet if it has no unproven members and no flood of
+ * alive messages.
  */
 const QUIET_PERIODS = 30
-/** In challenge mode, one in this many probes goes to an unproven member. */
+/** In challenge mode, one of every `PROBE_SHARE` probes goes to an unproven member. */
 const PROBE_SHARE = 3
 
 type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
@@ -39,7 +40,7 @@ type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
 /** The operations that {@link Admission} needs from the SWIM layer. */
 export interface AdmissionOwner {
   nextSequence(): number
-  /** Adds the member of an alive message, once that member has answered a challenge. */
+  /** Adds the member that an alive message announces. Called once that member has answered a challenge. */
   add(alive: Alive): void
   /** Declares a member dead, without gossiping it. */
   evict(row: Row): void
@@ -48,8 +49,8 @@ export interface AdmissionOwner {
 
 /**
  * Defends against fake members. A member is "proven" once it has answered a ping at its address. This node audits
- * random samples of the unproven members by pinging them. If most of a sample stay silent, the node enters challenge
- * mode: it ignores each unproven member until that member answers a ping (see README.md).
+ * random samples of the unproven members by pinging them. If most of the sampled members do not answer, the node enters
+ * challenge mode. In that mode, it ignores each unproven member until that member answers a ping. See README.md.
  */
 export class Admission implements AdmissionRules {
   excluded = 0
@@ -61,7 +62,7 @@ export class Admission implements AdmissionRules {
   /** The live unproven members, oldest first. Undefined outside of challenge mode. */
   #unproven: Map<string, Attempts> | undefined
   #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
-  /** For each sender, how many challenge pings its alive messages have triggered in this period. */
+  /** The number of challenge pings that each sender has triggered with alive messages in this period. */
   #spent: Map<PeerId | undefined, number> | undefined
   /** The current time, counted in protocol periods. */
   #period = 0
@@ -141,7 +142,7 @@ export class Admission implements AdmissionRules {
     return undefined
   }
 
-  /** Marks all members as unproven. A member is not reported to other nodes until it answers a ping again. */
+  /** Marks all members as unproven. Each member must answer a ping again before this node reports it to others. */
   forgetProofs(): void {
     this.#proven.length = 0
     this.#challengeUnproven(this.#enterChallengeMode())

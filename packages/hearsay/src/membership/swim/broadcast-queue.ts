@@ -3,12 +3,12 @@ import type { Message } from '../../core/message.ts'
 
 /**
  * SWIM's gossip queue (section 4.1). Each message is sent a limited number of times and then dropped. As in memberlist,
- * the least-sent messages go first, then the longest that fit, then the newest.
+ * the least-sent messages go first. Ties go to the longest message that fits, and then to the newest.
  *
  * The queue is unsorted, because scanning a few hundred integers is faster than maintaining a sorted list.
  */
 export class BroadcastQueue {
-  /** The send priority of each slot, lowest first, or {@link REMOVED}. */
+  /** The rank of each slot, or {@link REMOVED}. Lower ranks are sent first. */
   #ranks = new Int32Array(MIN_SLOTS)
   /** The hash of each slot's name. */
   #hashes = new Int32Array(MIN_SLOTS)
@@ -19,7 +19,7 @@ export class BroadcastQueue {
   #size = 0
   /** The number of messages that have never been sent. */
   #fresh = 0
-  /** A lower bound on the size of queued messages. */
+  /** No queued message is smaller than this. */
   #minSize = Number.POSITIVE_INFINITY
 
   /** The number of queued messages. */
@@ -35,8 +35,8 @@ export class BroadcastQueue {
   /**
    * Queues a message that is not already in the queue.
    * @param size - Its encoded size, in bytes.
-   * @param name - Replaces any queued message with this name, which then counts as sent.
-   * @param onSent - Called once: when the message leaves the queue, or by {@link releaseWaiters}.
+   * @param name - If a queued message has the same name, it is replaced and counts as sent.
+   * @param onSent - Called once, when the message leaves the queue or {@link releaseWaiters} runs.
    */
   add(message: Message, size: number, name?: string, onSent?: () => void): void {
     const hash = name === undefined ? 0 : hashText(name)
@@ -54,11 +54,11 @@ export class BroadcastQueue {
   }
 
   /**
-   * Selects the messages that fit and counts one transmission for each.
+   * Selects the messages that fit in `budget`, and increments their transmission counts.
    * @param budget - The available bytes.
    * @param overhead - The extra bytes per message.
    * @param limit - The number of transmissions after which a message is dropped.
-   * @param into - Receives the messages, up to a length of `maxParts`.
+   * @param into - The array to which the messages are appended. It grows to at most `maxParts` elements.
    * @returns The bytes used.
    */
   take(budget: number, overhead: number, limit: number, into: Message[], maxParts: number): number {
@@ -84,12 +84,12 @@ export class BroadcastQueue {
     return into.length === first ? 0 : budget - remaining
   }
 
-  /** Removes the message with this name, which then counts as sent. */
+  /** Removes the message with this name. The message counts as sent. */
   remove(name: string): void {
     this.#replace(name, hashText(name))
   }
 
-  /** Keeps the `keep` highest-priority messages. The others count as sent. */
+  /** Drops all but the `keep` highest-priority messages. Dropped messages are treated as sent. */
   prune(keep: number): void {
     while (this.#size > Math.max(0, keep)) this.#finish([this.#last()])
   }
@@ -118,7 +118,7 @@ export class BroadcastQueue {
     return min
   }
 
-  /** Returns the slot with the lowest priority. If several tie, returns the oldest. */
+  /** Returns the slot that would be sent last. If several slots tie, returns the oldest. */
   #last(): number {
     let last = -1
     for (let slot = 0; slot < this.#messages.length; slot++) {
@@ -149,7 +149,7 @@ export class BroadcastQueue {
     if (this.#onSent !== undefined) for (const message of removed) this.#notify(message)
   }
 
-  /** Truncates the arrays so that scans skip the empty slots. */
+  /** Truncates the arrays, so that scans do not visit empty slots. */
   #clear(): void {
     this.#names.length = 0
     this.#messages.length = 0
@@ -182,10 +182,10 @@ export class BroadcastQueue {
 }
 
 const MIN_SLOTS = 8
-/** The maximum message size, which is the size limit of a datagram. */
+/** A message must fit in one datagram. */
 const MAX_MESSAGE_BYTES = 0xffff
 /**
- * The amount that each transmission adds to a message's sort key: `transmissions * TRANSMIT + (MAX_MESSAGE_BYTES -
+ * The weight of one transmission in a message's sort key. The key is `transmissions * TRANSMIT + (MAX_MESSAGE_BYTES -
  * size)`.
  */
 const TRANSMIT = MAX_MESSAGE_BYTES + 1

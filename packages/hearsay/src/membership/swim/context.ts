@@ -8,18 +8,21 @@ import type { TransportHealth } from './transport-health.ts'
 
 /** The interface through which SWIM's components apply the rules for unproven members. See `admission.ts`. */
 export interface AdmissionRules {
-  /** The number of live members that are ignored until they answer a challenge. Updated once per period. */
+  /**
+   * The number of live members that this node is ignoring because they have not yet answered a challenge. Updated once
+   * per period.
+   */
   readonly excluded: number
   /** Returns whether a member must be ignored because it has not yet answered a challenge ping. */
   isExcluded(row: Row): boolean
   /**
-   * Returns whether the member that an alive message announces may be added now. If not, it is added once it answers a
+   * Returns whether the member in an alive message may be added immediately. If not, the member must first answer a
    * ping. Call this method only for members that are not already live.
    */
   admits(from: PeerId, alive: Alive): boolean
   /**
-   * Records that a member has answered at an address. Returns `false` if the address already belongs to another live,
-   * proven member.
+   * Records that a member has answered at an address. Returns `false` if another live member has already proven that
+   * the address is its own.
    */
   prove(node: string, peer: PeerId): boolean
   onProbeEnd(row: Row): void
@@ -53,7 +56,7 @@ export class SwimContext {
   admission: AdmissionRules | undefined
   /** The probe order shared with other hearsay nodes. Undefined if this node always uses memberlist's probe order. */
   schedule: Schedule | undefined
-  /** Increases when a member joins, changes its metadata or is gone. */
+  /** Increases when a member joins, disappears or changes its metadata. */
   revision = 0
   /** The time at which the most recent ack arrived, even if that ack was late. */
   lastAckAt = 0
@@ -98,18 +101,19 @@ export class SwimContext {
     this.areRecordsSigned = init.areRecordsSigned
   }
 
-  /** The cluster size that timeouts and retransmissions scale with. */
+  /** The cluster size, as used to scale timeouts and retransmissions. */
   get size(): number {
     return Math.max(1, this.table.size - (this.admission?.excluded ?? 0))
   }
 
-  /** The number of live members, without those that admission control ignores. */
+  /** The number of live members. Members ignored by admission control are not counted. */
   get live(): number {
     return Math.max(1, this.table.live - (this.admission?.excluded ?? 0))
   }
 
   /**
-   * How long a member may pause without being declared dead, in milliseconds. 0 unless all members are hearsay nodes.
+   * How long a member may pause without being declared dead, in milliseconds. It is 0 if any member is not a hearsay
+   * node.
    */
   get toleranceMs(): number {
     return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
@@ -130,7 +134,7 @@ export class SwimContext {
     return this.admission?.isExcluded(row) === true
   }
 
-  /** Returns up to `count` random members that match the predicate, other than this node and excluded members. */
+  /** Returns up to `count` random members that match the predicate. Skips this node and excluded members. */
   sample(count: number, predicate: (row: Row) => boolean): Row[] {
     return this.table.sample(
       count,
@@ -191,8 +195,8 @@ export const TIMER = {
 
 /**
  * Lifeguard's local health multiplier (Dadgar, Phillips and Currey, "Lifeguard: Local Health Awareness for More
- * Accurate Failure Detection", 2018, section IV-A). A node that misses acks is probably unhealthy itself, so its
- * timeouts grow with the score.
+ * Accurate Failure Detection", 2018, section IV-A). A node that misses acks is probably unhealthy itself, so it
+ * lengthens its timeouts.
  */
 export class Awareness {
   readonly #limit: number
@@ -208,14 +212,14 @@ export class Awareness {
     return this.#score
   }
 
-  /** Adds `delta` within the bounds and returns whether the score changed. */
+  /** Adds `delta` to the score, and clamps the result. Returns whether the score changed. */
   apply(delta: number): boolean {
     const before = this.#score
     this.#score = Math.min(this.#limit - 1, Math.max(0, before + delta))
     return this.#score !== before
   }
 
-  /** Multiplies a duration by 1 + the score. */
+  /** Multiplies a duration by `score + 1`. */
   scale(ms: number): number {
     return ms * (this.#score + 1)
   }

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../core/env.ts'
 
 /**
- * Details of failure detection, enough to explain afterwards why a member was declared dead. These events are created
- * only if a listener is set with {@link Swim.onDetection}.
+ * Events that record the details of failure detection. They can explain afterwards why a member was declared dead. They
+ * are created only if a listener is set with {@link Swim.onDetection}.
  */
 export type DetectionEvent = ProbeFailedEvent | SuspicionEvent | VerdictEvent | AccusedEvent | PeerTableEvent
 
@@ -20,7 +20,10 @@ export interface ProbeFailedEvent {
   readonly stream: 'untried' | 'silent' | 'refused'
 }
 
-/** A member became suspected (`suspected`), or another suspect message for it arrived (`seconded`). */
+/**
+ * Reports that a member has become a suspect (`suspected`), or that a further suspect message about it has arrived
+ * (`seconded`).
+ */
 export interface SuspicionEvent {
   readonly type: 'suspected' | 'seconded'
   readonly node: string
@@ -49,6 +52,6 @@ export interface AccusedEvent {
 export interface PeerTableEvent {
   readonly type: 'peer-table'
   readonly peer: PeerId
-  /** Whether the peer's table lists this node at this node's address, in any state. */
+  /** Whether the peer's member table has this node under its current address. The state does not matter. */
   readonly listsSelf: boolean
 }

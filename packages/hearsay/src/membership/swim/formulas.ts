@@ -10,8 +10,8 @@ export function retransmitLimit(mult: number, n: number): number {
 }
 
 /**
- * Returns the minimum suspicion timeout in milliseconds: mult × log10(n) × probe interval, where log10(n) is at least 1
- * and truncated to three decimals (Lifeguard, section IV-B, with memberlist's rounding).
+ * Returns the minimum suspicion timeout in milliseconds: mult × log10(n) × probe interval (Lifeguard, section IV-B). As
+ * in memberlist, log10(n) is at least 1 and is truncated to three decimals.
  */
 export function suspicionTimeoutMs(mult: number, n: number, probeIntervalMs: number): number {
   const scale = Math.max(1, log10(Math.max(1, n)))

@@ -6,8 +6,8 @@ import type { Row } from './members.ts'
 const SMALL_CLUSTER_SIZE = 32
 
 /**
- * Selects the targets of a gossip round. In a small cluster it picks the least recently used members, so that a
- * message's few transmissions reach different members. In a large cluster it picks at random.
+ * Selects the targets of a gossip round. In a small cluster it picks the least recently used members, so that repeated
+ * transmissions of a message go to different members. In a large cluster it picks at random.
  */
 export class GossipTargets {
   readonly #context: SwimContext

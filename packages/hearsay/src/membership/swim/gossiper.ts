@@ -12,10 +12,14 @@ import { CHECKSUM_VERSION } from './versions.ts'
 export const PART_OVERHEAD = 2
 /** Old memberlist versions misread compound messages with 128 or more parts. */
 const MAX_PARTS = 127
-/** The maximum number of messages in each application queue. A full queue drops the most-sent messages. */
+/**
+ * The maximum number of messages in each application queue. A full queue drops the messages that have been sent most
+ * often.
+ */
 const MAX_QUEUED = 4096
 /**
- * The maximum number of queued membership updates. In a cluster with more live members, the limit is the member count.
+ * The maximum number of queued membership updates. If the cluster has more live members than this, their number is the
+ * limit instead.
  */
 const MAX_QUEUED_UPDATES = 1024
 /** An empty list of queues, shared by all idle nodes. */
@@ -26,8 +30,8 @@ const MIN_REMAINING_BYTES = 3
 /**
  * Disseminates broadcasts in gossip rounds and by piggybacking them on probe messages.
  *
- * Unlike in memberlist, a new broadcast triggers a round immediately, at most once per tenth of the gossip interval
- * (see docs/decisions/0004). No timer runs while the queues are empty.
+ * Unlike in memberlist, a new broadcast triggers a round immediately. Such rounds are at least a tenth of the gossip
+ * interval apart (see docs/decisions/0004). No timer runs while the queues are empty.
  */
 export class Gossiper {
   readonly #context: SwimContext
@@ -147,8 +151,8 @@ export class Gossiper {
   }
 
   /**
-   * Returns whether a member should receive gossip. Members recently declared dead still receive it, so that they can
-   * refute if they are alive.
+   * Returns whether a member should receive gossip. A member that was recently declared dead still receives gossip, so
+   * that it can refute its death.
    */
   #isEligible(row: Row): boolean {
     const { env, options, table, selfRow } = this.#context
@@ -192,8 +196,8 @@ export class Gossiper {
   }
 
   /**
-   * Returns how many times each broadcast is sent. In clusters of up to nine members, this may exceed memberlist's
-   * limit, which is too low to reach every member.
+   * Returns how many times each broadcast is sent. In clusters of up to nine members, memberlist's limit can be too low
+   * to reach every member, so the result may be higher.
    */
   #transmitLimit(): number {
     const { options, size } = this.#context

@@ -17,8 +17,8 @@ export class IndirectProber {
   readonly #gossip: Gossiper
   readonly #timeouts: ProbeTimeouts | undefined
   /**
-   * The pings that this node has sent on behalf of other members. Undefined if none is pending, to save memory in large
-   * simulations.
+   * The pings that this node has sent on behalf of other members. The map exists only while a ping is pending, which
+   * saves memory in large simulations.
    */
   #open: Map<number, Relay> | undefined
 
@@ -30,7 +30,7 @@ export class IndirectProber {
 
   /**
    * Pings the target of an indirect probe on behalf of `from`.
-   * @param sequence - A new sequence number of this node.
+   * @param sequence - A fresh sequence number for the ping that this node sends.
    */
   begin(from: PeerId, request: IndirectPing, sequence: number): void {
     const { env, node, options } = this.#context
@@ -73,8 +73,8 @@ export class IndirectProber {
 }
 
 /**
- * The fraction of the probe timeout after which a helper sends a nack (Lifeguard, section IV-A). memberlist waits for
- * the full timeout, so with its LAN settings the nack arrives too late to count.
+ * A helper sends a nack after this fraction of the probe timeout (Lifeguard, section IV-A). memberlist waits for the
+ * full timeout. With its LAN settings, that nack arrives too late to count.
  */
 const NACK_FRACTION = 0.8
 /**

@@ -9,8 +9,8 @@ export const MAX_NAME_BYTES = 128
 /** memberlist's limit on a member's metadata, in bytes. */
 export const MAX_META_BYTES = 512
 /**
- * The most that an unsolicited message may raise a member's incarnation. For a larger increase, this node starts a
- * push-pull to learn the incarnation.
+ * The largest incarnation increase that is accepted from an unsolicited message. For a larger increase, this node
+ * starts a push-pull to learn the member's incarnation.
  */
 export const MAX_INCARNATION_STEP = 1024
 

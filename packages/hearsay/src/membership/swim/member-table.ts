@@ -5,7 +5,7 @@ import { type Members, NO_ROW, type Row } from './members.ts'
 import { MEMBER_STATES, type MemberState, type Versions } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** A node's member table, stored in typed columns with 17 bytes of numeric fields per member. */
+/** A node's member table. It is stored by column in typed arrays. The numeric fields take 17 bytes per member. */
 export class MemberTable implements Members {
   readonly #rows = new Map<string, Row>()
   readonly #nodes: string[] = []
@@ -216,7 +216,10 @@ export class MemberTable implements Members {
     return rows
   }
 
-  /** Returns random rows that match the predicate. Makes at most three draws per member, as memberlist does. */
+  /**
+   * Returns random rows that match the predicate. As in memberlist, the number of draws is at most three times the
+   * member count.
+   */
   #sampleMany(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
     const rows: Row[] = []
     const n = this.#order.length
@@ -251,7 +254,7 @@ export class MemberTable implements Members {
   }
 }
 
-/** The maximum size of the member table. It bounds memory during a flood of invented names. */
+/** The maximum size of the member table. It bounds memory during a flood of fake member names. */
 const MAX_MEMBERS = 65_536
 const ALIVE = MEMBER_STATES.indexOf('alive')
 const DEAD = MEMBER_STATES.indexOf('dead')

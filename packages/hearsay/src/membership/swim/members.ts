@@ -10,8 +10,8 @@ export type Row = number
 export const NO_ROW: Row = -1
 
 /**
- * The members that a node knows, including itself. A real node uses a {@link MemberTable}; the nodes of a large
- * simulation use a `SharedMemberTable`.
+ * The members that a node knows, including itself. Nodes normally use a {@link MemberTable}. In a large simulation,
+ * they use a `SharedMemberTable`.
  */
 export interface Members {
   /** The number of members in any state. */
@@ -23,13 +23,13 @@ export interface Members {
   /** Whether the table is full. No member can then be added until one is removed. */
   readonly isFull: boolean
   find(node: string): Row
-  /** Returns the first row with this peer. Takes linear time. */
+  /** Returns the first row that has this peer id. Takes linear time. */
   findPeer(peer: PeerId): Row
   /** Returns all rows, in no particular order. */
   rows(): Iterable<Row>
   /** Returns an immutable array with the {@link view} of every member. */
   views(): readonly MemberView[]
-  /** Adds a member as dead with incarnation 0, so that any valid alive message overrides it. */
+  /** Adds a member with the status `dead` and incarnation 0, so that any valid `alive` message overrides the entry. */
   add(node: string, peer: PeerId, random: () => number): Row
   /** Removes the dead and left members that match the predicate. */
   removeWhere(shouldRemove: (row: Row) => boolean): void

@@ -20,11 +20,14 @@ export const SWIM_TAGS = {
 } as const
 
 /**
- * SWIM's messages, as memberlist defines them. Peer ids stand in for the address and port on the wire; the codec
- * translates them through the address book. Messages are immutable once sent.
+ * SWIM's messages, as memberlist defines them. These types use a peer id where the wire format has an address and port.
+ * The codec translates between the two through the address book. Messages are immutable once sent.
  */
 
-/** Six version numbers: memberlist's minimum, maximum and current version, followed by the application's. */
+/**
+ * Six protocol version numbers: the minimum, maximum and current version for memberlist, then the same three for the
+ * application.
+ */
 export type Versions = readonly number[]
 
 /**
@@ -43,7 +46,7 @@ export interface Ping extends Stamped {
   readonly node: string
   readonly source?: PeerId | undefined
   readonly sourceNode?: string | undefined
-  /** The size that the datagram is padded to, in bytes, to test the path MTU. It is not sent as a field. */
+  /** Pads the datagram to this many bytes, to test the path MTU. The number itself is not sent. */
   readonly paddedBytes?: number | undefined
 }
 
@@ -94,7 +97,7 @@ export interface Alive extends Message {
   readonly versions: Versions
 }
 
-/** Reports that a member is dead, or that it left if `from` equals `node`. */
+/** Reports that a member is dead. If `from` equals `node`, the member left voluntarily. */
 export interface Dead extends Message {
   readonly tag: typeof SWIM_TAGS.dead
   readonly incarnation: number

@@ -4,12 +4,12 @@ import type { Row } from './members.ts'
 import { type IndirectPing, type Ping, SWIM_TAGS } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** The number of members that are asked to ping a suspect and vote on whether it is dead (Rapid's K). */
+/** How many members are asked to ping a suspect and vote on whether it is dead. The Rapid paper calls this K. */
 const OBSERVERS = 5
 /** The minimum number of observers, because a single observer could itself be faulty. */
 const MIN_OBSERVERS = 2
 
-/** One round of voting on a suspect by its observers. */
+/** One round in which a suspect's observers vote on whether it is dead. */
 interface Poll {
   readonly row: Row
   readonly suspicion: Suspicion
@@ -24,7 +24,7 @@ interface Poll {
  * and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 4).
  *
  * Observers must send nacks much later than acks, so that an overloaded node still reads an ack first. A node that is
- * cut off receives no nacks, so its votes declare no member dead (see docs/decisions/0025).
+ * cut off receives no nacks, so it cannot declare a member dead by vote (see docs/decisions/0025).
  */
 export class Observers {
   readonly #context: SwimContext
@@ -77,8 +77,8 @@ export class Observers {
   }
 
   /**
-   * Counts a nack, and returns the suspect if a majority has now sent one. Ignores very early nacks, because an ack
-   * could still be on its way.
+   * Counts a nack. Returns the suspect once a majority has sent nacks. A nack that arrives within half the probe
+   * timeout is ignored, because an ack may still follow.
    */
   onNack(sequence: number): Row | undefined {
     const { env, options } = this.#context

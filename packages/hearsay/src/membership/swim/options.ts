@@ -21,10 +21,10 @@ import {
  */
 export interface SwimOptions {
   /**
-   * Extension: how long a member may pause without being declared dead, in milliseconds. After a longer silence, a few
-   * members vote on whether it is dead. This time does not grow with the cluster size. The option applies only if all
-   * members are hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist. Default: `suspicionMult` ×
-   * `probeIntervalMs`.
+   * A hearsay extension: how long a member may pause without being declared dead, in milliseconds. After a longer
+   * silence, a few members vote on whether it is dead. The tolerance does not grow with the cluster size. The option
+   * applies only if all members are hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist.
+   * Default: `suspicionMult` × `probeIntervalMs`.
    */
   readonly pauseToleranceMs: number
   /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
@@ -37,8 +37,8 @@ export interface SwimOptions {
   /** The number of members asked to probe indirectly (SWIM's k). */
   readonly indirectChecks: number
   /**
-   * A broadcast is transmitted `retransmitMult` × ceil(log10(n + 1)) times (λ log n in SWIM, section 4.1), and more
-   * often in clusters of fewer than ten members.
+   * Scales how many times a broadcast is transmitted. The count is `retransmitMult` × ceil(log10(n + 1)), which is λ
+   * log n in SWIM, section 4.1. Clusters of fewer than ten members use a higher count.
    */
   readonly retransmitMult: number
   /** The minimum suspicion timeout is `suspicionMult` × log10(n) × the probe interval (Lifeguard's α). */
@@ -50,7 +50,7 @@ export interface SwimOptions {
    * more than 32 members. 0 disables the exchanges.
    */
   readonly pushPullIntervalMs: number
-  /** The interval between gossip rounds while broadcasts are queued, in milliseconds. */
+  /** The interval between gossip rounds, in milliseconds. It applies while broadcasts are queued. */
   readonly gossipIntervalMs: number
   /** The number of members that each gossip round is sent to. */
   readonly gossipNodes: number
@@ -62,9 +62,9 @@ export interface SwimOptions {
   /** The exclusive upper bound of the local health score (Lifeguard's S + 1). */
   readonly awarenessMaxMultiplier: number
   /**
-   * How long a member must be dead before another address may take its name, in milliseconds. With 0, only a graceful
-   * leave frees the name, as in memberlist by default. Default: 1, because a rescheduled container often returns at a
-   * new address.
+   * How long a member must be dead before another address may take its name, in milliseconds. With 0 (memberlist's
+   * default), only a graceful leave frees the name. Default: 1, because a rescheduled container often returns at a new
+   * address.
    */
   readonly deadNodeReclaimMs: number
   /** The timeout for an exchange over a stream, in milliseconds. */
@@ -72,47 +72,50 @@ export interface SwimOptions {
   /** Enables Lifeguard's local health: a node that misses acks probes more slowly and waits longer for acks. */
   readonly localHealth: boolean
   /**
-   * Lifeguard's dynamic suspicion: the timeout shrinks as other members confirm. If disabled, the minimum timeout
-   * always applies, as in plain SWIM.
+   * Lifeguard's dynamic suspicion: the timeout shrinks as other members confirm the suspicion. If disabled, the minimum
+   * timeout always applies, as in plain SWIM.
    */
   readonly dynamicSuspicion: boolean
   /** Enables Lifeguard's buddy system: a probe of a suspected member also tells the member that it is suspected. */
   readonly buddySystem: boolean
-  /** Lifeguard's nacks: a helper reports that it could not reach the target of an indirect probe. */
+  /**
+   * Whether to use Lifeguard's nacks. With a nack, a helper reports that it could not reach the target of an indirect
+   * probe.
+   */
   readonly nacks: boolean
   /** Whether an unanswered probe is retried over TCP. */
   readonly streamPing: boolean
   /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
   readonly eagerGossip: boolean
   /**
-   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. The more
-   * confirmations are missing, the more members probe the suspect.
+   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. The number of
+   * probing members grows with the number of missing confirmations.
    */
   readonly probeSuspectsFirst: boolean
   /**
    * Extension: detects an exited process sooner. If several members repeatedly get "connection refused" from a suspect,
-   * the suspect has only one probe timeout to refute.
+   * the suspect must refute the suspicion within one probe timeout.
    */
   readonly refusalEvidence: boolean
   /**
-   * Extension: indirect probes start after 40% of the probe timeout, and a probe ends as soon as every helper has sent
-   * a nack.
+   * Extension: starts indirect probes after 40% of the probe timeout. Also ends a probe as soon as every helper has
+   * sent a nack.
    */
   readonly earlyIndirectProbes: boolean
   /**
-   * Extension: a suspect is notified directly when the suspicion starts, and again before it is declared dead. The
-   * suspect sends its refutation directly too, instead of relying on gossip.
+   * An extension to SWIM. A suspect is notified directly when the suspicion starts, and again before it is declared
+   * dead. The suspect sends its refutation directly too, instead of relying on gossip.
    */
   readonly notifySuspects: boolean
   /**
-   * Extension: when most members stop answering, this node pings all members at once, and declares dead those that stay
-   * silent.
+   * Extension: when most members stop answering, this node pings all members at once. Members that do not answer this
+   * ping are declared dead.
    */
   readonly rollCall: boolean
   /**
-   * Extension: computes each member's probe timeout from its measured round trips (RFC 6298). The timeout is at most
-   * the probe interval. Indirect probes start sooner for nearby members, and distant members are not suspected for
-   * being slow. Off in all profiles.
+   * An extension that computes each member's probe timeout from its measured round trips (RFC 6298). The timeout is at
+   * most the probe interval. As a result, indirect probes of nearby members start sooner, and distant members are not
+   * suspected just because they are slow. Off in all profiles.
    */
   readonly adaptiveTimeouts: boolean
   /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
@@ -182,8 +185,8 @@ export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
 }
 
 /**
- * Overrides that disable all Lifeguard and hearsay extensions, leaving SWIM as published (Das, Gupta and Motivala, DSN
- * 2002).
+ * Option overrides that disable all Lifeguard and hearsay extensions. The result is the original SWIM (Das, Gupta and
+ * Motivala, DSN 2002).
  *
  * @example
  * const node = await createNode({ swim: PLAIN_SWIM })

@@ -5,8 +5,8 @@ import type { Row } from './members.ts'
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */
 const SPREAD = 0.1
 /**
- * The most that a probe period is lengthened or shortened to align it with the wall clock, as a fraction of the probe
- * interval.
+ * A probe period may be lengthened or shortened to align with the wall clock. This is the maximum change, as a fraction
+ * of the probe interval.
  */
 const MAX_SLEW = 0.1
 
@@ -23,8 +23,8 @@ export class ProbeSchedule {
   #order: readonly Row[] | undefined = []
   #revision = -1
   /**
-   * The current pass over all members. For each period, `distances` holds the target's offset from this node on the
-   * ring.
+   * The current round of probes over all members. `distances` holds one entry per period: the distance on the ring from
+   * this node to the target.
    */
   #round = { number: -1, distances: [] as number[] }
 
@@ -49,7 +49,7 @@ export class ProbeSchedule {
     return probeIntervalMs * (1 + Math.max(-MAX_SLEW, Math.min(MAX_SLEW, Math.round(periods) - periods)))
   }
 
-  /** Returns the member to probe in this period, if there is a shared order. */
+  /** Returns the member to probe in this period. Returns undefined if the nodes do not share a probe order. */
   target(): Row | undefined {
     if (this.#order === undefined || this.#order.length < 2) return undefined
     const row = this.#order[this.#distance(Math.abs(Math.round(this.#periods())), this.#order.length - 1)] as Row
@@ -57,7 +57,7 @@ export class ProbeSchedule {
   }
 
   /**
-   * Returns the offset on the ring from this node to this period's probe target. The offsets are shuffled, because a
+   * Returns this period's probe target, as an offset from this node on the ring. The offsets are shuffled, because a
    * fixed order would make network coordinates oscillate. All nodes use the same shuffle.
    */
   #distance(period: number, others: number): number {

@@ -5,8 +5,8 @@ const RTT_GAIN = 1 / 8
 const VARIATION_GAIN = 1 / 4
 const VARIATIONS = 4
 /**
- * The minimum margin that a probe timeout adds to the smoothed round-trip time, as a fraction of `probeTimeoutMs` (RFC
- * 6298's G).
+ * A probe timeout is the smoothed round-trip time plus a margin. This is the minimum margin (RFC 6298's G), as a
+ * fraction of `probeTimeoutMs`.
  */
 const MIN_MARGIN_FRACTION = 0.1
 
@@ -22,7 +22,10 @@ export class ProbeTimeouts {
     this.#options = options
   }
 
-  /** Returns a member's timeout in milliseconds, at most the probe interval, or `undefined` without a measurement. */
+  /**
+   * Returns a member's timeout in milliseconds, capped at the probe interval. Returns `undefined` if the member has not
+   * been measured.
+   */
   of(node: string): number | undefined {
     const estimate = this.#estimates.get(node)
     if (estimate === undefined) return undefined
@@ -42,7 +45,7 @@ export class ProbeTimeouts {
     estimate.smoothedMs += RTT_GAIN * (rttMs - estimate.smoothedMs)
   }
 
-  /** Forgets the members that are no longer known. */
+  /** Forgets each member for which `isKnown` returns false. */
   retain(isKnown: (node: string) => boolean): void {
     for (const node of this.#estimates.keys()) if (!isKnown(node)) this.#estimates.delete(node)
   }

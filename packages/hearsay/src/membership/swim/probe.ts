@@ -1,7 +1,7 @@
 import type { TimerId } from '../../core/env.ts'
 import { NO_ROW, type Row } from './members.ts'
 
-/** The target of a ping. The name is stored to detect that the table row has been reused for another member. */
+/** The target of a ping. The name reveals whether the table row has since been reused for another member. */
 export interface PingTarget {
   readonly sequence: number
   readonly row: Row
@@ -12,7 +12,7 @@ export interface PingTarget {
 export class Probe implements PingTarget {
   isRunning = false
   sequence = 0
-  /** The sequence number of the extra ping over a connection. That ping is sent if datagrams do not reach the peer. */
+  /** The sequence number of the fallback ping, which is sent over a connection if datagrams do not reach the peer. */
   connectionSequence: number | undefined
   row: Row = NO_ROW
   node = ''

@@ -23,15 +23,16 @@ import { type PingTarget, Probe } from './probe.ts'
 import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.ts'
 
 /**
- * SWIM's failure detector (section 3.1, with the round-robin order of section 4.3) with Lifeguard's extensions. Each
- * period it pings one member, falls back to indirect probes, and suspects the member if no ack arrives.
+ * SWIM's failure detector, including Lifeguard's extensions. In each period, it pings one member and falls back to
+ * indirect probes. If no ack arrives, it suspects the member. See sections 3.1 and 4.3 (round-robin order) of the SWIM
+ * paper.
  */
 export class Prober {
   /** The number of probes that have failed since the last successful one. The owner may reset it. */
   failuresInARow = 0
   /**
-   * If set, generates unpredictable sequence numbers. With the default counter, any member could guess a number and
-   * forge an ack.
+   * Generates unpredictable sequence numbers. If unset, a counter is used, so any member could guess a number and forge
+   * an ack.
    */
   randomSequence: (() => number) | undefined
   readonly #context: SwimContext
@@ -41,13 +42,13 @@ export class Prober {
   readonly #relays: IndirectProber
   /** The per-member probe timeouts. Undefined unless `adaptiveTimeouts` is set. */
   readonly #timeouts: ProbeTimeouts | undefined
-  /** Suspects to probe out of turn, so that their suspicions are confirmed sooner. */
+  /** The suspects to probe ahead of the normal probe order, so that the suspicions are confirmed sooner. */
   #preferred: Set<string> | undefined
   #sequence = 0
-  /** Whether the target of the latest probe has yet to ack the datagram ping directly. */
+  /** True until the latest probe's target acks the datagram ping directly. */
   #isPingMissed = false
   readonly #latest = new Probe()
-  /** The latest probe's target, if it has answered only over a connection and not by datagram. */
+  /** The target of the latest probe. Set only if the target answered over a connection but not by datagram. */
   #unanswered: PingTarget | undefined
   /** The ack callbacks of recent {@link ping} calls, by sequence number. */
   #extraPings: BoundedMap<number, () => void> | undefined
@@ -87,8 +88,8 @@ export class Prober {
   }
 
   /**
-   * Decides at random whether this node's next probe goes to a suspect. The more confirmations the suspicion lacks, the
-   * higher the probability.
+   * Decides at random whether to probe a suspect next. This is more likely if the suspicion still needs many
+   * confirmations.
    */
   onSuspicion(row: Row): void {
     const { table, options, random, live } = this.#context
@@ -150,8 +151,8 @@ export class Prober {
   }
 
   /**
-   * Records the round-trip time of a direct ack. Late acks count too, because otherwise a timeout that is too short
-   * could never grow.
+   * Records the round-trip time of a direct ack. Late acks count too. Otherwise, a timeout could never grow once it was
+   * too short.
    */
   #measure(timeouts: ProbeTimeouts, from: PeerId, ack: Ack): void {
     const { table, env } = this.#context
@@ -248,7 +249,7 @@ export class Prober {
       this.#pingOverConnection({ ...ping, sequence: probe.connectionSequence }, row)
   }
 
-  /** Sets the timer that starts the indirect probes and the TCP ping if no direct ack arrives. */
+  /** Sets the timer for the direct ack. If no ack arrives in time, the indirect probes and the TCP ping start. */
   #setDeadlines(probe: Probe): void {
     const { env, options } = this.#context
     const timeoutMs = this.#timeouts?.of(probe.node)
@@ -262,7 +263,7 @@ export class Prober {
     probe.durationMs = Math.max(probe.durationMs, probe.minDurationMs + options.probeIntervalMs / 2) // round up to a tick
   }
 
-  /** Pings over a connection. The datagram ping is still sent, to detect when datagrams work again. */
+  /** Pings over a connection. Also sends the ping as a datagram, to detect when datagrams work again. */
   #pingOverConnection(ping: Ping, row: Row): void {
     this.#gossip.sendWithPiggyback(this.#context.table.peer(row), ping.node, ping, 'connection')
   }
@@ -278,7 +279,10 @@ export class Prober {
     )
   }
 
-  /** Handles an overdue ack by starting the indirect probes or the TCP ping early, if the options allow it. */
+  /**
+   * Handles an overdue ack. If the options allow it, starts the indirect probes or the TCP ping without waiting for the
+   * probe timeout.
+   */
   #onLate(sequence: number): void {
     const probe = this.#probe
     const { env, options } = this.#context

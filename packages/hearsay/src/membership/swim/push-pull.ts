@@ -19,12 +19,12 @@ const CATCH_UP_INTERVAL_MS = 1000
 export type StateProvider = (join: boolean) => Message | undefined
 
 /**
- * Supplies and receives the `waiting` field of push-pulls. The field shows whether the sender has yet to reach a
- * cluster.
+ * Supplies and receives the `waiting` field of push-pulls. The field tells whether the sender is still waiting to reach
+ * a cluster.
  */
 export interface WaitingExchange {
   readonly distance: number
-  /** Called when the table of another node has been merged. */
+  /** Called after a peer's member table has been merged into this node's table. */
   onMemberList(peer: PeerId, distance: number): void
 }
 
@@ -32,7 +32,7 @@ export interface WaitingExchange {
 type MergeFilter = (members: readonly MemberRecord[]) => boolean
 
 /**
- * Exchanges full member tables over a stream. This is how a node joins, and it repairs whatever gossip missed
+ * Exchanges full member tables over a stream. A node uses this exchange to join, and to repair whatever gossip missed
  * (anti-entropy; Demers et al., 1987).
  */
 export class PushPullExchange {
@@ -40,13 +40,14 @@ export class PushPullExchange {
   /** Returns whether a join should fetch the peer's member table before it sends this node's table. */
   asksFirst: (() => boolean) | undefined
   /**
-   * Whether the first member table from a peer omitted this node or listed it as dead. Undefined until a table arrives.
+   * Whether this node was missing or marked dead in the first member table that it received. Undefined until a table
+   * arrives.
    */
   wasAbsent: boolean | undefined
   readonly #context: SwimContext
   readonly #rules: StateRules
   #joining: Map<PeerId, 'asking' | 'pushing'> | undefined
-  /** The pulls that await a response, by peer. */
+  /** The pulls that are waiting for a response, keyed by peer. */
   #pulls: Map<PeerId, { readonly shouldMerge: MergeFilter; readonly pending: number }> | undefined
   #provideState: StateProvider | undefined
   #nextCatchUpAt = 0
@@ -66,7 +67,7 @@ export class PushPullExchange {
       env.setTimer(randomFloat(random) * options.pushPullIntervalMs, TIMER.pushPull, 0)
   }
 
-  /** Starts a periodic exchange with a random member and schedules the next. */
+  /** Runs the periodic exchange with a random member, and schedules the next exchange. */
   onTimer(): void {
     const { env, options, table, size, leaving } = this.#context
     const [row] = this.#context.sample(1, (candidate) => table.isAlive(candidate))
@@ -203,7 +204,7 @@ export class PushPullExchange {
     return [...table.rows()].filter((row) => !admission.isExcluded(row)).map((row) => table.view(row))
   }
 
-  /** Merges a peer's state. Returns the reason if it is incompatible. */
+  /** Merges a peer's state. If the state is incompatible, returns the reason. */
   #merge(
     from: PeerId,
     theirs: PushPull | PushPullReply,
@@ -243,8 +244,8 @@ export class PushPullExchange {
   }
 
   /**
-   * Merges one record from a peer's table. A `dead` record counts only as a suspicion, because the member may have
-   * refuted it since.
+   * Merges one record from a peer's table. A `dead` record counts only as a suspicion, because the member may already
+   * have refuted it.
    */
   #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean, mayBeReplay: boolean): void {
     const { node, incarnation } = member

@@ -27,7 +27,9 @@ export class RefusalEvidence {
   readonly #context: SwimContext
   readonly #nextSequence: () => number
   readonly #listener: RefusalListener
-  /** For each pending TCP ping, the callback to run if the connection is refused. Keyed by sequence number. */
+  /**
+   * Maps the sequence number of each pending TCP ping to a callback. The callback runs if the connection is refused.
+   */
   #checks: Map<number, () => void> | undefined
 
   constructor(context: SwimContext, nextSequence: () => number, listener: RefusalListener) {
@@ -52,7 +54,7 @@ export class RefusalEvidence {
     if (table.maxVersion(row) >= STREAM_PING_VERSION) this.ping(member, () => this.#onRefused(row, member, isFinal))
   }
 
-  /** Sends a TCP ping, unless `maxChecks` are in progress. */
+  /** Sends a TCP ping, unless `maxChecks` pings are already in progress. */
   ping({ node, peer }: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void, maxChecks: number = MAX_CHECKS): void {
     const { env, node: sourceNode } = this.#context
     this.#checks ??= new Map()
@@ -70,7 +72,7 @@ export class RefusalEvidence {
     env.send(peer, ping, 'stream')
   }
 
-  /** Handles the ack of a TCP ping by canceling the check for a refused connection. */
+  /** Handles the ack of a TCP ping. Cancels the pending check, because the connection was not refused. */
   onStreamAck({ sequence }: StreamAck): void {
     this.#checks?.delete(sequence)
   }

@@ -6,7 +6,7 @@ import { NO_ROW, type Row } from './members.ts'
 import { type Dead, type IndirectPing, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 import { STREAM_PING_VERSION } from './versions.ts'
 
-/** The number of members that a roll call pings first, to find out whether most of the cluster is silent. */
+/** A roll call first pings this many members, to find out whether most of the cluster is silent. */
 const SAMPLE_SIZE = 16
 /** The maximum number of members in one roll call. A larger cluster needs several roll calls. */
 const MAX_ROLL = 1024
@@ -14,11 +14,11 @@ const MAX_ROLL = 1024
  * A roll call stops once this fraction of the pinged members has answered. Normal probes then find the dead members.
  */
 const ENOUGH_SURVIVORS = 0.4
-/** The maximum number of protocol periods that a roll call takes to ping every silent member once. */
+/** A roll call pings every silent member once within this many protocol periods. */
 const PASS_PERIODS = 6
-/** The minimum number of pings per member. It is enough to try a direct, an indirect and a TCP ping. */
+/** The minimum number of pings per member. This allows for a direct ping, an indirect ping and a TCP ping. */
 const MIN_CALLS = 4
-/** The timeout of a roll call once any member has answered, as a fraction of the maximum suspicion timeout. */
+/** Once any member has answered, a roll call times out after this fraction of the maximum suspicion timeout. */
 const WITNESSED_TIMEOUT = 2 / 3
 
 /** A member that has not answered. */
@@ -35,15 +35,13 @@ interface Absentee {
 export class RollCall {
   readonly #context: SwimContext
   readonly #nextSequence: () => number
-  /**
-   * The members that have not answered, by ping sequence number. The member that was pinged longest ago comes first.
-   */
+  /** The members that have not answered, keyed by ping sequence number. The oldest ping comes first. */
   readonly #absent = new Map<number, Absentee>()
   /** The ping sequence number of each member in the roll call, by peer id. */
   readonly #sequences = new Map<PeerId, number>()
   readonly #present = new Map<string, PeerId>()
   readonly #timeoutPeriods: number
-  /** The current time, counted in protocol periods. It stands still while this node cannot probe. */
+  /** The current time, counted in protocol periods. It does not advance while this node cannot probe. */
   #period = 0
   #lastAnswerPeriod = 0
   #called = 0
@@ -67,14 +65,17 @@ export class RollCall {
     if (row !== NO_ROW) this.#present.set(absentee.node, table.peer(row))
   }
 
-  /** Counts any message from a member as its answer, because an overloaded node may read the actual ack too late. */
+  /**
+   * Treats any message from a member as an answer to the roll call. An overloaded node may read the actual ack too
+   * late.
+   */
   onTraffic(from: PeerId): void {
     const sequence = this.#sequences.get(from)
     if (sequence !== undefined) this.onAck(sequence)
   }
 
   /**
-   * Runs one protocol period. If the roll call ends, returns one dead message per silent member. Otherwise returns
+   * Runs one protocol period. If the roll call ends, returns a `Dead` message for each silent member. Otherwise returns
    * `undefined`.
    */
   onPeriod(): readonly Dead[] | undefined {
@@ -101,8 +102,8 @@ export class RollCall {
   }
 
   /**
-   * Returns whether the roll call is over. An answer may mean that the network has just healed, so every silent member
-   * must be pinged again after it.
+   * Returns whether the roll call is over. After any answer, every silent member must be pinged again, because the
+   * network may have just healed.
    */
   #isOver(): boolean {
     if (this.#absent.size === 0) return true

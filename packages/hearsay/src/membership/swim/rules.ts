@@ -19,9 +19,9 @@ export interface BroadcastSink {
 }
 
 /**
- * Applies SWIM's state changes to the member table (section 4.2, as in memberlist). An `alive` message needs a higher
- * incarnation to take effect. A `suspect` or `dead` message needs at least the same incarnation. Only a member itself
- * may raise its incarnation.
+ * Applies SWIM's state changes to the member table (section 4.2, as in memberlist). An `alive` message takes effect
+ * only if its incarnation is higher than the one in the table. For a `suspect` or `dead` message, an equal incarnation
+ * is enough. Only a member itself may raise its incarnation.
  */
 export class StateRules {
   readonly #context: SwimContext
@@ -30,7 +30,7 @@ export class StateRules {
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
   readonly #onClaim: (row: Row) => void
-  /** The latest address that tried and failed to claim each member name. */
+  /** For each member name, the last address that made a failed attempt to claim it. */
   #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
@@ -54,7 +54,7 @@ export class StateRules {
     this.#onClaim = onClaim
   }
 
-  /** Broadcasts this node as alive, at startup and when its metadata changes. */
+  /** Broadcasts an `alive` message for this node. Called at startup and when the node's metadata changes. */
   announceSelf(meta: Uint8Array): void {
     const { table, env, node, versions, random, selfRow, leaving } = this.#context
     if (leaving) return // it would cancel the leave
@@ -69,7 +69,7 @@ export class StateRules {
     if (isUpdate) emit(this.#context, { type: 'member-updated', member: table.view(row) })
   }
 
-  /** Returns `true` if a record certainly changes nothing, as is typical in a stable cluster. */
+  /** Returns `true` if applying a record would certainly have no effect. That is the usual case in a stable cluster. */
   isRedundant({ node, peer, incarnation, state }: MemberRecord): boolean {
     const { table, selfRow } = this.#context
     const row = table.find(node)
@@ -123,7 +123,7 @@ export class StateRules {
   }
 
   /**
-   * Makes this node suspect a member, and notifies the suspect.
+   * Starts suspecting a member, and notifies that member.
    * @param silentSince - When the unanswered indirect probes began. The pause tolerance counts from that time.
    */
   accuse(suspect: Suspect, silentSince?: number): void {
@@ -170,7 +170,7 @@ export class StateRules {
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /** Tells a rejected claimant that the member name it wanted is now free, so that it claims the name again. */
+  /** Notifies a node that was refused a member name. The name is now free, so the node can claim it again. */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
@@ -195,8 +195,8 @@ export class StateRules {
 
   /**
    * Sends a suspect its last warning, or declares the suspect dead once its time is up. In a cluster of hearsay nodes,
-   * this node first asks observers, because it may have missed the suspect's refutation. After the maximum suspicion
-   * timeout, it decides alone.
+   * this node may first ask observers whether it missed a refutation. It stops asking after the maximum suspicion
+   * timeout.
    * @param poll - Asks the observers, and returns whether there are any.
    */
   onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
@@ -232,8 +232,8 @@ export class StateRules {
   }
 
   /**
-   * Returns whether a member's accusations count as evidence. Admission control disregards accusations by unknown or
-   * excluded members.
+   * Returns whether accusations made by this member count as evidence. Admission control ignores accusations from
+   * unknown or excluded members.
    */
   #isVoter(node: string): boolean {
     const { table, admission } = this.#context
@@ -262,7 +262,10 @@ export class StateRules {
     this.#onClaim(row)
   }
 
-  /** Returns whether another address may take the name: its holder has left or has been dead long enough. */
+  /**
+   * Returns whether another address may take a member's name. It may if the member has left, or has been dead long
+   * enough.
+   */
   #canReclaimName(row: Row): boolean {
     const { table, env, options } = this.#context
     if (table.state(row) === 'left') return true
@@ -348,7 +351,9 @@ export class StateRules {
     return true
   }
 
-  /** Shortens a suspicion to one probe timeout in total, because the suspect's process has exited. */
+  /**
+   * Handles proof that the suspect's process has exited. The suspicion then lasts at most one probe timeout in total.
+   */
   confirmExit(row: Row): void {
     const { table, options } = this.#context
     const suspicion = table.suspicion(row)
@@ -357,7 +362,7 @@ export class StateRules {
     this.#arm(row, suspicion)
   }
 
-  /** Handles another suspect message for an existing suspicion. */
+  /** Handles a suspect message about a member that is already suspected. */
   #onRepeatedSuspicion(row: Row, suspect: Suspect): void {
     const { table } = this.#context
     this.#context.onDetection?.(suspicionEvent('seconded', suspect))
@@ -399,17 +404,17 @@ export class StateRules {
 /** The maximum number of rejected name claims that are remembered. */
 const MAX_CLAIMANTS = 1024
 
-/** The number of probe intervals between two polls of the observers, once a suspicion has timed out. */
+/** After a suspicion has timed out, the observers are polled once per this many probe intervals. */
 const POLL_RETRY_PERIODS = 4
 /**
- * How long a suspicion may last while an overloaded node waits for the observers' vote, as a multiple of the maximum
- * suspicion timeout.
+ * While an overloaded node waits for the observers' vote, a suspicion may last this many times the maximum suspicion
+ * timeout.
  */
 const BACKLOG_TIMEOUTS = 3
 
 /**
- * When to make the last connection attempt to a suspect that refuses connections. The time counts from the start of the
- * suspicion, as a fraction of the probe timeout.
+ * The delay from the start of a suspicion to the last connection attempt, as a fraction of the probe timeout. It
+ * applies to suspects that refuse connections.
  */
 const FINAL_CHECK_FRACTION = 0.8
 

@@ -9,12 +9,12 @@ interface Origin {
 }
 
 /**
- * The {@link Origin} of each member list. It is stored outside the list, so that simulated messages have the same
- * fields as real ones.
+ * Maps each member list to its {@link Origin}. The origin is stored outside the list, so that simulated messages have
+ * the same fields as real ones.
  */
 const origins = new WeakMap<readonly MemberRecord[], Origin>()
 
-/** Returns a copy of the base in which the `changed` rows are replaced by `view(row)`. */
+/** Returns a copy of `base`, with each `changed` row replaced by `view(row)`. */
 export function changedViews(
   base: readonly MemberView[],
   changed: Iterable<Row>,
@@ -28,8 +28,8 @@ export function changedViews(
 }
 
 /**
- * Returns the records that differ between a list and its base list. `now` holds the list's versions, and `before` holds
- * the base's. Returns `undefined` if the list has no base.
+ * Returns the records that differ between `list` and its base list. `now` holds those records as they are in `list`,
+ * and `before` as they are in the base. Returns `undefined` if `list` has no base.
  */
 export function changedRecords(
   list: readonly MemberRecord[],
@@ -44,8 +44,8 @@ export function changedRecords(
 }
 
 /**
- * Returns the ascending indexes at which two lists hold different record objects. If the lists share a base, only their
- * changed rows are compared.
+ * Returns the indexes at which two lists hold different record objects, in ascending order. If both lists derive from
+ * the same base list, only their changed rows are compared.
  */
 export function differingIndexes(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): number[] {
   if (theirs === ours) return []

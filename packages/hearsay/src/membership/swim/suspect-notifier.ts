@@ -24,15 +24,18 @@ export class SuspectNotifier {
     this.#sendTo = sendTo
   }
 
-  /** Notifies a member that this node suspects it, or that another node claims its name. */
+  /**
+   * Sends a member a message about itself: either this node suspects the member, or another node claims the member's
+   * name.
+   */
   notify(row: Row, message: Suspect | Alive): void {
     const { table, selfRow, options } = this.#context
     if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), message)
   }
 
   /**
-   * Returns the milliseconds until a suspect's last warning, which is due one probe timeout before the deadline. After
-   * the warning, returns the milliseconds until the deadline.
+   * Returns the milliseconds until the next step of a suspicion. The first step is a last warning, one probe timeout
+   * before the deadline. The second step is the deadline itself.
    */
   nextStepMs(suspicion: Suspicion): number {
     const { env, options } = this.#context
@@ -52,7 +55,7 @@ export class SuspectNotifier {
     return true
   }
 
-  /** Notifies a suspect again over a connection, in case datagrams no longer reach it. */
+  /** Tells a member again that it is suspected. Uses a connection, in case datagrams no longer reach the member. */
   sendOnConnection(row: Row): void {
     const { env, table, options, toleranceMs, transports, node: from } = this.#context
     const peer = table.peer(row)
@@ -66,7 +69,7 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
-  /** Replies with an alive message to a member that reported this node as suspect or dead. */
+  /** Sends an `alive` message in reply to a member that reported this node as suspect or dead. */
   reply(to: PeerId): void {
     const { env, options, leaving, table, selfRow } = this.#context
     if (!options.notifySuspects || !options.refute || leaving || !table.isAlive(selfRow)) return
@@ -91,8 +94,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells `claimant` that the member name it wants is free, by sending it a dead message for that name. The claimant
-   * takes over the name by refuting the message.
+   * Tells `claimant` that the name it wants is free. This sends a dead message for that name. The claimant refutes the
+   * message, and so takes over the name.
    */
   notifyClaimant(row: Row, claimant: PeerId): void {
     const { table, node: from, options } = this.#context
@@ -100,15 +103,15 @@ export class SuspectNotifier {
     if (options.notifySuspects) this.#sendTo(claimant, dead)
   }
 
-  /** Sends a removed member a dead message about itself, so that it can refute if it is still running. */
+  /** Tells a removed member that it was declared dead. If the member is still running, it can then refute the claim. */
   notifyRemoved({ node, peer }: Alive, incarnation: number): void {
     const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node, from: this.#context.node }
     this.#sendTo(peer, dead)
   }
 
   /**
-   * Corrects a peer that gossips a departed member as alive. Otherwise the peer would keep that member's name reserved,
-   * and reject a new node with the same name.
+   * Corrects a peer that still gossips that a departed member is alive. Otherwise the peer would keep that member's
+   * name reserved, and reject a new node with the same name.
    */
   reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
     const { table, options } = this.#context
@@ -122,7 +125,7 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells a member that this node lists it as suspect, dead or left, so that it can refute. Does nothing for a member
+   * Tells a member that it is listed as suspect, dead or left, so that it can refute the claim. Does nothing if it is
    * listed as alive.
    */
   #sendState(row: Row): void {

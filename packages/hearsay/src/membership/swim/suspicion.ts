@@ -1,15 +1,15 @@
 import type { TimerId } from '../../core/env.ts'
 import { dynamicSuspicionMs } from './formulas.ts'
 
-/** A running suspicion: its confirmations and its deadline. */
+/** The confirmations and the deadline of an active suspicion. */
 export class Suspicion {
-  /** The timer that sends the suspect's last warning, and later ends the suspicion at its deadline. */
+  /** This timer fires first to send the suspect a last warning, and again to end the suspicion at its deadline. */
   timer: TimerId = 0
-  /** Whether the suspect has received its final notice. */
+  /** Whether this node has sent the suspect its last warning. */
   isNotified = false
   /** The timer for the last connection attempt to the suspect, or 0 if there is none. */
   checkTimer: TimerId = 0
-  /** The timer for the poll of observers, or 0. */
+  /** The timer for polling the observers, or 0 if none is set. */
   pollTimer: TimerId = 0
   /**
    * When this node will ask the observers to vote on the suspect. `Infinity` if no vote is planned, or the vote has
@@ -32,7 +32,7 @@ export class Suspicion {
   #timeoutCapMs: number | undefined
   #extendedMs = 0
 
-  /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
+  /** @param k - After this many confirmations, the timeout is down to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
     this.accuser = accuser
     this.#startedAt = startedAt
@@ -41,17 +41,17 @@ export class Suspicion {
     this.#maxMs = maxMs
   }
 
-  /** The number of further confirmations that would shorten the timeout. */
+  /** How many more confirmations can still shorten the timeout. */
   get missing(): number {
     return this.#k - this.#confirmations
   }
 
-  /** Whether further suspect messages can have no effect. */
+  /** Whether the suspicion has all the evidence it can use. Further suspect messages then change nothing. */
   get isSettled(): boolean {
     return this.missing <= 0 && this.#secondWitness !== undefined
   }
 
-  /** Counts an independent confirmation. Returns whether it was new and still needed. */
+  /** Counts an independent confirmation. Returns whether it is new and the suspicion still needed confirmations. */
   confirm(from: string): boolean {
     if (this.missing <= 0 || from === this.accuser || from === this.#firstConfirmer) return false
     if (this.#laterConfirmers?.includes(from)) return false
@@ -61,7 +61,10 @@ export class Suspicion {
     return true
   }
 
-  /** Records a member whose connection to the suspect was refused. Returns whether it was counted. */
+  /**
+   * Records that the suspect refused a connection from the member `from`. Returns whether that member was counted as a
+   * witness.
+   */
   addWitness(from: string): boolean {
     if (this.#secondWitness !== undefined || from === this.#firstWitness) return false
     if (this.#firstWitness === undefined) this.#firstWitness = from
@@ -70,22 +73,22 @@ export class Suspicion {
   }
 
   /**
-   * Returns whether the suspect has refused connections from both `self` and another member. If there are no other
-   * members (`others` is 0), `self` alone is enough.
+   * Returns whether the suspect has refused connections from both `self` and another member. If `others` is 0, there
+   * are no other members, so refusing `self` is enough.
    */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true
     return self === this.#firstWitness && (this.#secondWitness !== undefined || others === 0)
   }
 
-  /** Caps the total timeout once the process is known to have exited. */
+  /** Caps the total timeout. Call it when the suspect's process is known to have exited. */
   capTimeout(totalMs: number): void {
     this.#timeoutCapMs = totalMs
   }
 
   /**
-   * Returns the milliseconds until the suspicion has lasted `times` × its maximum timeout. Returns 0 if the suspect's
-   * process is known to have exited.
+   * Returns the milliseconds left until the suspicion's age reaches its maximum timeout multiplied by `times`. Returns
+   * 0 if the suspect's process is known to have exited.
    */
   graceMs(now: number, times: number): number {
     return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0

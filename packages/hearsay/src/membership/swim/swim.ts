@@ -45,8 +45,8 @@ const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 /**
- * A roll call pings all members. It starts after `failures` failed probes in a row, if the cluster has at least
- * `minMembers` members.
+ * The conditions for a roll call, in which this node pings all members. It requires `failures` consecutive failed
+ * probes and at least `minMembers` members.
  */
 const ROLL_CALL = { failures: 2, minMembers: 5 } as const
 /**
@@ -68,16 +68,16 @@ export interface SwimIdentity {
    * this time. Default: always 0.
    */
   readonly wallClock?: () => number
-  /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
+  /** Returns how many bytes of a member's metadata count toward the 512-byte limit. By default, all bytes count. */
   readonly metaSize?: (meta: Uint8Array) => number
   /**
-   * Returns the last known incarnation of the process that sent `alive`, if that process was removed from the member
-   * table. Default: always `undefined`.
+   * Looks up the process that sent `alive`. If that process was removed from the member table, returns its last known
+   * incarnation. Default: always `undefined`.
    */
   readonly formerIncarnation?: (alive: Alive) => number | undefined
   /**
-   * Whether member records are signed, so that only a member itself can create its record. With signed records, an
-   * incarnation may rise by any amount. Default: false.
+   * Whether member records are signed. If so, a member's record can come only from that member, and its incarnation may
+   * rise by any amount. Default: false.
    */
   readonly areRecordsSigned?: boolean
   /**
@@ -173,7 +173,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Whether this node was missing or marked dead in its first peer's member table. Undefined until that table arrives.
+   * Whether the first member table received from a peer omitted this node or listed it as dead. Undefined until that
+   * table arrives.
    */
   get wasAbsent(): boolean | undefined {
     return this.#exchange.wasAbsent
@@ -216,8 +217,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Returns whether `node` is a live member that has answered a ping at its address. Always true without admission
-   * control.
+   * Returns whether `node` is a live member that has answered a ping at its address. Always true if admission control
+   * is off.
    */
   isProven(node: string): boolean {
     const { table } = this.#context
@@ -234,7 +235,10 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#context.onDetection = listener
   }
 
-  /** Sets a listener for probes that arrive while this node knows no other member, for example just after a restart. */
+  /**
+   * Sets a listener that is called when this node is probed but knows no other member. This can happen just after a
+   * restart.
+   */
   onProbedAlone(listener: (prober: PeerId) => void): void {
     this.#onProbedAlone = listener
   }
@@ -272,7 +276,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.pull(peer, shouldMerge)
   }
 
-  /** @param paddedBytes - The size of the datagram. Default: no padding. */
+  /** @param paddedBytes - Pads the datagram to this size. Default: no padding. */
   ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void {
     this.#prober.ping(peer, '', onAck, paddedBytes)
   }
@@ -305,7 +309,9 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
   }
 
-  /** Calls back if a member's address refuses a connection, which shows that its process has exited. */
+  /**
+   * Calls `onRefused` if a member's address refuses a connection. A refusal shows that the member's process has exited.
+   */
   checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void {
     this.#evidence.ping(member, onRefused, 32) // leaves room for the checks of suspects
   }
@@ -333,7 +339,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Treats all members as unproven until they answer a ping again. Call it after a very long pause, when this node's
+   * Treats each member as unverified until it answers a new ping. Call this after a very long pause, when this node's
    * member list may be outdated.
    */
   doubtMembers(): void {
@@ -341,8 +347,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Adds a member without gossiping it, unless the member is already known. For simulated clusters in which every node
-   * adds the same members.
+   * Adds a member without gossiping it. Does nothing if the member is already known. Use it in simulated clusters,
+   * where every node adds the same members.
    */
   introduce(member: Alive): void {
     this.#rules.introduce(member)
@@ -357,14 +363,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.provideState(provider)
   }
 
-  /** Makes each push-pull report whether its sender is still waiting for a cluster. */
+  /** Adds a field to each push-pull that says whether its sender is still waiting for a cluster. */
   exchangeWaiting(waiting: WaitingExchange): void {
     this.#exchange.waiting = waiting
   }
 
   /**
-   * Makes a join fetch the peer's member table first, whenever `isNeeded` returns true. This node sends its own table
-   * only afterwards, so a refused join leaves the peer's table unchanged.
+   * Reverses the order of a join whenever `isNeeded` returns true: this node fetches the peer's member table before it
+   * sends its own. A refused join then leaves the peer's table unchanged.
    */
   askBeforeJoining(isNeeded: () => boolean): void {
     this.#exchange.asksFirst = isNeeded
@@ -503,8 +509,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Handles a pause of this node by worsening its health score. After a long pause, also pings a few members to learn
-   * whether they have declared this node dead.
+   * Worsens this node's health score after its process was paused. After a long pause, it also pings a few members to
+   * find out whether they have declared this node dead.
    */
   #onLag(ms: number): void {
     const { options, table } = this.#context
@@ -547,8 +553,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Counts an observer's nack as a vote that a suspect is dead. If the vote passes, tells the members directly, without
-   * waiting for gossip.
+   * Counts an observer's nack as a vote that a suspect is dead. If enough observers agree, notifies the members
+   * directly, without waiting for gossip.
    */
   #onObserverNack(sequence: number): void {
     const row = this.#observers?.onNack(sequence)

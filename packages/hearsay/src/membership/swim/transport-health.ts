@@ -1,10 +1,10 @@
 import type { Channel, PeerId } from '../../core/env.ts'
 import type { TransportKind, TransportState, TransportStates } from '../../core/ports.ts'
 
-/** Datagrams to a peer count as blocked after this many misses in a row. */
+/** After this many datagrams to a peer are missed in a row, the UDP path counts as blocked. */
 const MAX_CONSECUTIVE_MISSES = 3
 /**
- * Once this many peers are unreachable by datagram, this node assumes that all peers are. Any successful datagram
+ * When datagrams fail to reach this many peers, this node assumes that they reach no peer. Any successful datagram
  * resets the count.
  */
 const MAX_BLOCKED_PEERS = 2
@@ -19,8 +19,8 @@ export class TransportHealth {
   /** False until a transport fails or a peer opens a connection. While it is false, all packets go out as datagrams. */
   #mayNeedConnections = false
   /**
-   * The number of peers that became unreachable by datagram since the last successful datagram. At startup, one such
-   * peer is enough to reach `MAX_BLOCKED_PEERS`.
+   * The number of peers that became unreachable by datagram since the last successful datagram. The count starts one
+   * below the limit, so a single blocked peer is enough at startup.
    */
   #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
@@ -66,7 +66,7 @@ export class TransportHealth {
   }
 
   /**
-   * Records a failed stream. The peer may simply be down, so its streams count as blocked only if it later answers a
+   * Records a failed stream. The peer may simply be down, so streams count as blocked only if the peer later answers a
    * datagram.
    */
   onStreamFailure(peer: PeerId): void {
@@ -74,8 +74,8 @@ export class TransportHealth {
   }
 
   /**
-   * Forgets a peer's stream failures when an alive message for it arrives. The streams may have failed only because the
-   * peer was down.
+   * Forgets a peer's stream failures when an `alive` message about the peer arrives. The streams may have failed only
+   * because the peer was down.
    */
   clearStreamFailure(peer: PeerId): void {
     const flags = this.#flagsOf(peer)
@@ -114,15 +114,18 @@ export class TransportHealth {
 const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
 /** The peer does not support packet connections. */
 const CONNECTION_UNSUPPORTED = 1 << 4
-/** A stream has failed since the last successful one. */
+/** This flag is set when a stream fails, and cleared when a stream succeeds. */
 const STREAM_FAILED = 1 << 5
-/** The peer sends its packets over a connection that it opened. A successful datagram probe clears this flag. */
+/**
+ * Set if the peer sends its packets over a connection that the peer opened. A successful datagram probe clears this
+ * flag.
+ */
 const INBOUND_CONNECTION = 1 << 6
 /** The highest bits count consecutive missed datagrams. */
 const MISSED_SHIFT = 7
 const MISSED = -1 << MISSED_SHIFT
 
-/** Returns the flags to clear when a transport is seen to work. */
+/** Returns the failure flags that are cleared once a transport works. */
 function failureFlags(transport: TransportKind): number {
   return transport === 'datagram' ? CONNECTION_UNSUPPORTED | INBOUND_CONNECTION | MISSED : STREAM_FAILED
 }

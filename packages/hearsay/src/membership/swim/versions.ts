@@ -6,7 +6,7 @@ import type { MemberRecord, Versions } from './messages.ts'
  */
 const MEMBERLIST_VERSIONS: Versions = [1, 5, 2]
 
-/** The versions of a plain memberlist member, such as an Alertmanager. */
+/** The protocol versions of a member that runs plain memberlist, such as an Alertmanager. */
 export const BARE_VERSIONS: Versions = [...MEMBERLIST_VERSIONS, 0, 0, 0]
 
 /** The versions of a Serf member. */
@@ -25,11 +25,12 @@ export function areInvalidVersions(versions: Versions): boolean {
   return versions.length >= 3 && (min === 0 || max === 0 || min > max)
 }
 
-/** The fields of a member that version checks need. */
+/** The member fields that are needed to check versions. */
 export type Versioned = Pick<MemberRecord, 'node' | 'state' | 'versions'>
 
 /**
- * Checks that all alive members of two member tables support each member's current protocol version.
+ * Checks two member tables for compatibility. All alive members must support the protocol version that each member
+ * currently uses.
  * @returns A message that names an incompatible member, or `undefined`.
  */
 export function findIncompatible(local: readonly Versioned[], remote: readonly Versioned[]): string | undefined {
@@ -50,7 +51,7 @@ interface Range {
   max: number
 }
 
-/** Returns the version range that all alive members support. Uses plain loops for speed. */
+/** Returns the version range that all alive members support. Plain loops are used for speed. */
 function rangeOf(kind: string, first: number, local: readonly Versioned[], remote: readonly Versioned[]): Range {
   const range = { kind, currentIndex: first + 2, min: 0, max: 255 }
   for (const members of [local, remote]) {

@@ -17,8 +17,8 @@ const TTL_S = 120
 const MAX_SENDERS = 256
 const MAX_SEEDS_PER_SENDER = 32
 /**
- * How long a node delays its response to a query. One response answers all queries from that time, so a flood of
- * queries causes few responses.
+ * How long a node delays its response to a query. The response also answers any queries that arrive during the delay,
+ * so a flood of queries causes few responses.
  */
 const RESPONSE_DELAY_MS = 100
 const WILDCARD_HOSTS = ['0.0.0.0', '::']

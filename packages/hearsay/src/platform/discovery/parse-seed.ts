@@ -101,8 +101,8 @@ const SOURCES: Readonly<Record<string, (rest: string, defaultPort: number) => Se
 }
 
 /**
- * Parses `srv:NAME`, `mdns:NAME`, `file:PATH` or `exec:COMMAND`. Returns `undefined` for any other seed. A seed such as
- * `file:7946` counts as a host name and a port.
+ * Parses `srv:NAME`, `mdns:NAME`, `file:PATH` or `exec:COMMAND`. Returns `undefined` for any other seed. It also
+ * returns `undefined` for a seed such as `file:7946`, which is a host name and a port.
  * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid command.
  */
 export function parseSeedSource(text: string, defaultPort: number): SeedSource | undefined {

@@ -16,8 +16,8 @@ import {
 import type { Gateway } from './gateway.ts'
 
 /**
- * How often a watch checks that its etcd member is still up. The watch itself cannot tell, because it is also silent
- * when no key changes.
+ * How often a watch checks that its etcd member is still up. Silence does not prove a failure, because it may mean that
+ * no key has changed.
  */
 const PROBE_INTERVAL_MS = 3000
 

@@ -5,8 +5,8 @@ import { errorMessage, HearsayError } from 'hearsay-common'
 const CONNECT_TIMEOUT_MS = 1500
 const MAX_MESSAGE_BYTES = 134_217_728
 /**
- * The gRPC status codes that mean etcd did not apply a request: invalid argument, permission denied and
- * unauthenticated.
+ * The gRPC status codes for invalid argument, permission denied and unauthenticated. They mean that etcd did not apply
+ * the request.
  */
 const REFUSALS: readonly unknown[] = [3, 7, 16]
 
@@ -23,7 +23,7 @@ interface Failure {
   readonly message?: string
 }
 
-/** The JSON gateway of one etcd member. Its errors follow the rules of `StrongBackend`. */
+/** A client for the JSON gateway of one etcd member. It reports errors as specified by `StrongBackend`. */
 export class Gateway {
   readonly #url: URL
   readonly #secureContext: SecureContext | undefined

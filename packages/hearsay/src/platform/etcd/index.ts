@@ -15,12 +15,15 @@ export interface EtcdOptions {
    */
   readonly prefix?: string | undefined
   /**
-   * The user for etcd's role-based access control. The user needs read and write access to all keys under `prefix`.
-   * Default: none.
+   * The user name for etcd's role-based access control. The user needs read and write access to all keys under
+   * `prefix`. Default: none.
    */
   readonly user?: string | undefined
   readonly password?: string | undefined
-  /** The paths of PEM files for `https` endpoints. Default: the system's authorities, and no client certificate. */
+  /**
+   * The paths of PEM files for `https` endpoints. Default: the system's certificate authorities, and no client
+   * certificate.
+   */
   readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: string | undefined } | undefined
 }
 

@@ -17,17 +17,23 @@ export interface ForwardOptions<Request = IncomingMessage> {
    * body.
    */
   readonly key: (request: Request) => string | undefined
-  /** The HTTP port of all members, or the name of the tag that holds each member's port. Default: the tag `'http'`. */
+  /**
+   * The members' HTTP port. A number is the port that all members use. A string is the name of a tag that holds each
+   * member's port. Default: the tag `'http'`.
+   */
   readonly port?: number | string | undefined
   /**
-   * How long to wait for a response to start after forwarding a request, in milliseconds. The wait includes the upload
-   * and all retries. The same limit applies to each pause in the response, and to waiting for a key to move to its new
-   * owner. Default: 30000.
+   * How long to wait for the start of the response to a forwarded request, in milliseconds. The wait includes the
+   * upload and all retries. The same limit applies to each pause in the response, and to the wait while a key moves to
+   * its new owner. Default: 30000.
    */
   readonly timeoutMs?: number | undefined
   /** The maximum number of times that a request is forwarded while members disagree about its owner. Default: 16. */
   readonly maxHops?: number | undefined
-  /** Called for each request that fails on this member. The error's `cause`, which the client does not see, says why. */
+  /**
+   * Called for each request that fails on this member. The error's `cause` gives the reason. The client does not see
+   * the `cause`.
+   */
   readonly onError?: ((error: HearsayError, request: Request) => void) | undefined
 }
 
@@ -50,24 +56,24 @@ interface Exchange {
 }
 
 /**
- * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep it below 5 s, after which a
- * Node.js server closes idle connections.
+ * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep this below 5 s, the idle
+ * timeout of a Node.js server.
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long a request keeps its key on this member after the client has disconnected. Keep it below 5 s, after which the
- * ring takes the key away.
+ * How long this member keeps holding a request's key after the client disconnects. This must be below 5 s, because the
+ * ring then takes the key away.
  */
 const ABORT_GRACE_MS = 4000
 /**
- * How many times to look for a member's port tag (about 2 s in total). A member can appear in the ring before its tags
- * arrive.
+ * How many times to check for a member's port tag. The checks take about 2 s in total. A member can appear in the ring
+ * before its tags arrive.
  */
 const MISSING_TAG_ATTEMPTS = 12
 
 const FORWARDS = new OperationChannel('hearsay:forward')
 
-/** The HTTP status for each error code. Unlisted codes get 503, which means that the request did not run. */
+/** The HTTP status for each error code. All other codes map to 503, which means that the request was not executed. */
 const STATUS: Partial<Record<HearsayErrorCode, number>> = {
   ERR_BAD_OPTION: 400,
   ERR_TOO_LARGE: 400,
@@ -78,12 +84,12 @@ const STATUS: Partial<Record<HearsayErrorCode, number>> = {
 }
 
 /**
- * Creates middleware that serves each HTTP/1.1 request on the member that owns its key. On the owner, it calls `next`
- * and holds the key until the response has finished. On any other member, it proxies the request to the owner. Install
- * it before any body parser.
+ * Creates middleware that serves each HTTP/1.1 request on the member that owns the request's key. On the owner, the
+ * middleware calls `next` and holds the key until the response has finished. On any other member, it proxies the
+ * request to the owner. Install it before any body parser.
  *
- * A failure is answered with the JSON `{ code, message }`, and `next` is not called. The status 400, 500, 503 or 508
- * means that the handler has not run. With 502 or 504, the handler may have run.
+ * On failure, the middleware responds with the JSON `{ code, message }` and does not call `next`. The status 400, 500,
+ * 503 or 508 means that the handler has not run. With 502 or 504, the handler may have run.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED` if the ring is closed.
  * @example

@@ -20,7 +20,7 @@ const HOP_BY_HOP = new Set([
   'upgrade',
 ])
 
-/** How many times a request has been forwarded, and how long it may still wait for its response. */
+/** The forwarding budget of a request: how many times it has been forwarded, and how much time it has left. */
 export interface Budget {
   readonly hops: number
   readonly timeoutMs: number
@@ -41,7 +41,7 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
 }
 
-/** Returns the headers with which a request is forwarded. */
+/** Returns the headers for forwarding a request. */
 export function requestHeaders(request: IncomingMessage, { hops, timeoutMs }: Budget): OutgoingHttpHeaders {
   const headers = endToEnd(request.headers)
   // Whatever `Connection` lists: without its framing, the owner would read the body as another request.
@@ -56,7 +56,7 @@ export function requestHeaders(request: IncomingMessage, { hops, timeoutMs }: Bu
   return headers
 }
 
-/** Returns a copy of the headers without the hop-by-hop headers, which describe one connection. */
+/** Returns a copy of the headers. Omits the hop-by-hop headers, because they apply to only one connection. */
 export function endToEnd(headers: NodeJS.Dict<string | string[]>): OutgoingHttpHeaders {
   const listed = String(headers['connection'] ?? '')
     .split(',')

@@ -1,2 +1,5 @@
-/** hearsay/http: forwards HTTP requests to the owner of their key, for `node:http`, Express and Fastify. */
+/**
+ * hearsay/http: forwards each HTTP request to the member that owns the request's key. Works with `node:http`, Express
+ * and Fastify.
+ */
 export { type ForwardMiddleware, type ForwardOptions, forwardToOwner } from './forward-to-owner.ts'

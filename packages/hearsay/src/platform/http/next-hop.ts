@@ -4,12 +4,12 @@ import type { Member } from '../../node/api.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
 /**
- * How long a request waits for a ring key to move to its new owner, before borrowing the key from the old owner.
- * Without this limit, a handler that holds the key and awaits the request would deadlock.
+ * How long a request waits for a ring key to move to its new owner. After this time, the request borrows the key from
+ * the old owner. Otherwise a handler that holds the key would deadlock when it awaits the request.
  */
 const BORROW_AFTER_MS = 500
 
-/** The part of a ring that forwarding uses. */
+/** The ring methods that are needed to forward requests. */
 export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
   on(event: 'change', listener: (change: RingChange) => void): unknown
 }

@@ -69,7 +69,7 @@ export function sendRequest(request: IncomingMessage & { originalUrl?: string },
 /**
  * Streams the owner's response to the client.
  *
- * @throws {HearsayError} `ERR_MEMBER_LOST` if it breaks off, or makes no progress for `idleMs`.
+ * @throws {HearsayError} `ERR_MEMBER_LOST` if the response is cut off, or makes no progress for `idleMs`.
  */
 export async function relayResponse(from: IncomingMessage, to: ServerResponse, idleMs: number): Promise<void> {
   try {

@@ -1,4 +1,4 @@
-/** hearsay/fastify: ties a node to the life of a Fastify application. */
+/** hearsay/fastify: ties a node's lifecycle to a Fastify application. */
 import type { FastifyInstance } from 'fastify'
 import { checkValue } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS, lifecycleOf } from '../../node/leave.ts'

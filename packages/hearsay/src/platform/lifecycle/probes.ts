@@ -7,7 +7,8 @@ import { lifecycleOf } from '../../node/leave.ts'
 /** Options for {@link createProbes}. */
 export interface ProbeOptions {
   /**
-   * The handles, such as stores and rings, that the readiness probe waits for in addition to the node. Default: none.
+   * The handles, such as stores and rings, that must be ready before the readiness probe passes. The node itself must
+   * always be ready. Default: none.
    */
   readonly waitFor?: readonly { readonly name?: string; ready(options: WaitOptions): Promise<unknown> }[] | undefined
 }
@@ -37,7 +38,7 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 
 /**
  * Creates the handlers for liveness and readiness probes. Neither probe fails because of a partition or another
- * member's failure. If they did, one fault could take all replicas out of service.
+ * member's failure. Otherwise, one fault could take all replicas out of service.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 /** How long to wait for a busy client to send its next request, or to answer a WebSocket's closing handshake. */
 const CLIENT_GRACE_MS = 250
 const POLL_MS = 10
-/** The maximum number of event loop turns spent on accepting queued connections. It is twice the default backlog. */
+/** The maximum number of event loop turns for accepting queued connections: twice the default listen backlog. */
 const MAX_QUEUED = 1024
 const REQUEST_CHANNEL = 'http.server.request.start'
 
@@ -18,7 +18,7 @@ interface Exchange {
 
 /**
  * Closes HTTP servers without failing any request. A plain `server.close()` resets keep-alive connections even if a
- * request is in transit. It also waits forever for WebSockets and for clients that keep sending.
+ * request is in transit. That method also waits forever for WebSockets and for clients that keep sending.
  */
 export class ServerDrain {
   readonly #servers: Set<Server>
@@ -27,8 +27,8 @@ export class ServerDrain {
   #isDraining = false
 
   /**
-   * @param servers - The servers to drain. If undefined, each HTTP server in the process is tracked from its first
-   * request.
+   * @param servers - The servers to drain. Default: every HTTP server in the process. Each one is discovered when it
+   *   receives its first request.
    */
   constructor(servers: readonly Server[] | undefined) {
     this.#servers = new Set(servers)

@@ -13,7 +13,7 @@ import { ServerDrain } from './server-drain.ts'
 export interface ShutdownOptions {
   /**
    * The HTTP servers to drain. A socket.io server that uses this node's adapter is closed with them. Default: every
-   * `node:http` and `node:https` server of the process that has had a request.
+   * `node:http` and `node:https` server that has received a request in this process.
    */
   readonly server?: Server | readonly Server[] | undefined
   /**
@@ -52,18 +52,17 @@ const JOIN_WAIT_MS = 2000
  */
 const MAX_REPORTS = 100
 
-/**
- * The number of shutdowns in progress. With several nodes in a process, the last shutdown to finish exits the process.
- */
+/** The number of shutdowns in progress. If a process has several nodes, it exits when the last shutdown finishes. */
 let running = 0
 
 /**
- * Shuts the process down gracefully on SIGTERM and SIGINT: fails readiness, drains the HTTP servers, hands the node's state
- * over, leaves the cluster and exits. Call it before you await `node.ready()`, and before the servers listen.
+ * Shuts the process down gracefully on SIGTERM and SIGINT: makes the readiness probe fail, drains the HTTP servers,
+ * hands the node's state over, leaves the cluster and exits. Call it before you await `node.ready()`, and before the
+ * servers listen.
  *
  * The exit code is normally 0. It is 1 if a step failed, a request was cut off, or the node could not hand over state
- * that is not on disk. The reason goes to the node's logger, or else to standard error. Another signal exits the
- * process immediately, unless it arrives within one second of the first.
+ * that is not on disk. The reason goes to the node's logger, or else to standard error. A second signal makes the
+ * process exit immediately, unless it arrives within one second of the first.
  *
  * @returns A function that removes the signal handlers. They are also removed when the node has left.
  * @throws {HearsayError} `ERR_BAD_OPTION`
@@ -186,7 +185,7 @@ async function shutDown(
   await run('afterLeave', 'afterLeave', afterLeave)
 }
 
-/** Returns whether the line was logged. A logger may throw once the application has closed it. */
+/** Returns whether the line was logged. A closed logger may throw. */
 function tryLog(logger: Logger | undefined, level: keyof Logger, fields: object, message: string): boolean {
   try {
     logger?.[level](fields, message)
@@ -202,7 +201,7 @@ export async function divertPeers(node: ManagedNode, timeoutMs: number): Promise
   await Promise.all([...lifecycleOf(node).beforeServers.values()].map((step) => step(signal)))
 }
 
-/** Disconnects the clients of socket.io, whose long polls would otherwise keep a server from closing. */
+/** Disconnects socket.io clients. Their long-polling requests would otherwise keep the server from closing. */
 export async function closeClients(node: ManagedNode): Promise<void> {
   await Promise.all([...lifecycleOf(node).withServers.values()].map((step) => step()))
 }

@@ -19,7 +19,8 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   encoder: recordEncoder,
   keyEncoder,
   /**
-   * Finishes a commit only once it is flushed to disk. Otherwise, crash recovery would rely on LMDB detecting a reboot.
+   * With `false`, a commit finishes only after it is flushed to disk. With `true`, crash recovery would depend on LMDB
+   * detecting a reboot.
    */
   overlappingSync: false,
   /** Each `batch` call is exactly one transaction. */
@@ -30,8 +31,8 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
    */
   maxReaders: 1,
   /**
-   * Starts with a large memory map, because LMDB never frees the old map when it grows. This is done only on 64-bit
-   * Linux: other systems may run out of address space or enlarge the file.
+   * Starts with a large memory map, because LMDB never frees the old map when it switches to a larger one. This is done
+   * only on 64-bit Linux. Other systems may run out of address space or enlarge the file.
    */
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
@@ -129,9 +130,9 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
 }
 
 /**
- * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Without the `readerList()` check,
- * LMDB blocks for ten seconds when a reader in another container has the same pid. Without the `numReaders` check, two
- * processes could both open a database whose lock file allows several readers.
+ * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Both checks are needed. Without
+ * `readerList()`, LMDB blocks for ten seconds if a reader in another container has the same pid. Without `numReaders`,
+ * two processes could open the database if its lock file allows several readers.
  */
 function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {

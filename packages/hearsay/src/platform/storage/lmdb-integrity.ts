@@ -80,13 +80,13 @@ interface Level {
   readonly bounds: readonly string[]
 }
 
-/** Checks one B+tree level by level, so that the file is read sequentially. Allocates nothing per entry. */
+/** Checks one B+tree. Works level by level, so that the file is read sequentially. Allocates nothing per entry. */
 class TreeCheck {
   readonly #file: LmdbPages
   readonly #tree: Tree
   /** Maps each page number to the page's 1-based position in its tree level, or to 0 if the page is unused. */
   readonly #uses: Uint32Array
-  /** Maps each B+tree node's start offset in the current page to its end offset. All other entries are 0. */
+  /** The end offset of each B+tree node in the current page, indexed by its start offset. All other entries are 0. */
   readonly #nodeEnds: Uint32Array
   /** The first page of each large value, and its number of pages. */
   readonly #overflow = { pages: [] as number[], lengths: [] as number[] }
@@ -231,7 +231,7 @@ class TreeCheck {
     if (this.#tree.isFreeList) this.#checkFreePages(number, this.#file.read(position, size))
   }
 
-  /** Checks the reference to the pages that hold a large value, and returns the position of the value in the file. */
+  /** Validates a pointer to the overflow pages of a large value. Returns the value's position in the file. */
   #checkOverflow(number: number, page: DataView, reference: number, size: number): number {
     const { pageBytes, transaction } = this.#file
     const first = uint64(page, reference + OVERFLOW_REFERENCE.page)
@@ -246,8 +246,8 @@ class TreeCheck {
   }
 
   /**
-   * Checks a list of free pages: a count, followed by page numbers. An entry of -n means that the next entry starts a
-   * run of n consecutive pages.
+   * Checks a free-page list, which holds a count and then page numbers. A negative entry -n marks a run of n
+   * consecutive pages. The next entry is the run's first page.
    */
   #checkFreePages(number: number, list: DataView): void {
     this.#file.assertPage(number, list.byteLength >= ID_BYTES && (uint64(list, 0) + 1) * ID_BYTES <= list.byteLength)

@@ -42,14 +42,17 @@ export interface Tree {
   readonly entries: number
 }
 
-/** Reads the pages of an LMDB file's most recent transaction without mapping the file. Throws `ERR_CORRUPT`. */
+/**
+ * Reads the pages of an LMDB file, as of its latest transaction. Does not memory-map the file. Throws `ERR_CORRUPT` if
+ * the file is damaged.
+ */
 export class LmdbPages {
   readonly transaction: number
   readonly pageBytes: number
   readonly lastPage: number
   /** The number of complete pages in the file. The list of free pages may contain higher page numbers. */
   readonly count: number
-  /** Whether the file is known to be a hearsay store. If so, errors describe the file as damaged. */
+  /** Whether the file is known to be a hearsay store. This affects only the wording of errors. */
   isStore = false
   readonly #file: FileHandle
   readonly #path: string
@@ -93,7 +96,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads pages of the type `flags` in file order, with few large reads. The next read runs concurrently with `visit`.
+   * Reads pages of the type `flags` in file order. It combines them into a few large reads, and runs the next read
+   * concurrently with `visit`.
    * @param visit - Receives bytes that are valid only during the call.
    */
   async scan(pages: readonly number[], flags: number, visit: (number: number, page: DataView) => void): Promise<void> {

@@ -16,7 +16,7 @@ export interface LmdbStorageOptions {
 }
 
 /**
- * The number of entries in the first chunk that an iteration reads. Each later chunk doubles in size, up to a limit.
+ * An iteration reads entries in chunks, and the first chunk has this many. The chunk size then doubles, up to a limit.
  */
 const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
@@ -42,8 +42,8 @@ export class LmdbStorage implements RecordStorage {
   }
 
   /**
-   * Opens the storage in `folder`, creating the folder if necessary. Other files in the folder are ignored. A file that
-   * is damaged, foreign or has another layout is left untouched.
+   * Opens the storage in `folder`, creating the folder if necessary. Other files in the folder are ignored. The storage
+   * file is left untouched if it is damaged, has a different layout, or was not written by this library.
    * @throws {HearsayError} `ERR_BUSY` if the folder is in use; `ERR_UNSUPPORTED` if its layout differs or lmdb
    *   cannot be loaded; `ERR_DISK_FULL` if less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent folder does not
    *   exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
@@ -53,8 +53,8 @@ export class LmdbStorage implements RecordStorage {
   }
 
   /**
-   * Reads a record. After `close()`, reads keep working until the final flush completes, because `onDurable` callbacks
-   * may need them. Later reads throw `ERR_CLOSED`.
+   * Reads a record. Reading still works between `close()` and the end of the final flush, because `onDurable` callbacks
+   * may read. After that, this method throws `ERR_CLOSED`.
    */
   get(key: string): Uint8Array | undefined {
     if (this.#isClosed) throw this.#closedError()
@@ -81,7 +81,9 @@ export class LmdbStorage implements RecordStorage {
     if (!this.#hasFailed) this.#flushing ??= this.#flushAll()
   }
 
-  /** Repeats the commit that has failed, and then continues with the later writes. Rejects if it fails again. */
+  /**
+   * Retries the failed commit, and then continues with the writes queued after it. Rejects if the commit fails again.
+   */
   async retry(): Promise<void> {
     await this.#flushing
     if (this.#closing === undefined && this.#hasFailed) await assertFreeSpace(this.#folder)

@@ -30,8 +30,8 @@ export interface AlertmanagerTransportOptions {
 
 /**
  * The transport that Alertmanager uses with `--cluster.tls-config`: packets and streams share one TLS port. A
- * connection carries length-prefixed frames. A `packet` frame contains one packet, and a `stream` frame turns the rest
- * of the connection into a memberlist stream.
+ * connection carries length-prefixed frames. A `packet` frame contains one packet. A `stream` frame turns the rest of
+ * the connection into a memberlist stream.
  */
 export class AlertmanagerTransport {
   readonly #options: AlertmanagerTransportOptions

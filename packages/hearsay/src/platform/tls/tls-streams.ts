@@ -12,8 +12,8 @@ export interface TlsListener {
 }
 
 /**
- * Streams over mutual TLS. A peer's certificate is checked against the CA. Its host name is not checked, because a
- * member can have any address.
+ * Provides streams over mutual TLS. A peer's certificate is checked against the CA. The host name is not checked,
+ * because a member can have any address.
  */
 export class TlsStreams {
   readonly files: WatchedFiles<Credentials>

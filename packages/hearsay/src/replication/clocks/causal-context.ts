@@ -21,7 +21,7 @@ export class CausalContext {
     return size
   }
 
-  /** Returns the ids of the replicas that have events, sorted. */
+  /** Returns the sorted ids of the replicas that have events. */
   replicas(): string[] {
     return [...this.#runs.keys()].sort()
   }
@@ -69,12 +69,12 @@ export class CausalContext {
     return left
   }
 
-  /** Returns the events that are also in `other`. */
+  /** Returns the intersection of this context and `other`. */
   within(other: CausalContext): CausalContext {
     return this.without(this.without(other))
   }
 
-  /** Iterates over every single event, of which there may be very many. */
+  /** Yields each event individually. The number of events can be very large. */
   *dots(): Generator<Dot> {
     for (const [replica, runs] of this.#runs) {
       for (const [first, last] of runs) for (let n = first; n <= last; n++) yield { replica, n }

@@ -3,7 +3,7 @@ import { compareTimestamps, MAX_CLOCK_MS, MAX_LOGICAL, type HybridTimestamp } fr
 
 /** Options for a {@link HybridClock}. */
 export interface HybridClockOptions {
-  /** A uint32 that is unique to this clock, either assigned or random. */
+  /** A uint32 that uniquely identifies this clock. It is either assigned or random. */
   readonly node: number
   /**
    * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000, which is well

@@ -6,7 +6,7 @@ export interface HybridTimestamp {
   readonly wallMs: number
   /** Orders events within one millisecond. Below 2^16. */
   readonly logical: number
-  /** The uint32 id of the issuing clock, which makes the timestamp unique. */
+  /** The uint32 id of the clock that issued the timestamp. This id makes the timestamp unique. */
   readonly node: number
 }
 
@@ -14,7 +14,8 @@ export interface HybridTimestamp {
 export const MAX_LOGICAL = 0xffff
 
 /**
- * The latest wall-clock time used in timestamps: 2^46 ms, in the year 4199. Later readings are capped at this value.
+ * The maximum wall-clock time in a timestamp: 2^46 ms, which is in the year 4199. Later clock readings are capped at
+ * this value.
  */
 export const MAX_CLOCK_MS = 0x4000_0000_0000
 

@@ -4,9 +4,9 @@ import type { ByteReader, ByteWriter } from 'hearsay-common'
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 
 /**
- * Counts how many updates from each replica a piece of data includes. Comparing two vectors shows whether one version
- * of the data is newer, or whether the versions conflict. See Parker et al., "Detection of mutual inconsistency in
- * distributed systems", IEEE TSE 1983.
+ * Describes one version of some data by counting its updates from each replica. Comparing two vectors shows whether one
+ * version is newer or the two conflict. See Parker et al., "Detection of mutual inconsistency in distributed systems",
+ * IEEE TSE 1983.
  *
  * @example
  * const ours = new VersionVector()
@@ -19,7 +19,7 @@ export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 export class VersionVector {
   readonly #counts: Map<string, number>
 
-  /** @param counts - Initial counts, all positive integers, such as the parsed result of {@link toJSON}. */
+  /** @param counts - Initial counts, such as the parsed result of {@link toJSON}. Each must be a positive integer. */
   constructor(counts: Iterable<readonly [replica: string, count: number]> = []) {
     this.#counts = new Map(counts)
   }
@@ -62,7 +62,7 @@ export class VersionVector {
     return this.replicas().map((replica) => [replica, this.get(replica)])
   }
 
-  /** Writes the vector in the binary format of hearsay's CRDTs. */
+  /** Writes the vector in the binary format that hearsay's CRDTs use. */
   write(into: ByteWriter): void {
     into.integer(this.#counts.size)
     for (const replica of this.replicas()) {

@@ -36,7 +36,10 @@ export function overlay(): Plugin<Overlay> {
   }
 }
 
-/** An overlay that sends nothing until this node activates it, or until another member of the overlay makes contact. */
+/**
+ * An overlay that starts out silent. It begins to send when this node activates it, or when another member of the
+ * overlay makes contact.
+ */
 export class OnDemandOverlay extends HyParView {
   readonly #peers: ProtocolPeers
   #isActive = false
@@ -46,10 +49,7 @@ export class OnDemandOverlay extends HyParView {
     this.#peers = peers
   }
 
-  /**
-   * Joins the overlay. Each member that this node picks as a neighbor then joins too, so the overlay spreads to the
-   * whole cluster.
-   */
+  /** Joins the overlay. Any member picked as a neighbor joins too, so the overlay spreads to the whole cluster. */
   activate(): void {
     if (this.#isActive) return
     this.#isActive = true

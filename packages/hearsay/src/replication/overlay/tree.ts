@@ -39,7 +39,7 @@ export function mountTree(
 }
 
 /**
- * A Plumtree over the overlay's neighbors. It uses only the neighbors that support the tree's protocol, and emits
+ * A Plumtree built on the overlay's neighbors. It uses only neighbors that support the tree's protocol, and emits
  * `neighbor` events for them.
  */
 export class OverlayTree extends Plumtree {

@@ -5,8 +5,8 @@ import { Rendezvous } from './protocol/rendezvous.ts'
 import { trackMissingMembers } from './missing-members.ts'
 
 /**
- * Lets other plugins find the members that share an interest, such as a store or a payload. Interests are registered
- * with a few members chosen by rendezvous hashing, and results arrive as `peers-found` events.
+ * Lets other plugins find the members that share an interest, such as a store or a payload. Each interest is registered
+ * with a few members, which are chosen by rendezvous hashing. Results arrive as `peers-found` events.
  */
 export function rendezvous(): Plugin<MountedProtocol<Rendezvous, PeersFoundEvent>> {
   return {

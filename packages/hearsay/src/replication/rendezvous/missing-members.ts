@@ -4,7 +4,7 @@ import type { MissingMember, MissingMembers } from './protocol/witness.ts'
 
 /** The minimum time between two checks of whether a missing member has exited. */
 const CHECK_INTERVAL_MS = 1000
-/** The time that the members of a small cluster need to register their interests with a new member. */
+/** How long members take to register their interests with a new member, in a small cluster. */
 const REGISTRATION_MS = 500
 /**
  * A cluster counts as small if it has at most this many members besides this node. The value equals the number of
@@ -30,7 +30,7 @@ export function trackMissingMembers({
       if (name === member.node || peer === member.peer) missing.delete(name)
   })
   /**
-   * The members that were alive when this node last joined a small cluster. The value is true once the member has
+   * The members that were alive when this node last joined a small cluster. Each member maps to true once it has
    * answered a probe.
    */
   let predecessors = new Map<string, boolean>()

@@ -18,7 +18,7 @@ export class Counters {
   /** Datagrams that arrived at a crashed node or a full receive buffer. */
   datagramsDropped = 0
   datagramsDuplicated = 0
-  /** Datagrams with a flipped bit. Those that the decoder rejects also count as lost. */
+  /** Datagrams with a flipped bit. If the decoder rejects such a datagram, it also counts as lost. */
   datagramsCorrupted = 0
   datagramBytes = 0
   streamsOpened = 0
@@ -26,8 +26,8 @@ export class Counters {
   streamsFailed = 0
   streamBytes = 0
   /**
-   * The number of messages sent, indexed by message tag. A packet that bundles several messages counts once under the
-   * packet's tag, and once under the tag of each message. For a mounted protocol, use {@link sent}.
+   * The number of messages sent, indexed by message tag. If a packet bundles several messages, the packet and each of
+   * its messages are counted under their own tags. For a mounted protocol, use {@link sent}.
    */
   readonly byTag: number[] = new Array<number>(256).fill(0)
 
@@ -41,7 +41,7 @@ export class Counters {
     return tags.reduce((sum, tag) => sum + (this.byTag[envelopeTag(protocol, tag)] ?? 0), 0)
   }
 
-  /** Counts a message and, if it is a packet, its parts. */
+  /** Counts a message. For a packet, also counts each message inside it. */
   countTags(message: Message): void {
     const { tag } = message
     this.byTag[tag] = (this.byTag[tag] ?? 0) + 1

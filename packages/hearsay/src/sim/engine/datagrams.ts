@@ -18,7 +18,7 @@ export class Datagrams {
     this.#ordinals = ordinals
   }
 
-  /** The number of datagrams in flight or queued for a paused node. */
+  /** The number of datagrams that are in flight, plus those queued for a paused node. */
   get pending(): number {
     return this.#inFlight.size
   }
@@ -78,7 +78,10 @@ export class Datagrams {
     node.layer.onMessage(from, message)
   }
 
-  /** Returns the message as the receiver decodes it, possibly corrupted. Returns undefined if it cannot be decoded. */
+  /**
+   * Returns the message as the receiver would decode it, including any corruption. Returns undefined if it cannot be
+   * decoded.
+   */
   #transmit(message: Message, bytes: Uint8Array | undefined, copy: 'first' | 'second'): Message | undefined {
     const { network, counters, wire } = this.#world
     const corrupting = network.corruptionRandom(copy)

@@ -1,6 +1,6 @@
 /**
- * The kinds of simulation event. A timing wheel entry stores one in the low bits of its `kind` field. For a timer
- * event, the high bits store which of the layer's timers it is.
+ * The kinds of simulation event. In a timing wheel entry, the low bits of `kind` hold one of these values. For a timer
+ * event, the high bits identify the layer's timer.
  */
 export const EVENT = {
   /** A layer's timer fires. Owner: the node. Key: the key that the layer gave the timer. */
@@ -14,8 +14,8 @@ export const EVENT = {
   /** A resumed node receives its lag event. Owner: the node. */
   wake: 4,
   /**
-   * A scheduled action runs, such as a fault or a workload step. Owner: the node that receives it as input, if any.
-   * Key: the action id.
+   * Runs a scheduled action, such as a fault or a workload step. Owner: the node that receives the action as input, if
+   * any. Key: the action id.
    */
   action: 5,
   /** A periodic invariant is due. Key: its index. */
@@ -31,8 +31,8 @@ export const EVENT_MASK = 7
 /** Virtual ticks are microseconds. */
 export const TICKS_PER_MS = 1000
 /**
- * The number of ticks (about 36 years) that is added to a paused node's timers, so that they do not fire. It is small
- * enough to add and subtract without rounding errors.
+ * The offset added to a paused node's timers so that they do not fire, in ticks (about 36 years). It is small enough to
+ * add and subtract without rounding errors.
  */
 export const PARKED = 0x4000000000000
 

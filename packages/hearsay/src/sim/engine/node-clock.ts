@@ -1,6 +1,6 @@
 /**
  * A node's local clock. It follows virtual time at a rate set by the node's drift, and stops while the node is paused.
- * The clock never goes back: a backward jump makes it stand still for that long instead.
+ * The clock never goes back. Instead of jumping back, it stands still for the length of the jump.
  */
 export class NodeClock {
   #rate: number
@@ -26,8 +26,8 @@ export class NodeClock {
   }
 
   /**
-   * Returns the virtual tick from which a new timer's delay is measured: `tick`, or the start of the pause if the node
-   * is paused.
+   * Returns the virtual tick at which a new timer's delay starts. This is normally `tick`. If the node is paused, it is
+   * the start of the pause.
    */
   base(tick: number): number {
     return this.#pausedAt ?? tick

@@ -28,7 +28,7 @@ export interface SimOptions {
   readonly packetBudget?: number
   /** How much of the run to record. Default: `'hash'`. */
   readonly trace?: TraceMode
-  /** Encodes and decodes every message. This is slower, but finds bugs that passing messages by reference hides. */
+  /** Encodes and decodes every message. This is slower than passing messages by reference, but finds more bugs. */
   readonly wire?: Wire
   /**
    * The CPU time to process one message, in milliseconds. Messages queue for the CPU in FIFO order. Default: 0, or 0.05
@@ -36,8 +36,8 @@ export interface SimOptions {
    */
   readonly serviceMs?: number
   /**
-   * The maximum clock drift in parts per million, below 1,000,000. Each node gets a constant drift sampled from
-   * ±`driftPpm`. Default: 0.
+   * The maximum clock drift in parts per million. It must be below 1,000,000. Each node gets a constant drift sampled
+   * from ±`driftPpm`. Default: 0.
    */
   readonly driftPpm?: number
 }

@@ -1,12 +1,12 @@
 /**
- * Numbers the messages that each node sends within one tick. The number helps to seed each message's random delay and
- * loss.
+ * Assigns a number to each message that a node sends within one tick. The number is part of the seed for the message's
+ * random delay and loss.
  */
 export class SendOrdinals {
   /** Two numbers per sender: the tick of its last send, and how many messages it has sent in that tick. */
   #cells: Float64Array = new Float64Array(64)
 
-  /** Returns the position of the sender's next message among its messages in `tick`, starting at 0. */
+  /** Returns the ordinal of the sender's next message. Numbering restarts at 0 in each tick. */
   next(sender: number, tick: number): number {
     const cell = sender * 2
     if (cell >= this.#cells.length) this.#grow(cell)

@@ -40,7 +40,7 @@ interface HeldSend {
   readonly channel: Channel
 }
 
-/** The active faults of a machine. Several of each kind can overlap. */
+/** The active faults of a machine. Several faults of the same kind can be active at once. */
 interface NodeConditions {
   readonly holds: Conditions
   readonly shares: Conditions
@@ -166,8 +166,8 @@ export class SimNode {
   }
 
   /**
-   * Kills the process, discarding its timers, open exchanges and unread messages. Does nothing if it has already
-   * crashed.
+   * Kills the process, discarding its timers, open exchanges and unread messages. Does nothing if the process has
+   * already crashed.
    */
   crash(): void {
     if (this.#state === 'crashed') return
@@ -201,7 +201,7 @@ export class SimNode {
     this.#layer.start()
   }
 
-  /** Pauses the process, like SIGSTOP: its clock stops and its input is queued. Does nothing unless the node is up. */
+  /** Pauses the process, like SIGSTOP: its clock stops and its input is queued. Does nothing if the node is not up. */
   pause(): void {
     if (this.#state !== 'up') return
     this.#state = 'paused'
@@ -248,7 +248,7 @@ export class SimNode {
    * Limits the node to a share of its CPU, so that handling each message takes `serviceMs / share` milliseconds. Timers
    * are not delayed.
    *
-   * @param share - Above 0 and at most 1. If limits overlap, the smallest applies.
+   * @param share - Above 0 and at most 1. If several limits are active, the smallest applies.
    * @returns A function that removes the limit.
    */
   limitCpu(share: number): Undo {
@@ -257,8 +257,8 @@ export class SimNode {
   }
 
   /**
-   * Makes the node's clock run fast, or slow if `ppm` is negative. Pending timers are adjusted. Overlapping drifts add
-   * up, but never stop the clock.
+   * Makes the node's clock drift. It runs fast if `ppm` is positive, and slow if `ppm` is negative. Pending timers are
+   * adjusted. Overlapping drifts add up, but never stop the clock.
    *
    * @param ppm - Parts per million, above -1,000,000.
    * @returns A function that removes the drift.
@@ -427,7 +427,7 @@ export class SimNode {
   }
 }
 
-/** Returns how many ticks of a node's clock pass per virtual tick. The result is always positive. */
+/** Returns the speed of a node's clock relative to virtual time. The result is always positive. */
 function rateOf(driftPpm: number): number {
   return Math.max(MIN_RATE, 1 + driftPpm / 1_000_000)
 }

@@ -21,9 +21,9 @@ export type EventListener = (node: SimNode, event: LayerEvent) => void
 /**
  * A deterministic discrete-event simulation of a cluster.
  *
- * Nodes run the same protocol layers as on real sockets. Events execute in order of virtual time, then insertion. The
- * seed fully determines a run, on any machine. To test application code, use `virtualNetwork()` from `hearsay/testing`
- * instead.
+ * Nodes run the same protocol layers as on real sockets. Events run in order of virtual time. Simultaneous events run
+ * in the order in which they were scheduled. The seed fully determines a run, on any machine. To test application code,
+ * use `virtualNetwork()` from `hearsay/testing` instead.
  *
  * @example
  * const sim = new Simulation({ seed: 1, network: { loss: 0.05 } })
@@ -111,7 +111,7 @@ export class Simulation {
     return this.#world.recorder.entries
   }
 
-  /** The numbers of in-flight datagrams, open exchanges and scheduled events. */
+  /** Counts the in-flight datagrams, the open exchanges and the scheduled events. */
   get pending(): { readonly datagrams: number; readonly streams: number; readonly events: number } {
     return { datagrams: this.#datagrams.pending, streams: this.#streams.pending, events: this.#world.wheel.size }
   }

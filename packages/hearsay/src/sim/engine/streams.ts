@@ -44,7 +44,7 @@ export class Streams {
     else this.#reply(waiting, message)
   }
 
-  /** Handles the arrival of an exchange's connection attempt, request or reply. */
+  /** Handles one arriving step of an exchange: the connection attempt, the request or the reply. */
   arrive(id: number): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined) return
@@ -67,7 +67,7 @@ export class Streams {
     if (exchange !== undefined) this.#fail(exchange, `no response within ${this.#world.network.streamTimeoutMs} ms`)
   }
 
-  /** Handles a crash: abandons the exchanges that the process dialed, and resets the exchanges that it accepted. */
+  /** Handles a process crash. Abandons the process's outbound exchanges and resets its inbound ones. */
   onCrash(node: SimNode, held: readonly number[]): void {
     for (const exchange of this.#exchanges.values()) if (exchange.from === node.index) exchange.isOpen = false
     for (const exchange of this.#pendingRequests.get(node.index) ?? []) this.#reset(exchange)
@@ -199,8 +199,8 @@ export class Streams {
   }
 
   /**
-   * Returns the exchange in which `to` awaits a reply from `node`. If there are several, returns the one whose request
-   * `node` is handling now, or else the oldest.
+   * Returns the exchange in which `to` is waiting for a reply from `node`. If there are several, it prefers the
+   * exchange that `node` is handling now, and otherwise picks the oldest.
    */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
     const pending = this.#pendingRequests.get(node.index)
@@ -231,8 +231,8 @@ export class Streams {
   }
 
   /**
-   * Discards an exchange if the dialer has stopped waiting, and returns true if so. A request that has already reached
-   * the remote machine is kept.
+   * Discards an exchange if the dialer has stopped waiting, unless the request has already reached the remote machine.
+   * Returns whether the exchange was discarded.
    */
   #discardIfAbandoned(exchange: Exchange): boolean {
     if (exchange.isOpen || (exchange.leg === 'request' && exchange.isReceived)) return false
@@ -311,7 +311,7 @@ function expectsReply(message: StreamRequest): boolean {
   return message.expectsReply === true
 }
 
-/** When a node has this many unanswered requests, it discards each request whose sender has stopped waiting. */
+/** When this many incoming requests are unanswered, a node discards those whose senders have stopped waiting. */
 const MAX_PENDING_REQUESTS = 32
 
 /** A phase of a stream exchange. Each phase is one simulation event. */
@@ -322,7 +322,10 @@ export interface Exchange {
   readonly id: number
   readonly from: number
   readonly to: number
-  /** The accepting node's process count when the connection was made. If the count changes, that node has restarted. */
+  /**
+   * How many times the accepting node had been started when the connection was made. A change means that the node has
+   * restarted.
+   */
   toProcess: number
   readonly request: Message
   readonly requestSize: number

@@ -93,7 +93,7 @@ export class World {
     this.wheel.cancel(handle)
   }
 
-  /** Cancels all events that {@link scheduleOwned} scheduled for a node. */
+  /** Cancels all of a node's events that were scheduled with {@link scheduleOwned}. */
   cancelAllOwned(node: number): void {
     for (const entry of this.timers.entriesOf(node)) this.wheel.cancel(this.wheel.handleOf(entry))
     this.timers.clear(node)
@@ -107,7 +107,7 @@ export class World {
   }
 
   /**
-   * Moves each of a node's timers and timeouts to a new tick. `to` maps the old tick to the new one. Events for CPU
+   * Reschedules all timers and timeouts of a node. The function `to` maps each old tick to the new one. Events for CPU
    * work are not moved.
    */
   moveAllOwned(node: number, to: (at: number) => number): void {

@@ -31,7 +31,7 @@ export const START_FIELDS: FieldChecks = {
   every: { optional: checkRepetition },
 }
 
-/** Throws a RangeError if a trigger or repetition expires before the fault's `at`. */
+/** Throws a RangeError if `when.untilMs` or `every.untilMs` is before the fault's start time. */
 export function checkEnds(fault: Fault, field: string): void {
   for (const name of ['when', 'every'] as const) {
     const untilMs = fault[name]?.untilMs ?? Number.POSITIVE_INFINITY

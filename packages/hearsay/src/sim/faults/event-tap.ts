@@ -28,8 +28,8 @@ export class EventTap {
   }
 
   /**
-   * Counts events from now on, and runs `action` one time when the counts satisfy `trigger`. The action runs after the
-   * current handler has returned.
+   * Counts events from now on, and runs `action` as soon as the counts satisfy `trigger`. The action runs only once,
+   * after the current handler has returned.
    */
   once(trigger: Trigger, action: () => void): void {
     this.#pending = [...this.#pending, { trigger, counts: new Map(), action }]

@@ -5,27 +5,28 @@
 export interface Repetition {
   readonly periodMs: number
   /**
-   * Delays each repetition by a uniform random time of up to this many milliseconds. At most `periodMs`. Default: 0.
+   * Delays each repetition by a uniformly random time, up to this many milliseconds. Must not exceed `periodMs`.
+   * Default: 0.
    */
   readonly jitterMs?: number
   /** How many times the fault starts in total. Default: unlimited. */
   readonly times?: number
-  /** The virtual time after which the fault is no longer repeated. */
+  /** The fault stops repeating after this virtual time. */
   readonly untilMs?: number
 }
 
 /**
- * Delays a fault until the nodes have emitted the given numbers of events. Counting starts at the fault's `at` time.
- * Events from all nodes add up: if ten nodes report one failure, it counts ten times.
+ * Delays a fault until the nodes have emitted enough of the given events. Counting starts at the fault's `at` time.
+ * Events from all nodes are added together, so a failure that ten nodes report counts as ten events.
  */
 export interface Trigger {
   readonly joins?: number
   readonly suspicions?: number
   readonly refutations?: number
-  /** How many reports of a failed member to wait for. Graceful leaves do not count. */
+  /** How many failure reports to wait for. Graceful leaves do not count. */
   readonly deaths?: number
   readonly leaves?: number
-  /** How many events of any other type to wait for, keyed by event type. */
+  /** The number of events to wait for, by event type. Use it for event types that have no field of their own. */
   readonly events?: Readonly<Record<string, number>>
   /** If the trigger has not fired by this virtual time, the fault never starts. */
   readonly untilMs?: number
@@ -41,7 +42,10 @@ interface FaultStart {
 
 /** The fields of a fault that has a duration. */
 interface TimedFault extends FaultStart {
-  /** How long the fault lasts. If omitted, it lasts until another fault, such as `heal` or `restart`, ends it. */
+  /**
+   * How long the fault lasts. If omitted, the fault lasts until it is ended by another fault, such as `heal` or
+   * `restart`.
+   */
   readonly durationMs?: number
 }
 
@@ -87,8 +91,8 @@ export interface LatencyFault extends TimedFault {
 }
 
 /**
- * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. Corruption that no
- * checksum detects is accepted as valid data, and may keep the cluster from converging.
+ * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. If no checksum detects the
+ * corruption, the datagram is accepted as valid. This may keep the cluster from converging.
  */
 export interface CorruptionFault extends TimedFault {
   readonly kind: 'corruption'
@@ -120,7 +124,7 @@ export interface RingFault extends TimedFault {
 }
 
 /**
- * Holds back the incoming and outgoing messages of nodes until the fault ends. The Lifeguard paper calls this an
+ * Holds back all messages to and from the affected nodes until the fault ends. The Lifeguard paper calls this an
  * anomaly.
  */
 export interface HoldFault extends TimedFault {
@@ -129,8 +133,8 @@ export interface HoldFault extends TimedFault {
 }
 
 /**
- * Holds back each node's messages for a random period. Each hold starts in the first half of the fault and ends in the
- * second half. FoundationDB calls this swizzled clogging.
+ * Holds back each node's messages for a random period. Each period starts in the first half of the fault's duration,
+ * and ends in the second half. FoundationDB calls this swizzled clogging.
  */
 export interface SwizzleFault extends TimedFault {
   readonly kind: 'swizzle'
@@ -139,7 +143,7 @@ export interface SwizzleFault extends TimedFault {
   readonly nodes?: readonly number[]
 }
 
-/** Limits nodes to a share of their CPU, so that incoming messages queue up. */
+/** Limits each affected node to a fraction of its CPU time, so that incoming messages queue up. */
 export interface CpuFault extends TimedFault {
   readonly kind: 'cpu'
   readonly nodes: readonly number[]

@@ -104,8 +104,8 @@ function nodesOf(sim: Simulation, indexes: readonly number[]): SimNode[] {
 function noop(): void {}
 
 /**
- * Holds each node's messages from a random time in the first half of the fault until a random time in the second half.
- * Based on FoundationDB's RandomClogging workload with `swizzle`.
+ * Holds back each node's messages. Each hold starts at a random time in the first half of the fault, and ends at a
+ * random time in the second half. Based on FoundationDB's RandomClogging workload with `swizzle`.
  *
  * @returns A function that releases all remaining holds.
  */

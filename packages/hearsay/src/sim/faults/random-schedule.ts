@@ -36,16 +36,16 @@ export interface RandomScheduleOptions {
   readonly maxShare?: number
   /** The fault kinds, sampled uniformly. Default: {@link BASIC_FAULTS}. */
   readonly kinds?: readonly RandomFault[]
-  /** The fraction of faults that wait for suspicions, refutations or failures before they start. Default: 0. */
+  /** The fraction of faults that wait for a trigger: a suspicion, a refutation or a failure. Default: 0. */
   readonly triggered?: number
   /**
-   * The fraction of faults that repeat. Faults with a trigger are not counted, and never repeat. A fault repeats only
-   * if the schedule has enough time left. Default: 0.
+   * The probability that a fault repeats. It does not apply to faults with a trigger, which never repeat. A fault
+   * repeats only if the schedule has enough time left. Default: 0.
    */
   readonly repeated?: number
 }
 
-/** The kinds of event that a randomly generated fault can wait for. */
+/** The kinds of event that can trigger a randomly generated fault. */
 const TRIGGER_COUNTERS = ['suspicions', 'refutations', 'deaths'] as const
 /** The maximum number of events that a random trigger waits for. */
 const MAX_TRIGGER_COUNT = 5
@@ -102,8 +102,8 @@ class FaultSampler {
   }
 
   /**
-   * Decides at random whether a fault waits for a trigger, repeats, or simply starts once. In each case the fault ends
-   * before the schedule does.
+   * Randomly chooses how a fault starts: on a trigger, repeatedly, or once. The fault always ends before the schedule
+   * ends.
    */
   #sampleStart(at: number, durationMs: number): Pick<Fault, 'when' | 'every'> {
     const spare = Math.floor(this.#options.durationMs - durationMs - at)
@@ -171,7 +171,7 @@ class FaultSampler {
     return this.#options.restarts === false ? { kind: 'crash', at, nodes } : { kind: 'crash', at, durationMs, nodes }
   }
 
-  /** Samples a start and duration in whole milliseconds, biased toward short faults. */
+  /** Picks a random start time and duration, in whole milliseconds. Short faults are more likely. */
   #span(): { readonly at: number; readonly durationMs: number } {
     const spare = this.#options.durationMs - this.#minMs
     const share = randomFloat(this.#random)

@@ -13,7 +13,7 @@ export interface Bandwidth {
   readonly headerBytes?: number
 }
 
-/** The outbound network interfaces of all nodes, each a FIFO queue. */
+/** The outbound network interfaces of all nodes. Each interface is a FIFO queue. */
 export class Interfaces {
   readonly #ticksPerByte: number
   readonly #queueTicks: number

@@ -1,7 +1,7 @@
 /**
- * Generates the random numbers for one message. They are a hash of the seed and the message's sender, receiver, tick
- * and position within the tick. Removing a node or a fault from a run therefore does not affect the randomness of
- * unrelated messages.
+ * Generates the random numbers for one message. The numbers are a hash of the seed, the sender, the receiver, the tick
+ * and the message's position within the tick. Removing a node or a fault from a run therefore does not affect the
+ * randomness of unrelated messages.
  */
 export class KeyedRandom {
   readonly #seedLow: number
@@ -25,8 +25,8 @@ export class KeyedRandom {
   }
 
   /**
-   * Returns a source of random uint32 values for the message last passed to `select()`. Each value of the `number`
-   * argument gives an independent sequence.
+   * Returns a generator of random uint32 values for the current message (see `select()`). Each `number` gives an
+   * independent sequence.
    */
   purpose(number: number): () => number {
     this.#state = mix(this.#message + Math.imul(number + 1, 0xc2b2ae3d)) ^ this.#check

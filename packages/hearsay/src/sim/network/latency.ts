@@ -39,7 +39,7 @@ export type Latency = LinkLatency | ZoneLatency | LatencySampler
 /** Samples the one-way latency of a message, in milliseconds. */
 export type LatencySampler = (from: PeerId, to: PeerId, random: () => number) => number
 
-/** Creates a sampler for a latency model. Throws a RangeError that names the field if the model is invalid. */
+/** Creates a sampler for a latency model. If the model is invalid, throws a RangeError with the field's name. */
 export function latencySampler(latency: Latency, field = 'latency'): LatencySampler {
   if (typeof latency === 'function') return latency
   if (typeof latency === 'number') return constant(latency, field)

@@ -13,7 +13,7 @@ export interface BurstLoss {
   readonly badMs: number
   /** The loss probability in the good state. Default: 0, as in Gilbert's model. */
   readonly goodLoss?: number
-  /** The loss probability in the bad state. Default: 1. */
+  /** The loss probability while the link is in the bad state. Default: 1. */
   readonly badLoss?: number
 }
 
@@ -31,8 +31,7 @@ export function lossSampler(loss: Loss, seed: number, field = 'loss'): LossSampl
 }
 
 /**
- * Time is divided into windows, and loss bursts are generated separately for each. A window lasts this many times
- * `goodMs + badMs`.
+ * Loss bursts are generated separately for each window of time. A window lasts this many cycles of `goodMs + badMs`.
  */
 const CYCLES_PER_WINDOW = 32
 const TICKS_PER_MS = 1000

@@ -108,17 +108,23 @@ export class Network {
     return this.addRule(oneWayPartitionRule(from, to))
   }
 
-  /** Adds a loss probability on the links from `from` to `to`. An omitted list means all nodes. */
+  /**
+   * Adds a loss probability on the links that start at a node in `from` and end at a node in `to`. An omitted list
+   * means all nodes.
+   */
   addLoss(loss: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { loss: probability(loss, 'loss') }))
   }
 
-  /** Adds latency on the links from `from` to `to`. An omitted list means all nodes. */
+  /** Adds latency on the links from `from` to `to`. Both lists default to all nodes. */
   addLatency(latencyMs: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { latencyMs: atLeast(latencyMs, 0, 'latencyMs') }))
   }
 
-  /** Adds a corruption probability on the links from `from` to `to`. An omitted list means all nodes. */
+  /**
+   * Makes the links from the `from` nodes to the `to` nodes corrupt packets with the given probability. An omitted list
+   * means all nodes.
+   */
   addCorruption(corruption: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { corruption: probability(corruption, 'corruption') }))
   }
@@ -166,7 +172,7 @@ export class Network {
    * Queues a message on its sender's network interface. Call it once per message, even if the network will lose the
    * message.
    *
-   * @returns Milliseconds until it has been sent, or -1 for a datagram that was dropped from a full queue.
+   * @returns The milliseconds until the message has been sent, or -1 if it is a datagram and the queue is full.
    */
   sendingDelay(from: PeerId, tick: number, size: number, channel: Channel): number {
     if (this.#interfaces === undefined) return 0
@@ -177,7 +183,7 @@ export class Network {
   /**
    * Randomly decides whether the current datagram (`first`) or its duplicate (`second`) is corrupted.
    *
-   * @returns A random source that selects the flipped bit, or undefined if the copy is intact.
+   * @returns A random number generator for choosing the bit to flip, or undefined if the copy is intact.
    */
   corruptionRandom(copy: 'first' | 'second'): (() => number) | undefined {
     if (this.#corruptionNow === 0) return undefined
@@ -185,7 +191,10 @@ export class Network {
     return randomFloat(this.#random.purpose(odds)) < this.#corruptionNow ? this.#random.purpose(bit) : undefined
   }
 
-  /** Returns the milliseconds until a duplicate of the current datagram arrives, or -1 if there is none. */
+  /**
+   * Returns the delay of the current datagram's duplicate, in milliseconds. Returns -1 if the datagram is not
+   * duplicated.
+   */
   duplicateDelay(from: PeerId, to: PeerId): number {
     if (this.#duplication === 0 || randomFloat(this.#random.purpose(DUPLICATION)) >= this.#duplication) return -1
     return this.#delay(from, to, SECOND_LATENCY, SECOND_JITTER)
@@ -265,7 +274,7 @@ const SECOND_LATENCY = 4
 const SECOND_JITTER = 5
 const REORDERING = 6
 const REORDERING_DELAY = 7
-/** The key for deriving the burst loss seed from the network's seed. */
+/** Passed to `deriveSeed` with the network's seed, to get a separate seed for burst loss. */
 const BURSTS = 8
 /**
  * The ids of two random sequences. The first decides whether a datagram is corrupted, and the second selects the bit to

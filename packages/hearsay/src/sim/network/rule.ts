@@ -9,7 +9,8 @@ export type RuleVerdict =
 
 /**
  * A pure function that decides what happens to a message. Rules run for every message, in the order in which they were
- * added. One `'drop'` drops the message; loss, latency and corruption from several rules accumulate.
+ * added. If any rule returns `'drop'`, the message is dropped. Loss, latency and corruption from several rules
+ * accumulate.
  */
 export type NetworkRule = (from: PeerId, to: PeerId, channel: Channel) => RuleVerdict
 

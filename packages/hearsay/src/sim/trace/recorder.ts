@@ -65,7 +65,7 @@ export class TraceHash {
   #high = 0x811c9dc5 | 0
   #low = 0x2545f491
 
-  /** Adds the low 32 bits of a number. */
+  /** Mixes the low 32 bits of a number into the hash. */
   add(word: number): void {
     const high = Math.imul(this.#high ^ word, 0x9e3779b1)
     const low = Math.imul(this.#low + word, 0x85ebca77)

@@ -1,4 +1,4 @@
-/** All kinds of trace entry. The trace hash includes each kind's index in this list, so the order must not change. */
+/** All kinds of trace entry. Do not reorder them, because the trace hash depends on their indexes. */
 export const TRACE_KINDS = [
   'start',
   'timer',
@@ -38,7 +38,7 @@ export interface TraceEntry {
   readonly tag: number
   /** The message size in bytes. */
   readonly size: number
-  /** For an arriving message, its send time in virtual milliseconds. Not part of the hash. */
+  /** For an arriving message, its send time in virtual milliseconds. Not part of the trace hash. */
   readonly sentAt?: number
   /** The type of the emitted event. Only `emit` entries have it. */
   readonly event?: string

@@ -17,7 +17,8 @@ const COLORS: Readonly<Record<Verdict, (text: string) => string>> = {
 }
 
 /**
- * Prints the finished experiments: one table per experiment on a terminal, otherwise one tab-separated row per claim.
+ * Prints the finished experiments. On a terminal, it prints one table per experiment. Elsewhere, it prints one
+ * tab-separated row per claim.
  */
 export function printResults(output: Output, run: ExperimentRun): void {
   const finished = run.results.filter((result) => result.outcome === 'finished')
@@ -61,7 +62,7 @@ export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim
   }
 }
 
-/** Prints a study's claims as a single table with a header row, for output to a pipe. */
+/** Prints a study's claims as one table with a header row. Used when the output goes to a pipe. */
 export function printClaimRows(output: Output, study: string, claims: readonly EvaluatedClaim[]): void {
   output.rows([], [['STUDY', ...HEADER], ...claims.map((claim) => [study, ...row(claim)])])
 }

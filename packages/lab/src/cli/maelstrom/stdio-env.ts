@@ -4,7 +4,7 @@ import type { Env, Message, PeerId, TimerId } from 'hearsay/core'
 import type { TimerDriver } from 'hearsay/unstable/node'
 import { writePeerMessage } from '../../maelstrom/index.ts'
 
-/** The `Env` of a node whose network is Maelstrom, reached through standard input and output. */
+/** The `Env` of a node that runs under Maelstrom. Messages travel over standard input and output. */
 export class StdioEnv implements Env {
   readonly self: PeerId
   readonly packetBudget: number = Number.MAX_SAFE_INTEGER

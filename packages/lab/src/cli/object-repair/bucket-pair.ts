@@ -11,7 +11,7 @@ import { createKeyCheck, followUpOf, type Step, shortHash, stepOf } from './step
 export interface Side {
   readonly url: string
   readonly bucket: Bucket & {
-    /** The keys of the folder markers (empty objects) that the last listing skipped. */
+    /** The keys of the folder markers (empty objects) that were skipped in the most recent listing. */
     readonly folderMarkers?: ReadonlySet<string>
     assertConditionalWrites?(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void>
   }
@@ -91,8 +91,8 @@ export class BucketPair implements AsyncDisposable {
   }
 
   /**
-   * Scans both buckets, and updates their indexes in memory only. Returns warnings, and the URLs of the buckets that
-   * look wiped, restored or replaced.
+   * Scans both buckets, and updates their indexes in memory only. Returns any warnings. Also returns the URL of each
+   * bucket that appears to have been wiped, restored or replaced.
    * @param isAllowed - Returns true to exempt a change from the check for wiped, restored or replaced buckets.
    */
   async scan(

@@ -26,7 +26,7 @@ export interface Outcome {
 export interface RepairOptions extends PairOptions {
   readonly verify?: boolean | undefined
   readonly allowMassChange?: boolean | undefined
-  /** The id of the plan to apply or resume. It must be the plan that was shown last. */
+  /** The id of the plan to apply or resume. Only the most recently shown plan is accepted. */
   readonly apply?: string | undefined
   /** Shows a new plan, and returns whether to apply it. */
   readonly approve: (plan: Plan) => Promise<boolean>
@@ -114,8 +114,8 @@ async function applyPlan(
 
 /**
  * Scans the buckets again.
- * @throws CliError if a bucket looks wiped, restored or replaced since the plan was made. The scan results are not
- *   saved in that case, so the next plan warns about the bucket.
+ * @throws CliError if a bucket seems to have been wiped, restored or replaced since the plan was made. The scan results
+ *   are not saved in that case, so the next plan warns about the bucket.
  */
 async function rescan(pair: BucketPair, plan: SavedPlan, options?: Pick<ScanOptions, 'verify'>): Promise<void> {
   const allowed = new Set(plan.allowed)

@@ -182,8 +182,10 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Checks with a temporary object that the server honors conditional requests. Some servers ignore the conditions.
-   * @throws CliError if the server carries out a request whose condition is false, or a write could hide an object
+   * Checks that the server honors conditional requests, because some servers ignore the conditions. The check uses a
+   * temporary object.
+   * @throws CliError if the server ignores a condition, or if a write could create a folder that hides an object of the
+   *   same name
    */
   async assertConditionalWrites(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void> {
     for (const key of foldersOf(`${this.#location.prefix}${PRIVATE_PREFIX}trash/`))
@@ -251,7 +253,7 @@ export class S3Bucket implements Bucket, Disposable {
 
   /**
    * Returns an If-Match condition for the object. If-Match does not detect metadata changes, so this method also checks
-   * the object, and throws if it has changed.
+   * for changes itself, and throws if it finds any.
    */
   async #ifUnchanged(object: ObjectInfo): Promise<{ readonly IfMatch: string }> {
     if (!isUnchanged(object, await this.stat(object.key))) throw new Error(CHANGED)
@@ -301,7 +303,7 @@ export class S3Bucket implements Bucket, Disposable {
 
 type Parts = AsyncIterable<Buffer> | readonly Buffer[]
 
-/** Regroups chunks into parts of exactly `size` bytes, and a smaller last one. */
+/** Regroups chunks into parts of `size` bytes. The last part may be smaller. */
 async function* partsOf(chunks: AsyncIterable<Uint8Array>, size: number): AsyncIterable<Buffer> {
   let [pending, length]: [Uint8Array[], number] = [[], 0]
   for await (const chunk of chunks) {

@@ -53,17 +53,17 @@ export interface SavedPlan {
   readonly id: string
   readonly steps: readonly string[]
   readonly verify: readonly string[]
-  /** The ids of the changes that `--allow-mass-change` covers. */
+  /** The ids of the changes that were allowed with `--allow-mass-change`. */
   readonly allowed: readonly string[]
   /** The URLs of the buckets that looked wiped, restored or replaced when the plan was made. */
   readonly doubtful: readonly string[]
 }
 
 /**
- * The files of `object-repair` for one pair of buckets.
+ * The files that `object-repair` keeps for one pair of buckets.
  *
- * - `index.jsonl`: a snapshot of both indexes, followed by a line before and after each step. One file holds
- *   everything, so that the parts cannot get out of sync.
+ * - `index.jsonl`: a snapshot of both indexes, followed by a log with one line before each step and one after it. One
+ *   file holds everything, so that the parts cannot get out of sync.
  * - `checksums.jsonl`: a cache of the objects that were read since the snapshot.
  * - `plan.json`: the last plan that was shown.
  */
@@ -80,7 +80,7 @@ export class StateFolder implements AsyncDisposable {
     this.#release = release
   }
 
-  /** Creates, locks and reads the state folder. Aborts `stop` if the lock is lost later. */
+  /** Creates, locks and reads the state folder. If the lock is lost later, it calls `stop.abort()`. */
   static async open(path: string, urls: readonly string[], stop: AbortController): Promise<StateFolder> {
     const state = new StateFolder(path, await lockFolder(path, stop))
     try {
@@ -179,7 +179,10 @@ export class StateFolder implements AsyncDisposable {
   }
 }
 
-/** Locks the folder. If the folder is already locked, waits for that lock to expire, in case its process was killed. */
+/**
+ * Locks the folder. If it is already locked, waits for the lock to expire, because the lock's holder may have been
+ * killed.
+ */
 async function lockFolder(path: string, stop: AbortController): Promise<() => Promise<void>> {
   const onCompromised = (): void => stop.abort(new CliError(EXIT.failed, `the lock on ${path} was lost`))
   for (let retries = 0; retries < LOCK_RETRIES; retries++) {

@@ -4,7 +4,7 @@ import { type Action, conflictKeyOf, tagOf } from '../../studies/object-repair/v
 
 /** A change to one bucket, as the plan shows it. */
 export interface Step {
-  /** A hash of the change and of the existing object. A step whose hash has changed needs a new approval. */
+  /** A hash of the change and the existing object. If the hash changes, the step must be approved again. */
   readonly id: string
   readonly kind: Action['kind']
   /** The URL of the bucket that changes. */
@@ -12,11 +12,11 @@ export interface Step {
   readonly key: string
   /** The size of the object that is written or deleted. */
   readonly bytes: number
-  /** For a conflict, the key under which the losing object is kept. */
+  /** The key that stores the losing object of a conflict. */
   readonly keptAs: string | undefined
 }
 
-/** Converts an action to a step of the plan. `bucket` is the URL of the bucket that changes. */
+/** Converts an action to a plan step. `bucket` is the URL of the bucket to change. */
 export function stepOf(bucket: string, { kind, local, version }: Action): Step {
   const { etag, size, modifiedAt } = local?.object ?? {}
   return {
@@ -30,8 +30,8 @@ export function stepOf(bucket: string, { kind, local, version }: Action): Step {
 }
 
 /**
- * Returns the extra step that a conflict needs: copying the losing version to `otherBucket`. Returns an empty list for
- * other actions.
+ * Returns the follow-up step for a conflict, which copies the losing version to `otherBucket`. Returns an empty list if
+ * the action is not a conflict.
  */
 export function followUpOf(otherBucket: string, { kind, local }: Action): Step[] {
   if (kind !== 'conflict' || local === undefined) return []
@@ -40,8 +40,9 @@ export function followUpOf(otherBucket: string, { kind, local }: Action): Step[]
 }
 
 /**
- * Creates a check for unsafe steps. The check returns the reason, or undefined if the step is safe. A write can be
- * unsafe because some servers treat keys as file paths: on SeaweedFS, writing `a/b` hides the object `a`.
+ * Creates a function that checks whether a step is safe. It returns undefined for a safe step, and the reason for an
+ * unsafe one. A write can be unsafe because some servers treat keys as file paths. On SeaweedFS, for example, writing
+ * `a/b` hides the object `a`.
  *
  * @param keys - The keys in both buckets, including folder markers.
  */

@@ -11,7 +11,7 @@ import { asUsageError, readInput } from '../sim/files.ts'
 
 const HOST = '127.0.0.1'
 
-/** Serves the playground until a signal arrives, and prints its URL. @throws CliError */
+/** Serves the playground and prints its URL. Runs until the process receives a signal. @throws CliError */
 export async function servePlayground(port: number, file: string | undefined): Promise<void> {
   const run = file === undefined ? undefined : asUsageError(() => readChecked(readInput(file), file, checkRun))
   const folder = join(dirname(createRequire(import.meta.url).resolve('hearsay-lab/package.json')), 'dist', 'playground')

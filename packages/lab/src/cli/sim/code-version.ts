@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { VERSION } from 'hearsay-agent/internal'
 
-/** Matches this module's path inside a checkout, whether it runs from source, compiled or bundled. */
+/** Matches this module's path inside a checkout. It covers the source, compiled and bundled versions of the module. */
 const PATH_IN_CHECKOUT = /(?:\.build\/)?packages\/lab\/(?:src\/cli\/sim|dist)\/[^/]+$/
 
 /**
- * Returns the package version, such as `0.2.0`. In a git checkout of hearsay it appends the commit
- * (`0.2.0+1a2b3c4d5e6f`), and `-dirty` if there are uncommitted changes.
+ * Returns the package version, such as `0.2.0`. In a git checkout of hearsay, the commit is appended:
+ * `0.2.0+1a2b3c4d5e6f`. Uncommitted changes also add `-dirty`.
  */
 export function codeVersion(): string {
   const root = checkoutRoot(import.meta.url)

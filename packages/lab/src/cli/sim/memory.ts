@@ -15,8 +15,8 @@ export interface MemoryLimits {
 /**
  * Throws if a scenario would run out of memory. The memory needed for a full trace is not counted.
  *
- * @param field - The location of the node count, for the error message.
- * @throws CliError that says how many nodes would fit.
+ * @param field - The field that sets the node count. Used in the error message.
+ * @throws CliError Its message says how many nodes would fit.
  */
 export function assertFits(scenario: Scenario, field: string, { heap, machine }: MemoryLimits = currentLimits()): void {
   const needed = memoryNeeded(scenario)

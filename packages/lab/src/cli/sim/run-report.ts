@@ -25,7 +25,7 @@ export function printRun(output: Output, scenario: Scenario, outcome: ScenarioOu
   output.rows(['NAME', 'VALUE'], [...runRows(scenario, outcome, parts.seconds), ...(parts.rows ?? [])])
 }
 
-/** Describes the rejected actions, for each topic or store that rejected at least one. */
+/** Returns one line for each topic or store that rejected an action. */
 function describeRejections({ deliveries }: ScenarioOutcome): string[] {
   return deliveries.flatMap(({ kind, name, sent, rejected }) => {
     const counts = Object.entries(rejected)

@@ -80,7 +80,7 @@ function hasProtocol(value: unknown): boolean {
 }
 
 /**
- * Throws if a topic or store rejected every action, which would leave it untested.
+ * Throws if a topic or store went untested because it rejected every action.
  * @throws CliError
  */
 function assertActionsAccepted({ deliveries }: ScenarioOutcome): void {
@@ -103,8 +103,8 @@ interface SavedReplay {
 }
 
 /**
- * Writes a replay file if the run failed or `--replay-file` was given. Also shrinks the file's scenario if the user
- * asked for that.
+ * Writes a replay file if the run failed or `--replay-file` was given. Also shrinks the failing scenario if
+ * `options.shrink` is set.
  */
 async function saveReplayFile(
   file: string,

@@ -16,7 +16,7 @@ const COUNT_CYCLES = 30
 const LAYER_NODES = 300
 const LAYER_LOSS = 0.1
 
-/** Measures push-sum and pairwise averaging in synchronous rounds, and the production aggregation layer. */
+/** Measures the production aggregation layer. Also measures push-sum and pairwise averaging in synchronous rounds. */
 export const aggregation: Experiment = {
   id: 'aggregation',
   title: 'Decentralized averages and counts: push-sum, push-pull averaging, COUNT',
@@ -57,8 +57,8 @@ async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
 }
 
 /**
- * Runs push-sum, and returns the number of rounds needed to reach each bound in `ERRORS`. Push-sum should conserve the
- * total sum and weight; `change` is how far they drifted, as a fraction.
+ * Runs push-sum, and returns the number of rounds needed to reach each bound in `ERRORS`. The total sum and the total
+ * weight should both stay constant. `change` is their relative drift.
  */
 function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
   const random = createRandom(seed)

@@ -68,8 +68,8 @@ function measureRounds(seed: number): Record<string, Measurement> {
 }
 
 /**
- * Sends a block and returns the round trips that it took. The first transaction is new to both nodes, and is sent in
- * full with the block.
+ * Sends a block, and returns the number of round trips. The first transaction is new to both nodes, and is sent in full
+ * with the block.
  *
  * @param missing - The number of other transactions that only the miner has.
  */

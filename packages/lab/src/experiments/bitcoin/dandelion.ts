@@ -136,8 +136,8 @@ async function measureSpies(seed: number, context: RunContext): Promise<Record<s
 }
 
 /**
- * Sends one message from every node that is not in `excluded`, and returns each message's origin. It finishes within a
- * minute, so few nodes start a new epoch meanwhile.
+ * Sends one message from every node that is not in `excluded`, and returns each message's origin. Sending takes less
+ * than a minute, so few nodes start a new epoch in that time.
  */
 async function sendOneEach(
   network: StemNetwork,
@@ -163,8 +163,8 @@ function scaledSize(nodes: number, { scale }: RunContext): number {
 /** How well an adversary identifies the senders of messages. */
 export interface Precision {
   /**
-   * The adversary's mean score per sender (Dandelion, SIGMETRICS 2017, section 2). Suppose that it attributes k
-   * messages to a sender. The score is 1/k if the sender's real message is among them, and 0 otherwise.
+   * The adversary's mean score per sender (Dandelion, SIGMETRICS 2017, section 2). Suppose that the adversary
+   * attributes k messages to a sender. The score is 1/k if the sender's real message is among them, and 0 otherwise.
    */
   readonly precision: number
   /** The fraction of messages that are attributed to the correct sender. */

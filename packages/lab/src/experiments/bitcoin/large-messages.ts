@@ -17,7 +17,7 @@ const BYTES_PER_SECOND = 1_250_000
 const ONE_WAY_MS = 50
 const RUNS = 20
 
-/** Shows that propagation time is bound by latency for small messages and by bandwidth for large ones. */
+/** Shows that latency limits how fast small messages propagate, while bandwidth limits large ones. */
 export const largeMessages: Experiment = {
   id: 'large-messages',
   title: 'Small messages are latency-bound, large messages are bandwidth-bound',
@@ -37,7 +37,7 @@ export const largeMessages: Experiment = {
   run,
 }
 
-/** Creates a claim that propagation slows down by the factor `published`, within ±10%. */
+/** Creates the claim that propagation becomes `published` times slower, with a tolerance of ±10%. */
 function slowdownClaim(id: string, text: string, published: number): Claim {
   const band = { min: 0.9 * published, max: 1.1 * published }
   return { id, text, measure: id, published, provenance: 'formula', band, unit: 'times' }

@@ -53,7 +53,7 @@ export class StemNetwork {
   readonly stemHops: number[] = []
   /** The number of nodes that each message has reached. */
   readonly reached: number[] = []
-  /** For each message, the first honest node that sent or announced the message to a spy. */
+  /** For each message, the first honest node from which a spy received the message or its announcement. */
   readonly firstSeenFrom: (PeerId | undefined)[] = []
   readonly #options: StemNetworkOptions
   readonly #hash = memoizedSha256()
@@ -139,7 +139,7 @@ export class StemNetwork {
   }
 }
 
-/** Settings that effectively disable catch-up. This network loses no messages. */
+/** Settings that effectively disable catch-up. It is not needed, because this network loses no messages. */
 const NO_CATCH_UP = { catchUpMs: LONG_TIMEOUT_MS }
 
 /** A layer that discards every broadcast. */
@@ -178,7 +178,7 @@ class StemWatch extends WrappedEnv {
   }
 }
 
-/** Wraps a layer so that `observe` sees each incoming message and `filter` can drop it. */
+/** Wraps a layer to intercept its incoming messages. `observe` sees each message, and `filter` can drop it. */
 function intercept(
   layer: Layer,
   observe: (from: PeerId, message: Message) => void,

@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { confirmationRun, monthlyTrafficRun, stormRateRun } from './runs/bitcoin-runs.ts'
 
-/** The assessed statements from section A4 of the research notes: Bitcoin and Lightning. */
+/** Assessments of the claims about Bitcoin and Lightning in section A4 of the research notes. */
 export const bitcoinClaims: readonly LedgerEntry[] = [
   {
     ...at('A4', 444),

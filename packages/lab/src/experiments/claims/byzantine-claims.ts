@@ -1,6 +1,6 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The assessed statements from section A9 of the research notes: Byzantine members. */
+/** The claims about Byzantine members in section A9 of the research notes, with their assessments. */
 export const byzantineClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 2094),

@@ -1,6 +1,6 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The assessed statements from section A9 of the research notes: cache invalidation. */
+/** The statements about cache invalidation (section A9 of the research notes), with their assessments. */
 export const cacheClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 1480),

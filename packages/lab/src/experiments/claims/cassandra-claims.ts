@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { digestLimitRun, networkShareRun } from './runs/cassandra-runs.ts'
 
-/** The assessed statements from section A2 of the research notes: Cassandra. */
+/** The statements that are assessed from section A2 of the research notes. That section covers Cassandra. */
 export const cassandraClaims: readonly LedgerEntry[] = [
   {
     ...at('A2', 278),

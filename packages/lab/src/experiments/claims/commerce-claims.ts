@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { coverageRun, falseContactsRun } from './runs/tracing-runs.ts'
 
-/** The assessed statements from section A8 of the research notes: flash sales and contact tracing. */
+/** Our assessment of the claims about flash sales and contact tracing in section A8 of the research notes. */
 export const commerceClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 990),

@@ -1,8 +1,8 @@
 import { at, type LedgerCheck, type LedgerEntry } from './ledger-entry.ts'
 
-/** The number of states per language in the sample in the research notes (lines 836 to 848). */
+/** The number of states for each language, from the sample code at lines 836 to 848 of the research notes. */
 const STATES_PER_LANGUAGE = [5, 2, 2, 2, 2, 2, 1, 2, 2, 1, 1]
-/** The vertical video resolutions in the sample in the research notes (line 928). */
+/** The vertical video resolutions from the example at line 928 of the research notes. */
 const QUALITY_LEVELS = [240, 480, 720, 1080, 1440, 2160]
 
 function countRun(items: string, listed: number, claimed: number): LedgerCheck {

@@ -22,7 +22,7 @@ export interface LedgerCheck {
   readonly run: (seed: number) => CheckResult
 }
 
-/** A statement from the research notes and its assessment. */
+/** A statement from the research notes, together with our assessment of it. */
 export interface LedgerEntry {
   /**
    * The statement's section and line in the research notes, such as "A1-60". A letter is appended if the line makes
@@ -50,9 +50,9 @@ export interface LedgerEntry {
   /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
   /**
-   * The claim in a case study that tests this statement. The `studies` check fails if the claim contradicts the
-   * verdict. The claim must hold for `right` or `plausible`, and must fail for `dubious` or `wrong`. For
-   * `unverifiable`, any result is accepted.
+   * The case study claim that tests this statement. The claim must hold if the verdict is `right` or `plausible`. It
+   * must fail if the verdict is `dubious` or `wrong`. The `studies` check enforces this. For `unverifiable`, any result
+   * is accepted.
    */
   readonly study?: { readonly name: string; readonly claim: string }
   readonly run?: LedgerCheck

@@ -1,4 +1,4 @@
-/** The sections of the research notes that the ledger covers, with their topics. */
+/** The topic of each section of the research notes. Lists only the sections that the ledger covers. */
 export const ledgerSections = {
   A1: 'history and theory',
   A2: 'Cassandra',

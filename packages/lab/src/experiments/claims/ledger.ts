@@ -15,8 +15,8 @@ import { theoryClaims } from './theory-claims.ts'
 import type { LedgerEntry } from './ledger-entry.ts'
 
 /**
- * The assessments of all statements in the research notes. The notes are an unsourced text on gossip protocols, from
- * which this project started.
+ * The assessment of each statement in the research notes. This project started from those notes, which describe gossip
+ * protocols but cite no sources.
  */
 export const ledger: readonly LedgerEntry[] = [
   ...theoryClaims,

@@ -21,7 +21,7 @@ function festivalRun(factor: number): LedgerCheck {
   }
 }
 
-/** The assessed statements from section A8 of the research notes: WhatsApp. */
+/** The statements about WhatsApp (section A8 of the research notes), with their assessments. */
 export const messagingClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 732),

@@ -1,6 +1,9 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The assessed statements from section A9 of the research notes: partitions, and the outage of a region. */
+/**
+ * The statements that are assessed from section A9 of the research notes. That section covers partitions and region
+ * outages.
+ */
 export const partitionClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 1763),

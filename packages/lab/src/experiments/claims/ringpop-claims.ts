@@ -2,7 +2,7 @@ import { at, type LedgerEntry } from './ledger-entry.ts'
 
 const name = 'ride-matching'
 
-/** The assessed statements from section A6 of the research notes: Ringpop. */
+/** The claims about Ringpop (section A6 of the research notes), with their assessments. */
 export const ringpopClaims: readonly LedgerEntry[] = [
   {
     ...at('A6', 582),

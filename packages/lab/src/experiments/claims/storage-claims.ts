@@ -2,8 +2,8 @@ import { at, type LedgerCheck, type LedgerEntry } from './ledger-entry.ts'
 import { exactly } from './runs/figures.ts'
 
 /**
- * Computes the share of inconsistencies that a weekly repair fixes within a day. Assumes that the wait for repair is
- * uniform over the week.
+ * Computes the share of inconsistencies that are fixed within a day if repair runs weekly. Assumes that the wait for
+ * repair is uniform over the week.
  */
 const repairCycleRun: LedgerCheck = {
   description: 'the share of inconsistencies that a weekly repair cycle reaches within a day',
@@ -18,7 +18,7 @@ const repairCycleRun: LedgerCheck = {
 const UNVERIFIABLE = { method: 'not checkable', verdict: 'unverifiable', provenance: 'unsourced' } as const
 const RECALLED = { method: 'public record', provenance: 'memory' } as const
 
-/** The assessed statements from section A5 of the research notes: S3, DynamoDB and repair in databases. */
+/** The assessed statements about S3, DynamoDB and database repair (section A5 of the research notes). */
 export const storageClaims: readonly LedgerEntry[] = [
   {
     ...at('A5', 501),

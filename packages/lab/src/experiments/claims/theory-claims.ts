@@ -17,7 +17,7 @@ import {
 const DEMERS =
   'Demers et al., Epidemic algorithms for replicated database maintenance, Xerox PARC CSL-89-1, section 1.4'
 
-/** The assessed statements from section A1 of the research notes: history and theory. */
+/** The claims about history and theory (section A1 of the research notes), with their assessments. */
 export const theoryClaims: readonly LedgerEntry[] = [
   {
     ...at('A1', 22),

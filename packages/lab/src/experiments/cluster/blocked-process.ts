@@ -21,8 +21,8 @@ export interface ThreadModel {
 }
 
 /**
- * A simulated multithreaded process that can be blocked. Between `close()` and `open()`, any thread that sends or
- * receives blocks.
+ * A simulated multithreaded process that can be blocked. Between `close()` and `open()`, a thread blocks as soon as it
+ * tries to send or receive.
  *
  * Timers of unblocked threads keep firing. One thread reads all datagrams, so a backlog takes time to drain. Each
  * stream has its own thread.

@@ -49,5 +49,8 @@ export class BusyProcess implements Layer {
   }
 }
 
-/** The timer kind for the end of a message's service time. It is too high to collide with a layer's timers. */
+/**
+ * The kind of timer that fires when a message's service time ends. The value is high to avoid colliding with the
+ * layers' timer kinds.
+ */
 const SERVED = 0xffff

@@ -2,8 +2,8 @@ import type { MembershipEvent } from 'hearsay/core'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**
- * Records, for each member, when the first event of the given type was emitted about it by any node. Call this before
- * running the cluster.
+ * Records when each member first appears in an event of the given type, on any node. Call this before running the
+ * cluster.
  *
  * @returns Virtual time in milliseconds by member index. The map fills as the cluster runs.
  */

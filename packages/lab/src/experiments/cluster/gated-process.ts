@@ -2,8 +2,8 @@ import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
 import { type Gate, GatedEnv } from './gated-env.ts'
 
 /**
- * A process that queues its incoming and outgoing messages while its gate is closed, and releases them when the gate
- * opens. Its clock and timers keep running.
+ * A process with a gate. While the gate is closed, incoming and outgoing messages are queued. They are released when
+ * the gate opens. The process's clock and timers keep running.
  */
 export class GatedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly inner: L

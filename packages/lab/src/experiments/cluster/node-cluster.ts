@@ -16,7 +16,7 @@ export type ClusterNode = HearsayNode<[ReturnType<typeof store>]>
 /** The options that all nodes of a cluster share. */
 export type SharedNodeOptions = Omit<VirtualNodeOptions, 'name' | 'join' | 'plugins'>
 
-/** Receives a Serf event from a {@link NodeCluster}, and the index of the node that emitted the event. */
+/** A listener for the Serf events of a {@link NodeCluster}. `index` identifies the node that emitted the event. */
 export type SerfListener = (index: number, event: SerfEvent) => void
 
 const SEED_COUNT = 3
@@ -33,7 +33,7 @@ export class NodeCluster {
   readonly layers: MembershipLayers[] = []
   readonly #options: SharedNodeOptions
   readonly #onSerfEvent: SerfListener | undefined
-  /** The latest node on each machine, even if it has closed. */
+  /** The most recently started node on each machine, even if that node has closed. */
   readonly #nodes: BaseNode[] = []
 
   constructor(network: VirtualNetworkOptions, options: SharedNodeOptions = {}, onSerfEvent?: SerfListener) {
@@ -49,7 +49,7 @@ export class NodeCluster {
     for (let i = 0; i < count; i++) await this.add(seeds)
   }
 
-  /** Starts the first `count` nodes, which know each other from the start. */
+  /** Starts the first `count` nodes as a ready-made cluster, in which all nodes already know each other. */
   async preform(count: number): Promise<void> {
     await this.net.createCluster(count, (index) => this.#optionsAt(index))
   }

@@ -19,12 +19,14 @@ import { GatedProcess } from './gated-process.ts'
 export interface SwimClusterOptions {
   readonly seed: number
   readonly size: number
-  /** Overrides of memberlist's LAN profile. Members behave like memberlist unless `pauseToleranceMs` is set. */
+  /**
+   * Settings that override memberlist's LAN profile. Members behave like memberlist unless `pauseToleranceMs` is set.
+   */
   readonly swim?: Partial<SwimOptions>
-  /** Enables heartbeats in addition to probes. Disabled by default. */
+  /** If set, nodes use heartbeats in addition to probes. Default: probes only. */
   readonly accrual?: Partial<AccrualOptions>
   readonly network?: NetworkOptions
-  /** Creates the gate that can block each node. Defaults to a {@link GatedProcess}. */
+  /** Creates a node's gate, which can block that node. Defaults to a {@link GatedProcess}. */
   readonly gate?: GateFactory
   /**
    * Returns each node's start time in virtual milliseconds. If set, nodes start with no known members and must join.
@@ -37,7 +39,7 @@ export interface SwimClusterOptions {
 /** Creates a gate between a node's stack and its `Env`. */
 export type GateFactory = (env: Env, create: (env: Env) => Layer) => Gate & Layer
 
-/** Receives a membership event and the index of the node that emitted it. */
+/** A listener for membership events. `node` is the index of the node that emitted the event. */
 export type MembershipListener = (node: number, event: MembershipEvent) => void
 
 /** A simulated cluster that runs the production SWIM layer. By default, all members know each other from the start. */

@@ -4,10 +4,10 @@ import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { KargerRing } from './karger-ring.ts'
 
-/** The hash function. It uses go-maglev's key, so that results can be compared with go-maglev's tables. */
+/** The hash function. It uses the same key as go-maglev, so that the lookup tables can be compared. */
 const HASH = new SipHash(Uint8Array.of(0xbe, 0xba, 0xfe, 0xca, 0xef, 0xbe, 0xad, 0xde, 0, 0, 0, 0, 0, 0, 0, 0))
 
-/** The order in which a backend prefers the slots: `offset`, `offset + skip`, and so on. */
+/** A backend's preference order for slots: `offset`, `offset + skip`, and so on. */
 export interface Preference {
   readonly offset: number
   readonly skip: number
@@ -21,8 +21,8 @@ export function preferenceOf(name: string, size: number): Preference {
 
 /**
  * Builds a Maglev table, which maps each slot to a backend index (Eisenbud et al., 2016). The backends take turns, and
- * each claims the free slot that it prefers most. An `undefined` entry stands for a failed backend. At least one
- * backend must be live.
+ * each claims the free slot that it prefers most. An `undefined` entry in `backends` stands for a failed backend. At
+ * least one backend must be live.
  */
 export function maglevTable(backends: readonly (Preference | undefined)[], size: number): Int16Array {
   const table = new Int16Array(size).fill(-1)
@@ -61,8 +61,8 @@ export function jumpHash(keyHigh: number, keyLow: number, buckets: number): numb
  */
 const DEVIATIONS = { 1: 0.9979, 10: 0.3152, 100: 0.0997, 1000: 0.0316 }
 /**
- * Results from the Maglev paper, by table size. `karger` and `rendezvous` are the spare capacity that 1,000 backends
- * need with each algorithm, in percent.
+ * Results from the Maglev paper, by table size. `karger` and `rendezvous` give the percentage of spare capacity that
+ * each algorithm needs for 1,000 backends.
  */
 const TABLES = [
   { size: 65_537, karger: 29.7, rendezvous: 49.5, runs: 20 },
@@ -225,7 +225,7 @@ function slotCounts(table: Iterable<number>): number[] {
   return counts
 }
 
-/** Returns by how many percent the highest load exceeds the mean. */
+/** Returns how far the highest load is above the mean, in percent. */
 function excess(loads: readonly number[]): number {
   return 100 * (Math.max(...loads) / meanOf(loads).value - 1)
 }

@@ -39,14 +39,14 @@ function errorsOf(
 
 const SEEDS = 100
 const RADIUS = 0.1
-/** A median result may be up to this many times its reference value, to allow for sampling error. */
+/** The maximum ratio of a measured median to its reference value. It allows for sampling error. */
 const ALLOWANCE = 1.15
 /** How far hearsay's pass rate may fall below Serf's. This margin is about three standard deviations. */
 const SHARE_TOLERANCE = 0.15
 /** The limits on Vivaldi heights in Serf's circle test, as fractions of the circle's radius. */
 const [MIN_CENTER_HEIGHT, MAX_OTHER_HEIGHT] = [0.97, 0.03]
 
-/** The relative error of RTT estimates: the mean over all pairs, and the maximum. */
+/** The mean and the maximum relative error of the RTT estimates, over all pairs of nodes. */
 interface Errors {
   readonly mean: number
   readonly max: number
@@ -60,8 +60,8 @@ interface Trial {
   readonly truth: (random: () => number) => RttMatrix
   readonly bounds: Errors
   /**
-   * The results of Serf's own code over 2,000 seeds (see the README). `passing` is the share of seeds that pass Serf's
-   * test.
+   * The results of running Serf's own code with 2,000 random seeds (see the README). `passing` is the fraction of seeds
+   * that pass Serf's test.
    */
   readonly serf: Errors & { readonly passing: number }
 }
@@ -109,7 +109,10 @@ const TRIALS: readonly Trial[] = [
   },
 ]
 
-/** The result for one seed. The Vivaldi heights apply only to the circle topology, and are fractions of its radius. */
+/**
+ * The result for one seed. `center` and `others` are Vivaldi heights, as fractions of the circle's radius. They apply
+ * only to the circle topology.
+ */
 interface Outcome extends Errors {
   readonly center: number
   readonly others: number
@@ -191,8 +194,8 @@ function heightClaims(): readonly Claim[] {
 }
 
 /**
- * Creates the claims about how many seeds pass Serf's test. Serf's own code fails for many seeds, so hearsay only has
- * to pass about as often.
+ * Creates the claims about the share of random seeds that pass Serf's test. Serf itself fails with many seeds, so
+ * hearsay only has to pass about as often.
  */
 function seedsClaims({ name, text, serf }: Trial): readonly Claim[] {
   const seeds = `${name}, seeds`

@@ -8,7 +8,7 @@ import { type FlipTarget, BitFlipWire } from './bit-flip-wire.ts'
 /** The index of the member that updates its metadata. */
 const PUBLISHER = 0
 const NEW_META = 'role=store'
-/** The incarnation number of the update. All members start at incarnation 1. */
+/** The incarnation number of the metadata update. All members start at incarnation 1. */
 const UPDATE_INCARNATION = 2
 
 /** Options for {@link BitFlipCluster}. */
@@ -22,7 +22,8 @@ export interface BitFlipOptions extends Pick<FlipTarget, 'carrier' | 'bit'> {
 }
 
 /**
- * A SWIM cluster with real message encoding. One member publishes an update, and one bit of it is flipped in transit.
+ * A SWIM cluster with real message encoding. One member publishes an update, and one bit of the update is flipped in
+ * transit.
  */
 export class BitFlipCluster {
   readonly #sim: Simulation
@@ -61,7 +62,7 @@ export class BitFlipCluster {
     return this.#flip?.hasFlipped === true
   }
 
-  /** Checks all members, and returns how many have had corrupt state at any check so far. */
+  /** Checks all members for corrupt state. Returns how many members have failed this or an earlier check. */
   #poll(): number {
     this.#swims.forEach((swim, i) => {
       if (i !== PUBLISHER && this.#isCorrupted(swim)) this.#corrupted.add(swim)
@@ -70,7 +71,8 @@ export class BitFlipCluster {
   }
 
   /**
-   * Returns whether a node lists a nonexistent member, or has incorrect state for the member that published the update.
+   * Returns whether a node's member list is corrupt: it has a nonexistent member, or the wrong state for the update's
+   * publisher.
    */
   #isCorrupted(swim: Swim): boolean {
     const record = swim.find(nodeName(PUBLISHER))
@@ -81,7 +83,7 @@ export class BitFlipCluster {
   }
 }
 
-/** How often the members' state is checked. It is shorter than the 20 ms between rounds of eager gossip. */
+/** How often the members' state is checked. This interval is shorter than the 20 ms between rounds of eager gossip. */
 const POLL_MS = 10
 /** How long to wait for an update to spread. Reaching every member takes about a fifth of this time. */
 const SPREAD_MS = 1500

@@ -62,8 +62,8 @@ function matches(message: Message, { node, incarnation, carrier }: FlipTarget): 
 }
 
 /**
- * Returns the last index of `needle` in `bytes`. The search starts at the end because a piggybacked update follows the
- * probe in a datagram.
+ * Returns the last index of `needle` in `bytes`. It searches backward, because piggybacked updates come after the probe
+ * in a datagram.
  */
 function lastIndexOf(needle: Uint8Array, bytes: Uint8Array): number {
   return bytes.findLastIndex((_, at) => needle.every((byte, i) => bytes[at + i] === byte))

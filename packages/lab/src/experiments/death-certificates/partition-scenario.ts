@@ -11,7 +11,8 @@ export const KEYS = 50
 const SETTINGS: Partial<StoreOptions> = { tombstoneMs: 600_000 }
 
 /**
- * A scenario in which some nodes are cut off by a partition, while the remaining nodes delete keys that every node had.
+ * A scenario in which all nodes start with the same keys. A partition then cuts off some nodes, while the others delete
+ * keys.
  */
 export interface PartitionScenario {
   readonly seed: number
@@ -19,13 +20,16 @@ export interface PartitionScenario {
   readonly partitioned: number
   readonly partitionMs: number
   /**
-   * How many of the nodes that saw the deletions keep their storage. The others restart empty before the partition
+   * Of the nodes that saw the deletions, this many keep their storage. The others restart empty before the partition
    * heals. Default: all keep their storage.
    */
   readonly retaining?: number
 }
 
-/** Returns the share of deleted keys that exist again on any node two minutes after the partition heals. */
+/**
+ * Returns the share of deleted keys that have reappeared on at least one node. It is measured two minutes after the
+ * partition heals.
+ */
 export function resurrectedShare({
   seed,
   partitioned,

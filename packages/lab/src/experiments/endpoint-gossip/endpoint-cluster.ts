@@ -28,7 +28,8 @@ export class EndpointCluster extends LayerCluster<EndpointGossip> {
   }
 
   /**
-   * Describes the first node whose view of the live nodes is incorrect, or returns undefined if all views are correct.
+   * Finds the first node with a wrong view of which nodes are live, and describes the problem. Returns undefined if all
+   * views are correct.
    */
   disagreement(): string | undefined {
     const { live } = this

@@ -52,7 +52,7 @@ async function measure(context: RunContext): Promise<Measurements> {
   }
 }
 
-/** Sets values on several nodes at once, and returns the seconds each value takes to reach every node. */
+/** Sets values on several nodes at once. Returns how many seconds each value takes to reach every node. */
 function spread(nodes: number, seed: number): number[] {
   const cluster = new EndpointCluster({ seed, nodes, seeds: SEEDS, network: NETWORK })
   const { sim } = cluster
@@ -76,7 +76,7 @@ interface Crash {
   readonly formedAfterS: number
   /** Messages sent per node per second. */
   readonly messages: number
-  /** For each surviving node, the seconds from the crash until it declared the crashed node down. */
+  /** The time that each surviving node took to detect the crash, in seconds. */
   readonly convictions: readonly number[]
   /** How many times a live node was declared down. */
   readonly falseConvictions: number

@@ -36,7 +36,7 @@ export interface AttackRun {
   readonly deliveredShare: number
   readonly p99Ms: number
   readonly maxMs: number
-  /** The share of Sybils in the honest nodes' meshes at the end. */
+  /** The share of Sybils in the honest nodes' meshes when the run ends. */
   readonly sybilShare: number
 }
 
@@ -182,9 +182,7 @@ class AttackScenario {
     })
   }
 
-  /**
-   * Creates a Sybil, which follows the protocol but grafts every peer and drops messages instead of forwarding them.
-   */
+  /** Creates a Sybil node. It grafts every peer and never forwards messages, but otherwise follows the protocol. */
   #sybil(node: number, env: Env<Rpc>, peers: ReadonlySet<number>): GossipSub {
     const own = new DroppingEnv(env, this.#attack, () => this.#rng.next()) as Env<Rpc>
     const neighbors = Array.from(peers, (peer) => peer as PeerId)

@@ -14,15 +14,16 @@ const ATTACKS: readonly Attack[] = [
   { name: 'attack at dawn', honest: 50, sybils: 4, reach: 0.5, arriveMs: 0, dropMs: 0, drops: 'all' },
 ]
 /**
- * The attacks that should defeat GossipSub v1.0. They are a control: they show that the experiment can detect a defeat.
+ * The attacks that should defeat GossipSub v1.0. They serve as a control, to show that the experiment can detect a
+ * successful attack.
  */
 const DEFEATS_V1_0 = ['eclipse of the network', 'cold boot']
 
-/** Explains why the claim about the share of Sybils in the meshes is only informative. */
+/** Explains why the claim about the fraction of Sybil peers in the meshes is for information only. */
 const SYBIL_SHARE_NOTE =
   'a Sybil that follows the protocol is pruned only once mesh deliveries are scored, after the report’s 60 s activation, and another peer is then tried: three minutes allow three attempts'
 
-/** Runs the attacks from the Testground report against v1.1 and v1.0. */
+/** Runs the attacks from the Testground report on GossipSub v1.1 and v1.0. */
 export const gossipSubAttacks: Experiment = {
   id: 'gossipsub-attacks',
   title: 'GossipSub: eclipse, censorship and degradation attacks by Sybils',
@@ -111,12 +112,12 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
   return measured
 }
 
-/** A run length that is enough for GossipSub v1.0 to fail. */
+/** GossipSub v1.0 fails within this time. */
 const ONE_MINUTE = 60_000
 
 /**
- * Returns how close a run is to failing, where 1 or more means failure. A run fails if it loses 5% of deliveries or
- * delays one by 6 s.
+ * Returns how close a run is to failing, where 1 or more means failure. A run fails if 5% of deliveries are lost, or if
+ * any delivery takes 6 s.
  */
 function failureRatio({ deliveredShare, maxMs }: AttackRun): number {
   return Math.max((1 - deliveredShare) / 0.05, maxMs / 6000)

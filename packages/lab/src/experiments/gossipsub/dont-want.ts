@@ -18,7 +18,7 @@ const SETUP = {
 } as const
 
 /**
- * Measures how many duplicates IDONTWANT (v1.2) avoids for large messages, and checks that small messages are
+ * Measures how many duplicates of large messages are avoided by IDONTWANT (v1.2). Also checks that small messages are
  * unaffected.
  */
 export const gossipSubDontWant: Experiment = {

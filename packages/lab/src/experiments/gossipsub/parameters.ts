@@ -127,7 +127,7 @@ function meshSize(seed: number, options: Partial<GossipSubOptions>): number {
   return layer.meshOf(TOPIC).length
 }
 
-/** Creates a node that subscribes to the topic, as do all its neighbors. */
+/** Creates a node. The node and all of its neighbors subscribe to the topic. */
 function node(seed: number, peers: number, options: Partial<GossipSubOptions>): [GossipSub, RecordingEnv] {
   const env = new RecordingEnv({ seed })
   const neighbors = Array.from({ length: peers }, (_, i) => (i + 1) as PeerId)

@@ -41,7 +41,7 @@ export const VERSION_1_0: GossipSubConfig = {
 /** simsub's v1.1 configuration: flood publishing, with gossip to a quarter of the peers. */
 export const VERSION_1_1: GossipSubConfig = { options: { dontWantBytes: 0x40000000 } }
 /**
- * A configuration in which a mesh peer that delivers duplicates switches from sending messages to only announcing them.
+ * The lazy configuration: a mesh peer that delivers duplicates stops sending full messages, and only announces them.
  */
 export const LAZY: GossipSubConfig = {
   modes: { floodPublish: false, lazyMesh: true },

@@ -35,7 +35,9 @@ export interface TopicNetOptions {
   readonly customLayer?: (node: number, env: Env<Rpc>) => Layer | undefined
 }
 
-/** GossipSub nodes that all subscribe to one topic, over lossless persistent connections as in libp2p. */
+/**
+ * A network of GossipSub nodes that all subscribe to one topic. As in libp2p, connections are persistent and lossless.
+ */
 export class TopicNet {
   readonly sim: Simulation
   /** The GossipSub layer of each node, or undefined for a node with a custom layer. */

@@ -2,7 +2,7 @@ import type { Band, Claim, Provenance } from '../experiment.ts'
 
 /** Percentages of nodes that fail at once. */
 export const FAILED = [10, 20, 30, 40, 50, 60, 70, 80, 90, 95] as const
-/** The percentages of failed nodes to test with Cyclon, whose overlay falls apart above 70%. */
+/** The percentages of failed nodes to test with Cyclon. Its overlay falls apart if more than 70% of the nodes fail. */
 export const FAILED_CYCLON = [10, 20, 30, 40, 50, 60, 70] as const
 /** Failure percentages for CyclonAcked. */
 export const FAILED_ACKED = [10, 30, 50, 70] as const
@@ -10,8 +10,8 @@ export const FAILED_ACKED = [10, 30, 50, 70] as const
 export const FAILED_HEALING = [10, 30, 50, 70, 80, 90] as const
 
 /**
- * Cyclon's mean reliability over 1000 messages, in percent, keyed by the percentage of failed nodes. Read from figure 2
- * of the HyParView paper.
+ * Cyclon's mean reliability over 1000 messages, in percent, keyed by the percentage of failed nodes. The values are
+ * taken from figure 2 of the HyParView paper.
  */
 const CYCLON_RELIABILITY: Readonly<Record<number, number>> = {
   10: 97,
@@ -24,8 +24,8 @@ const CYCLON_RELIABILITY: Readonly<Record<number, number>> = {
 }
 const ACKED_RELIABILITY: Readonly<Record<number, number>> = { 10: 98.5, 30: 98.5, 50: 98, 70: 97 }
 /**
- * The cycles until Cyclon regains its reliability, keyed by the percentage of failed nodes. Read from figure 3 of the
- * HyParView paper.
+ * How many cycles Cyclon needs to regain its reliability, keyed by the percentage of failed nodes. The values are from
+ * figure 3 of the HyParView paper.
  */
 const CYCLON_HEALING: Readonly<Record<number, number>> = { 10: 42, 30: 51, 50: 72, 70: 102, 80: 107, 90: 159 }
 

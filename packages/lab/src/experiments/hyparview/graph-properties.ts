@@ -12,8 +12,8 @@ const MESSAGES = 20
 const FANOUTS = [4, 5, 6] as const
 
 /**
- * Measures the graph properties of the stabilized overlays, and how broadcasts spread when no node fails. See table 1
- * and figures 1 and 5 of the HyParView paper.
+ * Measures the graph properties of the settled overlays. Also measures how broadcasts spread when no node fails. See
+ * table 1 and figures 1 and 5 of the HyParView paper.
  */
 export async function measureSettled(
   settled: SettledOverlays,

@@ -11,18 +11,21 @@ import type { SettledOverlays } from './setup.ts'
 /** The number of messages that are averaged for each estimate of reliability. */
 const MESSAGES = 10
 const MESSAGES_BEFORE = 40
-/** While more than this share of links is dead, the overlay counts as unhealed and is not tested. */
+/** The largest fraction of dead links at which the overlay is tested. Above it, the overlay counts as not healed. */
 const MAX_DEAD_LINKS = 0.005
 /**
- * In each cycle, one test message is sent first. If its reliability is this many percentage points below the level
- * before the failure, the overlay has not healed yet.
+ * The tolerance for the first test message of a cycle, in percentage points. If reliability has dropped by this much
+ * since before the failure, the overlay has not healed yet.
  */
 const MAX_SHORTFALL = 0.5
-/** With n nodes and a fan-out of 4, the standard deviation of reliability is this value divided by √n, in percent. */
+/**
+ * The standard deviation of reliability, in percent, is this value divided by √n. This holds for n nodes and a fan-out
+ * of 4.
+ */
 const RELIABILITY_DEVIATION = 15
 /** The number of cycles after which the measurement gives up. */
 const MAX_CYCLES = 250
-/** How many times to try a run. A run is retried if its overlay never heals. */
+/** The maximum number of attempts per run. A run is retried if its overlay never heals. */
 const MAX_ATTEMPTS = 4
 
 /** Returns Cyclon's reliability before any failure, in percent. */
@@ -74,7 +77,7 @@ async function cyclesToRecover(
 }
 
 /**
- * Returns the first cycle after a mass failure in which messages reach every node.
+ * Returns the number of the first cycle in which messages reach every node again after a mass failure.
  *
  * @throws The signal's reason if it is aborted.
  */

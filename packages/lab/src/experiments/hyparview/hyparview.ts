@@ -8,14 +8,14 @@ import { type SettledOverlays, settle } from './setup.ts'
 const NODES = 10_000
 const MIN_NODES = 300
 /**
- * The number of messages to send after a failure, before dividing by the share of live nodes. With fewer live nodes,
- * results vary more and need more samples.
+ * The number of messages to send after a failure is this constant divided by the share of live nodes. With fewer live
+ * nodes, the results vary more, so more samples are needed.
  */
 const FLOODS = 5
-/** Replaces `FLOODS` when at least `SCATTERED_FROM` percent of the nodes fail. */
+/** The value to use instead of `FLOODS` when the percentage of failed nodes is at least `SCATTERED_FROM`. */
 const SCATTERED_FLOODS = 15
 const SCATTERED_FROM = 80
-/** The number of messages to send with CyclonAcked. The nodes' views stop changing after half as many. */
+/** The number of messages to send with CyclonAcked. The nodes' views stop changing halfway through. */
 const ACKED_MESSAGES = 60
 const PAPER_MESSAGES = 1000
 

@@ -11,13 +11,13 @@ export interface FailureRun {
   readonly messages: number
   /** Whether nodes are notified of broken connections to their neighbors. Default: true for HyParView. */
   readonly keepsConnections?: boolean
-  /** If set, the result is an estimate for this many messages. See `extrapolatedMean`. */
+  /** If set, the result is extrapolated to this many messages. See `extrapolatedMean`. */
   readonly extrapolateTo?: number
 }
 
 /**
- * Crashes many nodes at once, and then sends messages from random live nodes before the next shuffle cycle. Returns the
- * percentage of live nodes that the messages reach.
+ * Crashes many nodes at once. Then, before the next shuffle cycle, sends messages from random live nodes. Returns the
+ * percentage of live nodes that receive the messages.
  *
  * @throws The signal's reason if it is aborted.
  */
@@ -42,8 +42,8 @@ export async function reliabilityAfter(
 }
 
 /**
- * Estimates the mean result of `messages` messages when only the first results, `shares`, were measured. Each missing
- * result is taken to be the mean of the last third of `shares`.
+ * Estimates the mean result over `messages` messages. `shares` holds the results of the first messages only. The mean
+ * of its last third stands in for each remaining result.
  */
 export function extrapolatedMean(shares: readonly number[], messages: number): Measurement {
   const last = meanOf(shares.slice(-Math.ceil(shares.length / 3)))

@@ -3,7 +3,9 @@ import { type CyclonNode, cyclonFactory, type HyParViewNode, hyParViewFactory } 
 import { OverlayRun } from '../overlay/overlay-run.ts'
 import type { SettledOverlays } from './setup.ts'
 
-/** The protocols in the paper. CyclonAcked is Cyclon with acknowledged gossip, which drops unreachable peers. */
+/**
+ * The protocols in the paper. CyclonAcked is a variant of Cyclon that acknowledges gossip and drops unreachable peers.
+ */
 export type Protocol = 'hyparview' | 'cyclon' | 'cyclon-acked'
 
 /** Options for {@link restoreOverlay}. */

@@ -24,16 +24,16 @@ const THREADS: Omit<ThreadModel, 'tickerMs'> = {
   threadOf: (kind) => (PROBING.has(kind) ? TIMER.probeTick : LOOPS.has(kind) ? kind : undefined),
   isTick: (kind) => kind === TIMER.probeTick,
   /**
-   * The time to read, decode and answer a datagram. The paper gives no value. This is an estimate for an agent in 2017,
-   * accurate to a factor of two (see README.md).
+   * The time to read, decode and answer a datagram. The paper gives no value, so this is an estimate for a 2017 agent.
+   * It may be off by a factor of two (see README.md).
    */
   readMs: 0.1,
   streamTimeoutMs: PROFILES.lan.streamTimeoutMs,
 }
 
 /**
- * How a member is blocked. With `threads`, the member's threads stall when they send or receive, as in the Lifeguard
- * paper. With `messages`, the member's messages are held back, but its timers keep firing.
+ * How a member is blocked. `threads` stalls the member's threads when they send or receive, as in the Lifeguard paper.
+ * `messages` holds back the member's messages, but lets its timers fire.
  */
 export type Blocking = 'threads' | 'messages'
 
@@ -41,9 +41,9 @@ export type Blocking = 'threads' | 'messages'
 export interface Anomaly {
   /** The number of members that are blocked at the same time (C in the Lifeguard paper). */
   readonly concurrent: number
-  /** The duration of each block, in milliseconds (D in the Lifeguard paper). */
+  /** How long the members stay blocked each time, in milliseconds (D in the Lifeguard paper). */
   readonly durationMs: number
-  /** The interval between blocks, in milliseconds (I in the Lifeguard paper). */
+  /** The interval between the periods in which members are blocked, in milliseconds (I in the Lifeguard paper). */
   readonly intervalMs: number
 }
 

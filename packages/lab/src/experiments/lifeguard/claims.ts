@@ -198,7 +198,7 @@ const OWN_CLAIMS: readonly Claim[] = [
   ),
 ]
 
-/** Claims from the paper and from memberlist's tests, and hearsay's own goals. */
+/** The claims to check. They come from the paper, from memberlist's tests, and from hearsay's own goals. */
 export const lifeguardClaims: readonly Claim[] = [...FALSE_POSITIVES, ...LOAD, ...TUNING, ...FORMULAS, ...OWN_CLAIMS]
 
 function percent(

@@ -19,7 +19,7 @@ export interface CpuOutcome {
   readonly atHealthy: number
 }
 
-/** Stresses the CPU of some members and counts the false positives meanwhile (section V-C of the paper). */
+/** Puts some members under CPU stress, and counts the false positives during that time (section V-C of the paper). */
 export function runStressed(run: CpuRun): CpuOutcome {
   const processes: BusyProcess[] = []
   const cluster = new SwimCluster({

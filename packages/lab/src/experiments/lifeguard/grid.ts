@@ -43,8 +43,8 @@ export interface GridRun {
 }
 
 /**
- * Runs every protocol variant with every parameter combination. For one combination, all variants use the same seed, so
- * the same members are blocked.
+ * Runs every protocol variant with every parameter combination. Each combination has one seed, so every variant blocks
+ * the same members.
  */
 export async function runGrid<V extends VariantName>(
   variants: readonly V[],

@@ -4,7 +4,7 @@ import { firstEventTimes } from '../cluster/first-event-times.ts'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { type AnomalousCluster, createSettledCluster } from './anomaly-run.ts'
 
-/** Crashes members one at a time and returns the milliseconds from each crash until any member declares it dead. */
+/** Crashes members one at a time. For each crash, returns the milliseconds until the member is first declared dead. */
 export function detectionTimes(seed: number, members: number, swim: Partial<SwimOptions>, crashes: number): number[] {
   const cluster = new SwimCluster({ seed, size: members, swim })
   const { sim } = cluster
@@ -20,7 +20,8 @@ export function detectionTimes(seed: number, members: number, swim: Partial<Swim
 }
 
 /**
- * Blocks several members at once and permanently, and measures what the Lifeguard paper calls "full detection latency".
+ * Permanently blocks several members at the same time, and measures what the Lifeguard paper calls "full detection
+ * latency".
  *
  * @returns For each blocked member, the milliseconds until every healthy member has declared it dead, or Infinity.
  */

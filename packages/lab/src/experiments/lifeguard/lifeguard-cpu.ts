@@ -12,7 +12,7 @@ const RUNS = 6
 const RUN_MS = 300_000
 /**
  * The time that a CPU-starved member needs per message. The paper gives no value, so this one was tuned. At 110 ms
- * there are no false positives, and from 125 ms even Lifeguard is sometimes overwhelmed.
+ * there are no false positives. At 125 ms or more, even Lifeguard is sometimes overwhelmed.
  */
 export const SERVICE_MS = 118
 

@@ -18,8 +18,8 @@ const RUN_MS = 60_000
 const NETWORK = { latency: { kind: 'uniform', minMs: 0.03, maxMs: 0.1 } } as const
 const CRASHES = 60
 /**
- * The parameters for measuring full detection latency. `concurrent` lists how many members are blocked at once, as in
- * the Lifeguard paper.
+ * The parameters for measuring full detection latency. Each value in `concurrent` is a number of members to block at
+ * once. The values are from the Lifeguard paper.
  */
 const FULL_DETECTION = { concurrent: [1, 4, 8, 12, 16, 20, 24, 28, 32], repeats: 10 } as const
 const MAIN = ['swim', 'probe', 'suspicion', 'buddy', 'lifeguard', 'hearsay'] as const
@@ -109,8 +109,8 @@ function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: nu
 }
 
 /**
- * Sorts the variants by their false positives in the Lifeguard paper, and counts the adjacent pairs whose measured
- * order agrees.
+ * Compares the measured ranking of the variants, by false positives, with the ranking in the Lifeguard paper. Counts
+ * the adjacent pairs that are in the same order.
  */
 function order(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const inOrder = (names: readonly (typeof MAIN)[number][]): number => {
@@ -132,7 +132,10 @@ function sweepOf(totals: Readonly<Record<(typeof SWEEP)[number], Totals>>): Reco
   }
 }
 
-/** Returns Lifeguard's median full detection latency at three values of alpha, as percentages of plain SWIM's. */
+/**
+ * Returns Lifeguard's median latency to full detection, for three values of alpha. Each result is a percentage of plain
+ * SWIM's latency.
+ */
 async function fullLatencies(grid: GridRun, repeats: number): Promise<Record<string, Measurement>> {
   const swim = await medianFullLatency('swim', grid, repeats)
   return {

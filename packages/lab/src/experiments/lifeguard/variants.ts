@@ -27,8 +27,8 @@ const ALPHA: Partial<SwimOptions> = { suspicionMult: 5, suspicionMaxTimeoutMult:
 
 const LIFEGUARD: Partial<SwimOptions> = { ...MEMBERLIST, ...ALPHA, ...PROBE, ...SUSPICION, ...BUDDY }
 /**
- * hearsay's variant: the Lifeguard paper's settings, plus hearsay's default `pauseToleranceMs`. If that option were
- * unset, the paper's suspicion multiplier would increase it.
+ * hearsay's variant: the Lifeguard paper's settings, plus hearsay's default `pauseToleranceMs`. The option is set
+ * explicitly, because it would otherwise grow with the paper's suspicion multiplier.
  */
 const HEARSAY: Partial<SwimOptions> = { ...ALPHA, pauseToleranceMs: PROFILES.lan.pauseToleranceMs }
 

@@ -32,14 +32,17 @@ export interface BroadcastPlan {
 export interface BroadcastOutcome {
   readonly operations: number
   readonly messagesPerOperation: number
-  /** For each value, Maelstrom's "stable latency": the milliseconds until all further reads contain the value. */
+  /**
+   * Each value's "stable latency", as Maelstrom defines it: the milliseconds until the value appears in every later
+   * read.
+   */
   readonly latencies: readonly number[]
   /**
-   * For each message, the milliseconds from publishing until every node has it. Empty if the nodes emit no publication
+   * For each message, how long it took to reach every node, in milliseconds. Empty if the nodes emit no publication
    * events.
    */
   readonly spreadMs: readonly number[]
-  /** The number of values missing from at least one node at the end. */
+  /** The number of values that at least one node lacks when the run ends. */
   readonly missing: number
 }
 

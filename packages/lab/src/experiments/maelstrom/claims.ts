@@ -1,8 +1,8 @@
 import type { Band, Claim } from '../experiment.ts'
 
 /**
- * The theoretical messages per operation for flooding, by topology. A broadcast over n nodes and E links takes 2E − (n
- * − 1) messages, and half of the operations are broadcasts.
+ * The theoretical number of messages per operation with flooding, by topology. One broadcast over n nodes and E links
+ * needs 2E − (n − 1) messages. Half of the operations are broadcasts.
  */
 const ORACLE = { grid: 28, line: 12, tree4: 12, total: 288 } as const
 /** Messages per operation, as measured in Maelstrom's guide. */
@@ -17,8 +17,8 @@ const EXPONENTIAL = { median: 229, '95 %': 431, '99 %': 520 } as const
 /** The relative tolerance for comparing message counts with `ORACLE`. */
 const ORACLE_SLACK = 0.03
 /**
- * How far message counts may differ from Maelstrom's guide, as a fraction. It allows 5.2% (four standard deviations)
- * for the random number of broadcasts, and 1.2% for the final reads.
+ * How far message counts may differ from the numbers in Maelstrom's guide, as a fraction. The number of broadcasts is
+ * random, which accounts for 5.2% (four standard deviations). The final reads account for 1.2%.
  */
 const PUBLISHED_SLACK = 0.065
 /** The tolerance for latency quantiles, which depend on the random timing of reads. */

@@ -71,8 +71,8 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
 }
 
 /**
- * Runs Maelstrom's broadcast workload with the Gossip Glomers settings. It measures hearsay, and the flooding baseline
- * from Maelstrom's guide.
+ * Runs Maelstrom's broadcast workload with the Gossip Glomers settings. It measures both hearsay and a baseline: the
+ * flooding algorithm from Maelstrom's guide.
  */
 export const maelstrom: Experiment = {
   id: 'maelstrom',

@@ -2,7 +2,7 @@ import type { Env, LayerEvent, Message, PeerId } from 'hearsay/core'
 import { MaelstromNode, type NodeOptions } from '../../maelstrom/index.ts'
 import type { BroadcastNode } from './broadcast-run.ts'
 
-/** Runs the node of `hearsay-lab maelstrom broadcast` in the simulator. */
+/** Runs the same node as `hearsay-lab maelstrom broadcast`, but in the simulator. */
 export class ProductionNode implements BroadcastNode {
   readonly #node: MaelstromNode
 

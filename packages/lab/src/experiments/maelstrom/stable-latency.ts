@@ -35,7 +35,7 @@ export class StableLatency {
     }
   }
 
-  /** Returns the stable latency of each known value in milliseconds, in broadcast order. */
+  /** Returns each known value's stable latency, in milliseconds. The results are in broadcast order. */
   latencies(): number[] {
     const latencies: number[] = []
     for (const { knownAt, lastAbsentAt } of this.#seen.values()) {

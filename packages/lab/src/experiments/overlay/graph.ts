@@ -3,7 +3,7 @@ import { randomInt } from 'hearsay-common'
 /** An overlay as a directed graph: the neighbors of each live node. */
 export type Links = ReadonlyMap<number, readonly number[]>
 
-/** Describes each link that has no reverse link, including links to dead nodes. */
+/** Returns a description of each link that has no reverse link. Links to dead nodes are included. */
 export function oneSidedLinks(links: Links): string[] {
   const knows = (node: number, peer: number): boolean => links.get(node)?.includes(peer) === true
   return [...links].flatMap(([node, peers]) =>
@@ -11,7 +11,7 @@ export function oneSidedLinks(links: Links): string[] {
   )
 }
 
-/** Returns the number of nodes that a flood from the first node reaches. */
+/** Floods the graph from its first node, and returns the number of nodes reached. */
 export function reachedByFlood(links: Links): number {
   const [first] = links.keys()
   return first === undefined ? 0 : distancesFrom(links, first).size

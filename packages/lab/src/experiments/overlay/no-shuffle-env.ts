@@ -7,7 +7,7 @@ class NoShuffleEnv extends WrappedEnv {
   }
 }
 
-/** Returns the environment, wrapped to suppress shuffles unless `hasCycles` is true. */
+/** Wraps the environment to suppress shuffles. If `hasCycles` is true, returns it unchanged. */
 export function withCycles(env: Env, hasCycles: boolean): Env {
   return hasCycles ? env : new NoShuffleEnv(env)
 }

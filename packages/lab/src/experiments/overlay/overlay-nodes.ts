@@ -9,10 +9,7 @@ import type { EagerPushOptions } from '../../protocols/eager-push/options.ts'
 import { EAGER_PUSH_PROTOCOL } from '../../protocols/eager-push/protocol.ts'
 import { withCycles } from './no-shuffle-env.ts'
 
-/**
- * The interval between shuffles in milliseconds, which the papers call a cycle. It is far longer than a message takes
- * to spread.
- */
+/** The interval between shuffles, in milliseconds. The papers call it a cycle. A message spreads in far less time. */
 export const CYCLE_MS = 100_000
 
 /** A HyParView node that floods. */
@@ -36,7 +33,7 @@ interface NodePlan<O, V> {
   readonly views?: readonly V[]
 }
 
-/** Returns a factory for HyParView nodes, which flood to all neighbors. The paper does this over TCP. */
+/** Returns a factory for HyParView nodes. Each node floods messages to all its neighbors. The paper floods over TCP. */
 export function hyParViewFactory(plan: NodePlan<HyParViewOptions, HyParViewViews>): MountLayers<HyParViewNode> {
   return (stack, env) => {
     const views = plan.views?.[env.self]
@@ -49,7 +46,7 @@ export function hyParViewFactory(plan: NodePlan<HyParViewOptions, HyParViewViews
   }
 }
 
-/** Returns a factory for Cyclon nodes, which gossip to a subset of their view. */
+/** Returns a factory for Cyclon nodes. Each node gossips to some of the peers in its view. */
 export function cyclonFactory(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>): MountLayers<CyclonNode> {
   return (stack, env) => {
     const view = plan.views?.[env.self]

@@ -47,7 +47,7 @@ export class OverlayRun<N extends OverlayNode> {
     return this.#live
   }
 
-  /** The neighbors of each live node, including dead neighbors. */
+  /** The neighbors of each live node. A neighbor may be dead. */
   get links(): Links {
     return new Map(this.#live.map((node) => [node, (this.nodes[node] as N).overlay.neighbors]))
   }
@@ -119,8 +119,8 @@ export class OverlayRun<N extends OverlayNode> {
   }
 
   /**
-   * The delivery statistics of the broadcast being started. The gossip layer delivers locally before it returns the
-   * message's id, so `#deliveries` has no entry yet.
+   * The delivery statistics of the broadcast that is starting. They cannot go into `#deliveries` yet, because the
+   * gossip layer delivers the message locally before returning its id.
    */
   #starting: Delivery | undefined
 
@@ -135,5 +135,5 @@ export class OverlayRun<N extends OverlayNode> {
 }
 
 const PAYLOAD = Uint8Array.of(1)
-/** The number of messages to track. Older messages have finished spreading. */
+/** How many of the latest messages to track. Older messages have finished spreading. */
 const MAX_TRACKED = 64

@@ -7,9 +7,9 @@ import { silenceUntil } from './silence.ts'
 
 const MEAN_MS = 1000
 const DEVIATION_MS = 100
-/** The expected φ for each length of silence in milliseconds, from Akka's unit test. */
+/** Maps a length of silence, in milliseconds, to the expected φ. The values are from Akka's unit test. */
 const LOGISTIC = { 0: 0, 500: 0.1, 1000: 0.3, 1200: 1.6, 1400: 4.7, 1600: 10.8, 1700: 15.3 } as const
-/** The expected φ for each length of silence in milliseconds, computed from the exact normal distribution. */
+/** Maps a silence duration in milliseconds to the expected φ, computed from the exact normal distribution. */
 const EXACT = { 1400: 4.5, 1600: 9.01, 1700: 11.89 } as const
 
 const logisticClaims = Object.entries(LOGISTIC).map(([silence, phi]) =>

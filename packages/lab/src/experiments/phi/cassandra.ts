@@ -63,7 +63,9 @@ function measure(context: RunContext): Measurements {
   return { ...Object.fromEntries(convictions), ...unitTest(), ...edgeCases() }
 }
 
-/** Returns how long a peer must be silent to be declared down, measured in its average heartbeat intervals. */
+/**
+ * Returns how long a peer must be silent before it is declared down. The unit is the peer's mean heartbeat interval.
+ */
 function meansUntilConviction(threshold: number, random: () => number): number {
   const detector = new CassandraPhiAccrual({ threshold })
   const meanMs = 200 + 1300 * randomFloat(random)
@@ -99,8 +101,8 @@ function edgeCases(): Measurements {
 }
 
 /**
- * Measures the detector after a local pause. A peer first sends a heartbeat every second. Then the local node pauses
- * for 6 s, and the peer stops sending.
+ * Measures the detector after a local pause. At first, a peer sends one heartbeat per second. Then the local node
+ * pauses for 6 s, and the peer stops sending.
  */
 function afterPause(): Measurements {
   const detector = new CassandraPhiAccrual({ windowSize: 10, threshold: 2 })

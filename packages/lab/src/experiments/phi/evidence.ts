@@ -25,8 +25,8 @@ const VARIANTS = {
 } as const satisfies Readonly<Record<string, Partial<AccrualOptions> | undefined>>
 
 /**
- * Measures how much sooner heartbeats detect a dead host than SWIM's probes alone. Also counts the false suspicions
- * that heartbeats cause under packet loss.
+ * Measures how much sooner a dead host is detected with heartbeats than with SWIM's probes alone. Also counts the false
+ * suspicions caused by heartbeats under packet loss.
  */
 export const phiEvidence: Experiment = {
   id: 'phi-evidence',
@@ -144,13 +144,16 @@ function shares(all: Measurements): Measurements {
   }
 }
 
-/** The time from a crash until the member is first suspected, and until it is first declared dead. */
+/** Two times, both measured from a crash: until the member is first suspected, and until it is first declared dead. */
 interface DetectionTimes {
   readonly suspectedMs: number
   readonly deadMs: number
 }
 
-/** Fails `count` hosts (process and network) one at a time, and times the detection of each. */
+/**
+ * Fails `count` hosts one at a time, and measures how long each failure takes to detect. A failed host loses both its
+ * process and its network.
+ */
 function measureCrashes(seed: number, accrual: Partial<AccrualOptions> | undefined, count: number): DetectionTimes[] {
   const cluster = new SwimCluster({ seed, size: MEMBERS, ...(accrual && { accrual }) })
   const { sim } = cluster

@@ -1,6 +1,6 @@
 /**
- * Returns the shortest silence for which `isOver` is true, accurate to a nanosecond. Returns NaN if there is none up to
- * `maxMs`.
+ * Returns the shortest silence for which `isOver` is true, accurate to a nanosecond. Returns NaN if `isOver` is still
+ * false at `maxMs`.
  */
 export function silenceUntil(isOver: (silenceMs: number) => boolean, maxMs: number): number {
   if (!isOver(maxMs)) return Number.NaN

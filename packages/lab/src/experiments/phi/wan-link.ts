@@ -9,8 +9,7 @@ export interface WanMoments {
   /** The probability that a loss burst starts at a given heartbeat. */
   readonly burstProbability: number
   /**
-   * The probability that a loss burst is long. The mean length of a burst, in heartbeats, is `longBurst` or
-   * `shortBurst`.
+   * The probability that a loss burst is long. `longBurst` and `shortBurst` are the mean burst lengths, in heartbeats.
    */
   readonly longShare: number
   readonly shortBurst: number
@@ -18,8 +17,8 @@ export interface WanMoments {
 }
 
 /**
- * Simulates heartbeats over a link with jittered send times, normally distributed delays and bursty loss (Gilbert's
- * model).
+ * Simulates heartbeats over a link. Send times have jitter, delays are normally distributed, and losses come in bursts
+ * (Gilbert's model).
  */
 export class WanLink {
   sent = 0
@@ -37,7 +36,7 @@ export class WanLink {
     this.#random = random
   }
 
-  /** Returns the arrival time of the next heartbeat that is neither lost nor overtaken. */
+  /** Returns the arrival time of the next heartbeat. Skips heartbeats that are lost or are overtaken by a later one. */
   next(): number {
     for (;;) {
       const at = this.#send()

@@ -12,7 +12,7 @@ const BURSTS = 814
 const WINDOW = 1000
 const PHIS = [0.5, 1, 2, 3, 4, 6, 8, 10, 12, 14, 16] as const
 const STRIDE = 50_000
-/** The detection time is sampled once per this many heartbeats. */
+/** The number of heartbeats between two samples of the detection time. */
 const SAMPLE_EVERY = 5000
 
 /**

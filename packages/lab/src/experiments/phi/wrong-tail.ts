@@ -14,8 +14,8 @@ const TIMEOUT_MS = 600_000
 const POLL_MS = 50
 
 /**
- * Demonstrates a common bug in φ detectors: using the probability that a heartbeat arrives before now, instead of after
- * now.
+ * Demonstrates a common bug in φ detectors. They should use the probability that a heartbeat arrives later than now,
+ * but use the probability that it arrives earlier.
  */
 export const phiWrongTail: Experiment = {
   id: 'phi-wrong-tail',
@@ -72,7 +72,7 @@ async function run(context: RunContext): Promise<Measurements> {
   }
 }
 
-/** Generates one stream of heartbeats, which both detectors observe before the sender crashes. */
+/** Generates the heartbeats that a sender emits before it crashes. Both detectors observe the same heartbeats. */
 function generateStream(random: () => number): Stream {
   const correct = new PhiAccrual({ threshold: THRESHOLD, windowSize: HEARTBEATS / 2 })
   const intervals: number[] = []
@@ -92,7 +92,7 @@ function lowerTailPhi({ mean, deviation }: Pick<Stream, 'mean' | 'deviation'>, s
   return -log10UpperTail((mean - silence) / deviation)
 }
 
-/** Returns whether `phi` reaches the threshold for any length of silence from `start` to `TIMEOUT_MS`. */
+/** Returns whether `phi` reaches the threshold for some silence between `start` and `TIMEOUT_MS`. */
 function convicts(phi: (silence: number) => number, start: number): boolean {
   for (let silence = start; silence <= TIMEOUT_MS; silence += POLL_MS) if (phi(silence) >= THRESHOLD) return true
   return false

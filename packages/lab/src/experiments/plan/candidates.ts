@@ -6,8 +6,8 @@ import { type Conditions, LATENCIES_PER_PROBE, MAX_PROBE_INTERVAL_MS, type Targe
 export type Settings = Partial<SwimOptions>
 
 /**
- * A formula-based estimate of how well a set of settings performs. It is rough, and serves only to choose which
- * settings to simulate.
+ * A rough estimate of how well the settings perform, computed from formulas. It is used only to choose which settings
+ * to simulate.
  */
 export interface Estimate {
   readonly detectMs: number
@@ -24,8 +24,8 @@ const PROBE_BYTES = 160
 const MEMBER_BYTES = 100
 const UPDATE_BYTES = 70
 /**
- * The number of updates gossiped when a member is replaced. The old member causes a suspicion (or leave intent) and a
- * death. The new member causes an alive message and a join intent.
+ * The number of updates that are gossiped when a member is replaced. Two are about the old member: `suspect` (or a
+ * leave intent) and `dead`. Two are about the new member: `alive` and a join intent.
  */
 const UPDATES_PER_CHANGE = 4
 
@@ -45,7 +45,8 @@ export function candidates({ latencyMs }: Conditions): Settings[] {
 }
 
 /**
- * Measures how far settings are from the LAN profile. If several settings meet the targets, the closest is recommended.
+ * Measures how much `settings` differ from the LAN profile. Of the candidates that meet the targets, the closest one is
+ * recommended.
  */
 function distanceFromDefaults(settings: Settings): number {
   const keys = ['probeIntervalMs', 'suspicionMult', 'gossipIntervalMs'] as const
@@ -69,7 +70,10 @@ export function estimate(settings: Settings, conditions: Conditions): Estimate {
   }
 }
 
-/** Estimates the bytes per second from probes, push/pull exchanges and updates caused by churn. */
+/**
+ * Estimates the traffic in bytes per second. It includes probes, push/pull exchanges, and the updates that churn
+ * causes.
+ */
 function bytesPerSecond(options: SwimOptions, { nodes, churnPerHour }: Conditions): number {
   const { probeIntervalMs, retransmitMult, pushPullIntervalMs: interval } = options
   const exchangeMs = interval > 0 ? pushPullIntervalMs(interval, nodes) : Number.POSITIVE_INFINITY
@@ -81,7 +85,7 @@ function bytesPerSecond(options: SwimOptions, { nodes, churnPerHour }: Condition
   )
 }
 
-/** Settings are worth simulating if their estimate misses the targets by at most this factor. */
+/** Settings are simulated only if their estimated results are within this factor of the targets. */
 const ESTIMATE_MARGIN = 1.5
 
 /** Returns whether the estimate is close enough to the targets to be worth simulating. */

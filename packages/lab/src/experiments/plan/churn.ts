@@ -7,8 +7,8 @@ const MS_PER_HOUR = 3_600_000
 /** The delay before retrying a postponed join or departure. */
 const WAIT_MS = 1000
 /**
- * Churn never shrinks the cluster below this many fully joined members. A trial crashes one member and needs another
- * through which to rejoin.
+ * Churn never shrinks the cluster below this many fully joined members. A trial needs one member to crash, and another
+ * for it to rejoin through.
  */
 const MIN_SETTLED = 2
 

@@ -1,14 +1,13 @@
 import { ExperimentOptionError } from '../option-error.ts'
 
 /**
- * The longest probe interval that the planner considers, in milliseconds. It is the interval of memberlist's WAN
- * profile.
+ * The longest probe interval that the planner considers, in milliseconds. memberlist's WAN profile uses this interval.
  */
 export const MAX_PROBE_INTERVAL_MS = 5000
 
 /**
- * The minimum probe timeout, as a multiple of the mean one-way latency. It must exceed the slowest round trip, which
- * takes three times that latency.
+ * The minimum probe timeout, as a multiple of the mean one-way latency. The slowest round trip takes three times that
+ * latency, so this must exceed 3.
  */
 export const LATENCIES_PER_PROBE = 4
 
@@ -16,7 +15,7 @@ export const LATENCIES_PER_PROBE = 4
 export const MAX_NODES = 2000
 
 /**
- * The largest cluster in which each simulated member runs a complete node with default options. At this size, a search
+ * Up to this cluster size, each simulated member runs a complete node with default options. At this size, a search
  * takes a few minutes on two cores.
  */
 export const MAX_DEFAULT_NODES = 100
@@ -51,13 +50,16 @@ export interface Conditions {
 
 /** Upper limits on performance metrics. An omitted metric is unconstrained. */
 export interface Targets {
-  /** The 99th percentile of the time from a host failure until every survivor detects it, in milliseconds. */
+  /**
+   * The 99th percentile of the detection time, in milliseconds. That time runs from a host failure until every survivor
+   * has detected it.
+   */
   readonly detectP99Ms?: number
   /** How often a live member may be wrongly declared dead, per member per day. */
   readonly falseDeathsPerDay?: number
   /** Bytes sent per member per second when idle, including IP and UDP headers and the traffic caused by churn. */
   readonly bytesPerSecond?: number
-  /** The 99th percentile of the time until a user event reaches every member, in milliseconds. */
+  /** The time for a user event to reach every member, in milliseconds, at the 99th percentile. */
   readonly eventP99Ms?: number
 }
 
@@ -87,7 +89,7 @@ const MAX_CHURN = 30
 /** The smallest cluster that can have churn, because churn never removes the last two members. */
 const MIN_NODES_WITH_CHURN = 3
 
-/** The maximum latency. Above it, probes would time out with every candidate setting. */
+/** The maximum latency. At a higher latency, probes would time out with all candidate settings. */
 const MAX_LATENCY_MS = MAX_PROBE_INTERVAL_MS / LATENCIES_PER_PROBE
 
 function inRange(name: string, value: number, min: number, max: number): void {

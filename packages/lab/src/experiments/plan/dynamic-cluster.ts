@@ -23,7 +23,7 @@ const SETTLED_MS = 1000
  * A simulated cluster whose members join, leave and fail. Members are identified by their slot, which is the
  * simulator's node index.
  *
- * Call its methods between handlers only: outside a run, or from a scheduled action.
+ * Do not call its methods from a handler. Call them from a scheduled action, or while the simulation is not running.
  */
 export class DynamicCluster {
   readonly sim: Simulation
@@ -31,7 +31,7 @@ export class DynamicCluster {
   readonly #slots: number
   /** The slots of the live members, in join order. */
   readonly #live: number[] = []
-  /** When each slot's current member started, in milliseconds. */
+  /** The start time of the current member in each slot, in milliseconds. */
   readonly #startedAt: number[] = []
   /** The slots whose host has failed. Their traffic is dropped. */
   readonly #failedHosts = new Set<number>()
@@ -79,8 +79,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Starts tracking which members emit a matching event. It waits for every member in `settled` other than `except`,
-   * unless that member departs.
+   * Starts tracking which members emit a matching event. Every member in `settled` is expected to emit it, apart from
+   * `except` and members that depart.
    */
   expectEvent(matches: (event: SerfEvent) => boolean, except: number): PendingEvent {
     const pending = new PendingEvent(
@@ -104,7 +104,7 @@ export class DynamicCluster {
     this.processes.leave(slot)
   }
 
-  /** Joins a new member through `contact`. Returns `false` if the simulator has no free node for it. */
+  /** Adds a new member, which joins through `contact`. Returns `false` if the simulator has no free node. */
   join(contact: number): boolean {
     const { nodes } = this.sim
     const slot = nodes.length < this.#slots ? nodes.length : this.#free.shift()
@@ -112,7 +112,7 @@ export class DynamicCluster {
     return slot !== undefined
   }
 
-  /** Restarts a member under the same name and joins it through `contact`. */
+  /** Restarts a member under the same name. The member then joins the cluster through `contact`. */
   rejoin(slot: number, contact: number): void {
     this.#failedHosts.delete(slot)
     this.processes.start(slot)
@@ -127,8 +127,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Returns whether a member has been live for at least a second. In the first second after a restart, a reported death
-   * may refer to the member's previous process.
+   * Returns whether a member has been live for at least a second. Within a second of a restart, a failure report may
+   * still refer to the member's previous process.
    */
   #isLiveAndSettled(slot: number): boolean {
     return this.#live.includes(slot) && this.#isSettled(slot)
@@ -138,7 +138,7 @@ export class DynamicCluster {
     return this.sim.now - (this.#startedAt[slot] as number) >= SETTLED_MS
   }
 
-  /** Joins through `contact`, and retries until the join succeeds, as a real node does. */
+  /** Joins through `contact`. Retries until the join succeeds, like a production node. */
   #join(slot: number, contact: number): void {
     if (!this.#live.includes(slot) || (this.processes.layers[slot]?.swim.liveCount ?? 0) > 1) return
     this.processes.join(slot, contact)

@@ -6,11 +6,11 @@ import type { NodeSettings } from './processes.ts'
 import type { TrialRunner } from './trial-pool.ts'
 import type { TrialWorkload, TrialResult, TrialSpec } from './trial.ts'
 
-/** The measured performance of some settings, with confidence intervals. */
+/** The performance measured for one combination of settings, with confidence intervals. */
 export interface Performance {
   readonly detectP50Ms: Measurement
   readonly detectP99Ms: Measurement
-  /** The median time to detect a process crash, when the host stays up and refuses connections. */
+  /** The median time to detect a process crash. In this case the host stays up and refuses connections. */
   readonly killP50Ms: Measurement
   readonly killP99Ms: Measurement
   readonly falseDeathsPerDay: Measurement
@@ -30,7 +30,7 @@ export interface Samples {
   readonly bytesPerSecond: readonly number[]
 }
 
-/** The size of a measurement: the workload of one trial and the number of trials. */
+/** How much work a measurement does: the workload of one trial, and the number of trials. */
 export interface MeasurementSize extends TrialWorkload {
   /** The number of trials, each with its own seed. */
   readonly runs: number
@@ -40,8 +40,8 @@ export interface MeasurementSize extends TrialWorkload {
 }
 
 /**
- * Runs trials with the given settings and conditions, and aggregates their measurements. The result depends only on the
- * seed, not on which threads run the trials or the order in which they finish.
+ * Runs trials with the given settings and conditions, and aggregates their measurements. The same seed always gives the
+ * same result, regardless of thread scheduling.
  */
 export async function measureSettings(
   settings: NodeSettings,
@@ -88,7 +88,7 @@ function performanceOf(trials: readonly TrialResult[]): Performance {
 
 /**
  * Returns a quantile with a distribution-free 95 % confidence interval (David and Nagaraja, Order Statistics, 2003,
- * 7.1). An end of the interval is infinite if there are too few samples.
+ * 7.1). With too few samples, one or both bounds are infinite.
  */
 export function quantileOf(values: readonly number[], fraction: number): Measurement {
   const n = values.length
@@ -105,8 +105,8 @@ export function quantileOf(values: readonly number[], fraction: number): Measure
 }
 
 /**
- * Returns `count / time` with a 95 % confidence interval, assuming a Poisson process (Garwood's limits in Byar's
- * approximation). For a count of 0, the interval ends at `3.7 / time`.
+ * Returns `count / time` with a 95 % confidence interval for a Poisson process. The interval uses Byar's approximation
+ * of Garwood's limits. For a count of 0, the interval ends at `3.7 / time`.
  */
 export function rateOf(count: number, time: number): Measurement {
   const above = count + 1

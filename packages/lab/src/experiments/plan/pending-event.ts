@@ -1,6 +1,6 @@
 import type { SerfEvent } from 'hearsay/unstable'
 
-/** Tracks an event that each of a set of members is expected to emit. */
+/** Tracks an event until every expected member has emitted it. */
 export class PendingEvent {
   readonly #pending: Set<number>
   readonly #matches: (event: SerfEvent) => boolean
@@ -16,7 +16,7 @@ export class PendingEvent {
     return this.#pending.size === 0
   }
 
-  /** The latest time at which any member emitted the event, in milliseconds, or `undefined` if none has. */
+  /** When a member most recently emitted the event, in milliseconds. `undefined` if no member has emitted it. */
   get lastEmittedAt(): number | undefined {
     return this.#lastEmittedAt
   }

@@ -59,8 +59,8 @@ export function planAsConfig(result: PlanResult): string {
 }
 
 /**
- * Returns one table row per metric, with its name, value, interval and unit. A metric with a target also has the target
- * and verdict.
+ * Returns one table row per metric, with its name, value, interval and unit. If the metric has a target, the row also
+ * shows the target and the verdict.
  */
 export function performanceRows(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[][] {
   return METRICS.map(([key, label, unit]) => {
@@ -70,7 +70,7 @@ export function performanceRows(performance: Performance, evaluated: readonly Ev
   })
 }
 
-/** Returns the legend that explains the verdicts and unknown interval bounds in a report. */
+/** Returns a report's legend, which explains the verdicts and any unknown interval bounds. */
 export function legend(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[] {
   const verdicts = Object.entries(VERDICTS).filter(([name]) => evaluated.some(({ verdict }) => verdict === name))
   const hasUnknown = METRICS.some(([key]) => describe(performance[key]).includes('unknown'))

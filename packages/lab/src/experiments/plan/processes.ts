@@ -87,7 +87,7 @@ export function defaultNodes(
 
 /**
  * Runs only the membership layers: SWIM, Serf and network coordinates. The members know each other from the start, and
- * their metadata is as large as that of a default node.
+ * their metadata has the same size as in a node with default options.
  */
 export function membershipLayers(
   { seed, size, spare, network, accrual, swim }: ProcessOptions,

@@ -28,7 +28,7 @@ export interface PlanResult {
   readonly isFeasible: boolean
   /** All simulated settings, in order. */
   readonly tried: readonly Evaluation[]
-  /** Explains which targets conflict, if they cannot all be met. */
+  /** If the targets cannot all be met, a description of the conflict between them. */
   readonly conflict: string | undefined
 }
 
@@ -38,7 +38,7 @@ export interface SimulationBudget extends TrialWorkload {
   readonly runs: number
 }
 
-/** Measures the performance of some settings. May be called concurrently. */
+/** Measures how well the given settings perform. May be called concurrently. */
 export type MeasureSettings = (
   settings: Settings,
   conditions: Conditions,
@@ -59,8 +59,8 @@ export interface SearchOptions {
 const BATCH_SIZE = 8
 const LARGE_CLUSTER_BATCH_SIZE = 2
 /**
- * The maximum number of candidates to simulate. If the search reaches this limit, it returns the candidate closest to
- * the targets. The value is arbitrary.
+ * The maximum number of candidates to simulate, chosen arbitrarily. At this limit, the search returns the candidate
+ * closest to the targets.
  */
 const MAX_CANDIDATES = 32
 const SCREENING_BUDGET: SimulationBudget = { runs: 1, deaths: 8, kills: 2, events: 8 }
@@ -204,8 +204,8 @@ function latest(tried: readonly Evaluation[]): Evaluation[] {
 }
 
 /**
- * Returns a function that corrects estimates. It scales each metric by the mean ratio of measured to estimated values
- * in the simulations so far.
+ * Returns a function that corrects estimates. It multiplies each metric by the mean of measured / estimated in the
+ * simulations so far.
  */
 function calibration(considered: readonly Candidate[], tried: readonly Evaluation[]): (expected: Estimate) => Estimate {
   const ratio = (select: (item: Estimate) => number, measured: (item: Performance) => number): number => {
@@ -253,7 +253,10 @@ function byDistance(all: readonly Candidate[], targets: Targets): Candidate[] {
   return all.toSorted((a, b) => excess(a) - excess(b))
 }
 
-/** Returns the fraction of `value` that lies above `target`, from 0 to 1. Dividing by `value` lets `target` be 0. */
+/**
+ * Returns the fraction of `value` that lies above `target`, from 0 to 1. The fraction is relative to `value` because
+ * `target` may be 0.
+ */
 function overshoot(value: number, target: number = Number.POSITIVE_INFINITY): number {
   return value > target ? 1 - target / value : 0
 }

@@ -12,7 +12,7 @@ import type { NodeSettings } from './processes.ts'
 export interface TrialWorkload {
   /** The number of host failures. */
   readonly deaths: number
-  /** The number of process crashes on hosts that stay up. */
+  /** The number of crashes in which the process dies but its host stays up. */
   readonly kills: number
   /** The number of user events. */
   readonly events: number
@@ -31,8 +31,8 @@ export interface TrialSpec {
 /** The measurements of one trial. */
 export interface TrialResult {
   /**
-   * For each host failure, the milliseconds until every survivor detected it. A failure is omitted if churn removed all
-   * survivors first.
+   * The detection time of each host failure: the milliseconds until every survivor had detected it. A failure is
+   * omitted if churn removed all survivors first.
    */
   readonly detectMs: readonly number[]
   /** For each process crash, the milliseconds until every survivor detected it. */
@@ -40,7 +40,7 @@ export interface TrialResult {
   /** For each user event, the milliseconds until every other member received it. */
   readonly eventMs: readonly number[]
   readonly falseDeaths: number
-  /** The total simulated lifetime of all members, in days. */
+  /** The sum of all members' simulated lifetimes, in days. */
   readonly memberDays: number
   /** Bytes sent per member per second when idle. */
   readonly bytesPerSecond: number
@@ -53,8 +53,8 @@ export const EVENT_BYTES = 64
 /** The pause between two user events. */
 export const EVENT_GAP_MS = 250
 /**
- * The pause between restarting a failed member and causing the next failure. A trial adds a random fraction of a probe
- * interval.
+ * After a failed member restarts, a trial waits this long before the next failure. It also adds a random fraction of a
+ * probe interval.
  */
 export const RECOVERY_MS = 1000
 /** The warm-up time before measuring. */
@@ -65,7 +65,7 @@ const DETECTION_TIMEOUT_MS = 400_000
 const REJOIN_TIMEOUT_MS = 60_000
 /** The idle phase of a trial lasts until churn has replaced about this many members. */
 const IDLE_CHURN_CHANGES = 4
-/** The longest that the idle phase is extended in order to observe churn. */
+/** To observe churn, the idle phase may be extended up to this length. */
 const MAX_IDLE_MS = 180_000
 
 /**
@@ -130,7 +130,7 @@ class Trial {
     return { detectMs, killMs, eventMs, falseDeaths, memberDays, bytesPerSecond }
   }
 
-  /** Measures the bytes sent per member per second while nothing but churn happens. */
+  /** Measures the bytes sent per member per second in a cluster that is idle except for churn. */
   async #measureIdleTraffic(): Promise<number> {
     const { sim, processes } = this.#cluster
     const sent = (): number => sim.counters.bytes + HEADER_BYTES * sim.counters.datagramsSent
@@ -174,8 +174,8 @@ class Trial {
   }
 
   /**
-   * Returns the milliseconds until all remaining members have emitted the event, or `timeoutMs` if they take longer.
-   * Returns `undefined` if all members departed before emitting it.
+   * Returns how many milliseconds it takes until every remaining member has emitted the event, at most `timeoutMs`.
+   * Returns `undefined` if all members departed without emitting it.
    */
   async #wait(pending: PendingEvent, since: number, timeoutMs: number): Promise<number | undefined> {
     const { sim, processes } = this.#cluster

@@ -24,7 +24,7 @@ const MEASURED: Readonly<Record<keyof Targets, Exclude<keyof Performance, 'sampl
   eventP99Ms: 'eventP99Ms',
 }
 
-/** Compares the measured performance with each target that is set. */
+/** Compares the measured performance with each configured target. */
 export function evaluateTargets(performance: Performance, targets: Targets): EvaluatedTarget[] {
   return (Object.keys(MEASURED) as (keyof Targets)[]).flatMap((target) => {
     const limit = targets[target]

@@ -5,11 +5,9 @@ import { HEALED_MESSAGES, isHealed } from '../overlay/is-healed.ts'
 import { CYCLE_MS } from '../overlay/overlay-nodes.ts'
 import { REPAIR_MS, MESSAGE_MS, type SettledViews, createPlumtreeRun } from './setup.ts'
 
-/** The number of messages that build the tree before any node fails. */
+/** How many messages are broadcast to build the tree, before any node fails. */
 const WARM_UP_MESSAGES = 5
-/**
- * A message that reaches less than this percentage of the live nodes is considered to have died out near its sender.
- */
+/** If a message reaches less than this percentage of the live nodes, it counts as having died out near its sender. */
 const SPREAD_PERCENT = 10
 /** Short graft timeouts, to speed up the experiment. Repairing the tree takes one timeout per hop. */
 const FAST_GRAFT = { graftTimeoutMs: 40, graftRetryMs: 20 }
@@ -18,8 +16,9 @@ const FAST_REPAIR_MS = 1500
 const MAX_CYCLES = 30
 
 /**
- * Measures the percentage of live nodes that messages reach right after a mass failure. Messages are sent as datagrams,
- * so nodes do not notice the failures and never replace dead neighbors. Only Plumtree's announcements repair the tree.
+ * Measures message delivery right after a mass failure, as the percentage of live nodes reached. Messages are sent as
+ * datagrams, so nodes do not notice the failures and never replace dead neighbors. Only Plumtree's announcements repair
+ * the tree.
  *
  * @throws The signal's reason if it is aborted.
  */
@@ -46,8 +45,8 @@ export async function reliabilityAfterFailure(
 }
 
 /**
- * Returns the first cycle after a mass failure in which messages reach every node. Messages are sent over streams, and
- * nodes are notified of broken connections.
+ * Returns how many cycles it takes, after a mass failure, until messages reach every node again. Messages are sent over
+ * streams, and nodes are notified of broken connections.
  *
  * @throws The signal's reason if it is aborted.
  */
@@ -70,7 +69,7 @@ export async function cyclesToHeal(
 }
 
 /**
- * In each cycle, fails some nodes and broadcasts one message.
+ * In each cycle, crashes some nodes and broadcasts one message.
  *
  * @returns The minimum percentage of live nodes that a message reached.
  * @throws The signal's reason if it is aborted.

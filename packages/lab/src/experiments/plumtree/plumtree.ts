@@ -104,7 +104,7 @@ function expected(views: SettledViews): { readonly eager: number; readonly contr
   return { eager: ends - (views.length - 1), control: ends - 2 * views.length + 2 }
 }
 
-/** Returns how many more control messages `name` sends than `baseline`, in percent. */
+/** Returns the percentage by which variant `name` sends more control messages than variant `baseline`. */
 function extraControlPercent(measured: Measurements, name: string, baseline: string): Measurement {
   const plain = measured[`${baseline}: control`]?.value ?? Number.NaN
   const [mean, high] = [measured[`${name}: control`]?.value ?? Number.NaN, measured[`${name}: control`]?.high]

@@ -78,9 +78,11 @@ const PAPER_SETTINGS: Partial<PlumtreeOptions> = {
   optimizationThreshold: 1000,
 }
 
-/** The time allowed for a message to spread without failures, in milliseconds: more than a hundred hops. */
+/**
+ * The time allowed for a message to spread when nothing fails, in milliseconds. It is enough for more than 100 hops.
+ */
 export const MESSAGE_MS = 250
-/** The time allowed for a message to spread when announcements must repair the tree, in milliseconds. */
+/** How long a message may take to spread if the tree must first be repaired through announcements, in milliseconds. */
 export const REPAIR_MS = 5000
 
 /** Returns the number of messages that all nodes have sent so far. */

@@ -1,15 +1,15 @@
 import { randomInt } from 'hearsay-common'
 
 /**
- * Rapid's two thresholds for failure reports. A process with at least `high` reports is "stable". One with fewer, but
- * at least `low`, is "unstable".
+ * Rapid's two thresholds for failure reports. A process with at least `high` reports is "stable". A process with at
+ * least `low` but fewer than `high` reports is "unstable".
  */
 export interface Watermarks {
   readonly high: number
   readonly low: number
 }
 
-/** The failure scenario for which the arrival order of alerts is sampled. */
+/** A failure scenario. The experiment samples the order in which its alerts arrive. */
 export interface ConflictSetup {
   /** The number of failed processes (F in the Rapid paper). */
   readonly failures: number
@@ -24,8 +24,8 @@ export interface ConflictSetup {
  * Delivers failure alerts in `orders` random orders, and counts the conflicts for each pair of watermarks. A conflict
  * occurs when the receiver first proposes to remove only some of the failed processes (Rapid paper, section 8.2).
  *
- * The receiver proposes once at least one failed process has `high` reports, and no failed process has between `low`
- * and `high` − 1 reports.
+ * The receiver makes its proposal when two conditions hold: some failed process has `high` reports, and no failed
+ * process has from `low` to `high` − 1 reports.
  */
 export function countConflicts(setup: ConflictSetup, orders: number, random: () => number): number[] {
   const alerts = alertsOf(setup)
@@ -63,7 +63,9 @@ function alertsOf({ failures, observers }: ConflictSetup): Uint8Array {
 
 /** Rapid's cut detection at one process, for one pair of watermarks. */
 class CutDetector {
-  /** The number of alert orders for which the first proposed membership change omitted a failed process. */
+  /**
+   * Counts the alert orderings that caused a conflict: the first proposed membership change omitted a failed process.
+   */
   conflicts = 0
   readonly #high: number
   readonly #low: number

@@ -6,7 +6,7 @@ import { exactConflicts } from './exact-conflicts.ts'
 
 const OBSERVERS = 10
 const ORDERS = 100_000
-/** How many alert orders are sampled between checks of the abort signal. */
+/** The abort signal is checked after every batch of this many samples. */
 const BATCH = 5000
 const MAX_EXACT = 8
 const FAILURES = [2, 4, 8, 16] as const
@@ -18,7 +18,10 @@ const WATERMARKS: readonly Watermarks[] = [
   { high: 9, low: 3 },
 ]
 
-/** The expected conflict rates. Each row is [watermarks as "high-low", number of failures, percentage of conflicts]. */
+/**
+ * The expected conflict rates. Each row holds the watermarks ("high-low"), the number of failures and the percentage of
+ * conflicts.
+ */
 const TABLE: readonly (readonly [string, number, number])[] = [
   ['6-4', 2, 36.9],
   ['6-4', 4, 37.1],
@@ -87,8 +90,8 @@ export const rapidConflicts: Experiment = {
 }
 
 /**
- * Creates the claim for one row of `TABLE`. The tolerance is 8% of the value for rates above 1%, and 0.1 percentage
- * points otherwise.
+ * Creates the claim for one row of `TABLE`. Rates above 1% have a relative tolerance of 8%. Lower rates have a
+ * tolerance of 0.1 percentage points.
  */
 function cellClaim([marks, failures, percent]: readonly [string, number, number]): Claim {
   const slack = percent > 1 ? 0.08 * percent : 0.1
@@ -129,8 +132,8 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
 }
 
 /**
- * Returns how many standard errors each measured rate is from the exact probability. Skips the cases in which the exact
- * value is expensive to compute.
+ * Returns the distance of each measured rate from the exact probability, in standard errors. Skips the cases in which
+ * the exact value is expensive to compute.
  */
 function distances(measured: Readonly<Record<string, Measurement>>, orders: number): number[] {
   const all: number[] = []

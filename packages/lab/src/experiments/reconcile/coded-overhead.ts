@@ -4,13 +4,14 @@ import { CodedSymbols, DifferenceDecoder } from 'hearsay-extras/unstable'
 import { RandomItems } from './random-items.ts'
 
 /**
- * The number of differing items is divided by this to get the size of a batch of coded symbols. Batching saves time.
+ * Coded symbols are processed in batches to save time. The batch size is the number of differing items divided by this
+ * constant.
  */
 const STEPS = 2000
 
 /**
- * Adds coded symbols until the set difference decodes, and returns the symbols needed per differing item. Only the
- * differing items are generated, because shared items cancel out.
+ * Adds coded symbols until the set difference can be decoded. Returns the number of symbols per differing item. Shared
+ * items would cancel out, so they are not generated.
  */
 export function codedOverhead(difference: number, seed: number): number {
   const set = new ItemSet()

@@ -7,11 +7,13 @@ import { type FixedTable, isDecodable } from './fixed-table.ts'
 
 const DIFFERENCE = 10_000
 /**
- * The minimum number of cells per symbol at which a large table can be decoded (the peeling threshold). Keyed by the
- * number of hash functions.
+ * The peeling thresholds, keyed by the number of hash functions. A large table can be decoded only if it has at least
+ * this many cells per symbol.
  */
 const THRESHOLDS: Readonly<Record<number, number>> = { 3: 1.222, 4: 1.295, 5: 1.425 }
-/** How far below and above the decoding threshold to measure, as a fraction of the threshold. */
+/**
+ * Measurements are taken this far below and above the decoding threshold. The distance is a fraction of the threshold.
+ */
 const MARGIN = 0.03
 const SMALL_DIFFERENCE = 10
 const SUCCESS_RATE = 0.99
@@ -88,7 +90,7 @@ async function measure(context: RunContext): Promise<Measurements> {
   return { ...measured, 'few-symbols': { value: cells }, 'rateless-symbols': { value: rateless / cells } }
 }
 
-/** Returns the minimum number of cells per symbol at which a table decodes a small set difference reliably enough. */
+/** Returns how many cells per symbol a table needs to decode a small set difference at `SUCCESS_RATE`. */
 async function cellsForSmallDifference(runner: SeriesRunner): Promise<number> {
   for (let subtableCells = 1; subtableCells < MAX_SUBTABLE_CELLS; subtableCells++) {
     const { value } = await decodeRate(runner, 4000, { symbols: SMALL_DIFFERENCE, hashes: 3, subtableCells })

@@ -13,8 +13,8 @@ export interface FixedTable {
 }
 
 /**
- * Returns whether a random table can be fully decoded by peeling. Peeling reads a symbol from a cell that holds only
- * that symbol, removes the symbol from its other cells, and repeats.
+ * Returns whether a random table can be fully decoded by peeling. Each peeling step finds a cell with only one symbol,
+ * and removes that symbol from all cells.
  */
 export function isDecodable({ symbols, hashes, subtableCells }: FixedTable, random: () => number): boolean {
   const cells = Int32Array.from(

@@ -10,13 +10,13 @@ interface TreePosition {
 export interface LeafRepair {
   /** The number of leaves that differ. */
   readonly leaves: number
-  /** The number of items in the leaves that differ. The repair transfers all of them. */
+  /** The total number of items in all differing leaves. The repair transfers all of these items. */
   readonly streamed: number
 }
 
 /**
- * Runs a Cassandra-style repair: compares fixed-depth binary Merkle trees from the root down, and streams every item of
- * each differing leaf. The digests are the id sums that {@link ItemSet} maintains.
+ * Runs a Cassandra-style repair: compares two binary Merkle trees of fixed depth, from the root down. If a leaf
+ * differs, all of its items are streamed. The trees use the id sums of {@link ItemSet} as digests.
  */
 export function repairByLeaves(ours: ItemSet, theirs: ItemSet, depth: number): LeafRepair {
   const differing = [{ depth: 0, index: 0 }]
@@ -38,7 +38,7 @@ function next({ depth, index }: TreePosition): TreePosition {
   return { depth, index: index + 1 }
 }
 
-/** Returns the number of items whose ids come before a tree node's range. */
+/** Returns how many items have ids below the range of a tree node. */
 function startOf(set: ItemSet, { depth, index }: TreePosition): number {
   if (index === 2 ** depth) return set.size
   const id = new Uint8Array(4)

@@ -94,7 +94,8 @@ async function measure(context: RunContext): Promise<Measurements> {
 }
 
 /**
- * Returns the expected number of streamed partitions. A partition is streamed if any partition in its leaf is damaged.
+ * Returns the expected number of streamed partitions. One damaged partition causes all partitions in its Merkle leaf to
+ * be streamed.
  */
 function expectedStreamed(partitions: number, depth: number, damaged: number): number {
   return partitions * (1 - (1 - damaged / partitions) * Math.exp(-damaged / 2 ** depth))

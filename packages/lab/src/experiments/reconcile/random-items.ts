@@ -12,7 +12,9 @@ export class RandomItems {
     this.#random = new Rng(seed)
   }
 
-  /** Returns `count` new items sorted by id. Sorted input fills a set of a million items three times as fast. */
+  /**
+   * Returns `count` new items, sorted by id. Sorting makes it three times as fast to fill a set with a million items.
+   */
   take(count: number): Item[] {
     const firsts = this.#words(count).sort()
     const ids = this.#words(count * WORDS)

@@ -8,7 +8,7 @@ import { runReconciliation } from './run-reconciliation.ts'
 /** The base-2 logarithm of the largest set size. The smallest set has 2^5 items. */
 const MAX_LOG = 17
 const DIFFERENCES = [1, 8, 64, 512, 4096]
-/** The base-2 logarithm of the number of subranges into which a range is split, as in Negentropy. */
+/** A range is split into 2^`PARTS_LOG` subranges, as in Negentropy. */
 const PARTS_LOG = 4
 
 /** Measures the messages and bytes of range-based set reconciliation. */

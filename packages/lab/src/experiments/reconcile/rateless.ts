@@ -11,7 +11,10 @@ interface Overhead {
   readonly difference: number
   readonly runs: number
   readonly published: number
-  /** The tolerance for sampling error in both the measured value and the reference value. */
+  /**
+   * The allowed deviation from `published`. It covers the sampling error of both this measurement and the published
+   * one.
+   */
   readonly tolerance: number
 }
 
@@ -35,8 +38,8 @@ const DIFFERENCE_RATIO = 100
 const KEY = Uint8Array.from({ length: 16 }, (_, i) => i)
 
 /**
- * Measures the coded symbols needed per differing item, and compares the bytes sent with those needed to repair a
- * Merkle trie.
+ * Measures how many coded symbols each differing item needs. Also compares the traffic with that of repairing a Merkle
+ * trie.
  */
 export const rateless: Experiment = {
   id: 'reconcile-rateless',

@@ -16,7 +16,7 @@ export class ReplicaPair {
     this.grow(keys)
   }
 
-  /** Adds keys to both replicas until each has `keys` of them. */
+  /** Adds keys to both replicas until each replica's key count reaches `keys`. */
   grow(keys: number): void {
     for (const item of this.#source.take(keys - this.#items.length)) {
       this.#items.push(item)
@@ -25,7 +25,10 @@ export class ReplicaPair {
     }
   }
 
-  /** Changes the values of `keys` random keys on the remote replica, calls `measure`, and then restores the values. */
+  /**
+   * Calls `measure` while the remote replica has different values for some random keys. `keys` is the number of such
+   * keys.
+   */
   whileDiffering<T>(keys: number, measure: () => T): T {
     const before = this.#sample(keys)
     const after = before.map((item) => this.#source.rewritten(item))
@@ -35,7 +38,7 @@ export class ReplicaPair {
     return measured
   }
 
-  /** Samples items without copying the whole list, which would take longer than the measurement. */
+  /** Samples items without copying the whole list. A copy would take longer than the operation being measured. */
   #sample(count: number): Item[] {
     const indexes = new Set<number>()
     while (indexes.size < count) indexes.add(randomInt(() => this.#random.next(), this.#items.length))

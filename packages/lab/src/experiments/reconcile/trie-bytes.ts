@@ -2,8 +2,8 @@ import type { ItemSet } from 'hearsay-extras/reconcile'
 import { childBounds, childOf, CHILDREN, ID_BYTES, ROOT, type TreeNode } from 'hearsay-extras/unstable'
 
 /**
- * Returns the bytes needed to repair a replica with Ethereum's method. Each differing Patricia trie node is requested
- * by its 32-byte hash. The response holds the node's child hashes or its single item.
+ * Returns how many bytes Ethereum's method would transfer to repair a replica. Each Patricia trie node that differs is
+ * requested by its 32-byte hash. The response holds the node's child hashes or its single item.
  */
 export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
   const pending: TreeNode[] = [ROOT]
@@ -20,7 +20,8 @@ export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
 interface Sides {
   readonly ours: ItemSet
   /**
-   * Where the tree node's children lie in the local set. Child i spans from `ourBounds[i]` up to `ourBounds[i + 1]`.
+   * The ranges of the tree node's children in the local set. Child `i` spans from `ourBounds[i]` up to `ourBounds[i +
+   * 1]`.
    */
   readonly ourBounds: readonly number[]
   readonly theirs: ItemSet

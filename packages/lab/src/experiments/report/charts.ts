@@ -25,7 +25,7 @@ const WIDTH = 720
 const ROW = 22
 /** A curve with more points than this is drawn without markers. */
 const MAX_MARKERS = 30
-/** The range to which plotted ratios are clamped, so that an outlier does not make the chart unreadable. */
+/** Plotted ratios are clamped to this range, so that an outlier does not make the chart unreadable. */
 const [MIN_RATIO, MAX_RATIO] = [0.2, 5]
 
 /** Renders a figure as SVG: curves, or bars if its `x` values are categories. */

@@ -19,7 +19,7 @@ export function verdictBadge(evaluated: EvaluatedClaim): Markup {
   return html`<span class="badge ${css}"><span aria-hidden="true">${sign}</span> ${describeVerdict(evaluated)}</span>`
 }
 
-/** Renders the number of claims with each verdict, and the number of runs that threw an error. */
+/** Renders the claim count for each verdict, and the number of runs that threw an error. */
 export function verdictTiles(claims: readonly EvaluatedClaim[], errors = 0): Markup {
   const count = (expected: Verdict): number => claims.filter(({ verdict }) => verdict === expected).length
   return html`<ul class="tiles">${[

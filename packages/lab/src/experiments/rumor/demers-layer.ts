@@ -12,8 +12,8 @@ import {
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
 /**
- * The standard deviation of each result between runs, as estimated with the `population` model, and the number of runs
- * to make.
+ * The number of runs, and the standard deviation of each result across runs. The deviations were estimated with the
+ * `population` model.
  */
 interface Deviations {
   readonly residue: number
@@ -29,8 +29,8 @@ function deviations(figures: string, runs = 100): Deviations {
 }
 
 /**
- * The standard deviations and run counts for each table row in Demers et al. Rows in which the rumor misses few sites
- * need more runs.
+ * The standard deviations and run counts for each table row in Demers et al. A row needs more runs if its rumor reaches
+ * almost every site.
  */
 const DEVIATIONS: Readonly<Record<string, Deviations>> = {
   't1-k1': deviations('.0158 .0367 .152 1.27'),

@@ -7,7 +7,7 @@ const NODES = 1000
 const RUNS = 300
 const FEWER_RUNS = 100
 /**
- * The fewest transmissions per node with which the median-counter algorithm reaches every node. Measured by the
+ * The median-counter algorithm needs at least this many transmissions per node to reach every node. Measured by the
  * `karp-median-counter` experiment.
  */
 const MEDIAN_COUNTER = 12.2

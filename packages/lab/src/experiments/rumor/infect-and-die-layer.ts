@@ -16,7 +16,7 @@ import type { RumorPlan, RumorRun } from './rumor-cluster.ts'
 const RUNS = 300
 /** The standard deviation of one run's coverage, keyed by fan-out. Estimated with the `population` model. */
 const COVERAGE_DEVIATION: Readonly<Record<number, number>> = { 2: 0.0166, 3: 0.0083, 4: 0.0047, 5: 0.0027, 6: 0.0017 }
-/** The standard deviation of one run's largest hop count, keyed by fan-out. */
+/** The standard deviation of the largest hop count in a run, keyed by fan-out. */
 const HOP_DEVIATION: Readonly<Record<number, number>> = { 3: 0.78, 4: 0.53, 6: 0.35 }
 /** The one-way latency. It is constant, so the first copy to arrive has taken the shortest path. */
 const HOP_MS = 10

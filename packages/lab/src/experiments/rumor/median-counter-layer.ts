@@ -17,8 +17,8 @@ import type { RumorRun } from './rumor-cluster.ts'
 const RUNS: Readonly<Record<number, number>> = { 10: 60, 12: 12 }
 const POWERS = [10, 12] as const
 /**
- * The standard deviation of the number of rounds per run, in the `population` model. `LOSSY_DEVIATION` applies when 20%
- * of calls are lost.
+ * The standard deviation of the number of rounds per run, in the `population` model. If 20% of calls are lost,
+ * `LOSSY_DEVIATION` applies instead.
  */
 const DEVIATION = 0.53
 const LOSSY_DEVIATION = 0.79
@@ -29,7 +29,8 @@ const LIMITED_RUNS = 4
 /** The maximum age of a rumor. It is only a safeguard against nodes that never stop spreading. */
 const NO_CUT_OFF = 150 // in cycles
 /**
- * The number of runs in the test for nodes that never stop spreading a rumor. About one run in twelve has such a node.
+ * The number of runs used to look for endless spreading. In about one run in twelve, some node never stops spreading
+ * the rumor.
  */
 const ENDLESS_RUNS = 60
 
@@ -123,7 +124,7 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return all
 }
 
-/** @param small - The results for 2^10 nodes, to be compared with a new series for 2^12 nodes. */
+/** @param small - The results for 2^10 nodes. This function runs 2^12 nodes and compares the two. */
 async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[]): Promise<Measurements> {
   const large = await repeater.run(seriesOf(12, 2))
   const silences = [...small.map((one) => one.silentAfter / 10), ...large.map((one) => one.silentAfter / 12)]
@@ -177,7 +178,7 @@ function reachedAll(runs: readonly RumorRun[]): Measurement {
   return proportionOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
 }
 
-/** Returns the mean rounds of the runs that reached every node. */
+/** Returns the mean number of rounds needed to reach every node. Runs that missed a node are ignored. */
 function roundsToAll(runs: readonly RumorRun[]): Measurement {
   return meanOf(runs.filter(({ missed }) => missed === 0).map(({ tLast }) => tLast))
 }

@@ -11,8 +11,8 @@ export interface RumorSeries {
   /** The number of consecutive rumors to spread in one cluster before creating a new one. Default: 50. */
   readonly perCluster?: number
   /**
-   * Ends a run when no node spreads the rumor (`'silence'`), or as soon as every node has it (`'all-know'`). Default:
-   * `'silence'`.
+   * When a run ends. With `'silence'`, it ends when no node spreads the rumor. With `'all-know'`, it ends as soon as
+   * every node has the rumor. Default: `'silence'`.
    */
   readonly until?: 'silence' | 'all-know'
 }
@@ -40,12 +40,14 @@ export class RumorRepeater {
   }
 }
 
-/** Returns the mean of a value over runs. */
+/** Returns the mean of the selected value across all runs. */
 export function meanOfRuns(runs: readonly RumorRun[], select: (run: RumorRun) => number): Measurement {
   return meanOf(runs.map(select))
 }
 
-/** Returns four standard errors of a mean over `runs` runs, given the standard deviation of one run. */
+/**
+ * Returns four times the standard error of a mean over `runs` runs. `deviation` is the standard deviation of one run.
+ */
 export function fourStandardErrors(deviation: number, runs: number): number {
   return (4 * deviation) / Math.sqrt(runs)
 }

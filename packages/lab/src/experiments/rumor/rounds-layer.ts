@@ -4,14 +4,14 @@ import type { Claim, Experiment, Measurement, Measurements, RunContext } from '.
 import { FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from '../spreading/rounds-figures.ts'
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
-/** The standard deviation of rounds per run, by mode, from pilot runs. */
+/** The standard deviation of the round count for each mode, as measured in pilot runs. */
 const DEVIATION: Readonly<Record<RumorMode, number>> = { push: 1.3, pull: 1.33, 'push-pull': 0.5 }
 /** The standard deviation of transmissions per node. */
 const SENT_DEVIATION: Readonly<Record<string, number>> = { push: 1.3, 'push-pull': 0.5 }
 const RUNS: Readonly<Record<string, number>> = { '1e3': 100, '1e4': 6 }
 const SIZES = ['1e3', '1e4'] as const
 
-/** Measures the rounds needed to inform every node, with the production rumor layer. */
+/** Measures how many rounds the production rumor layer needs to inform every node. */
 export const roundsLayer: Experiment = {
   id: 'rumor-layer-rounds',
   title: 'Rounds to inform every node, with the production layer',

@@ -47,7 +47,7 @@ export interface RumorRun {
   readonly tLast: number
   /** The hop count of the longest path. */
   readonly lastHop: number
-  /** The number of cycles until no node was spreading the rumor. */
+  /** The number of cycles that passed before all nodes stopped spreading the rumor. */
   readonly silentAfter: number
 }
 
@@ -60,15 +60,14 @@ const MAX_LATENCY_MS = 20
  */
 const LATENCY = { kind: 'uniform', minMs: 5, maxMs: MAX_LATENCY_MS } as const
 /**
- * The point within a cycle at which a new rumor starts, as a fraction. It is late enough for all of that cycle's
- * messages to have arrived.
+ * The fraction of a cycle that passes before a new rumor starts. By then, all of that cycle's messages have arrived.
  */
 const START_PHASE = 0.9
 const MAX_CYCLES = 5000
 /** Stands in for a new rumor's id until `broadcast()` returns the real id. */
 const PENDING_ID = -2
 
-/** Simulates rumors one at a time on the production layer, in synchronous cycles as the papers assume. */
+/** Simulates one rumor at a time, using the production rumor layer. Cycles are synchronous, as the papers assume. */
 export class RumorCluster {
   readonly sim: Simulation
   readonly layers: Rumor[] = []
@@ -113,8 +112,8 @@ export class RumorCluster {
   /**
    * Spreads a rumor from the node `from`, or from a random node.
    *
-   * @param until - With 'silence', runs until no node spreads the rumor. With 'all-know', also stops once every node
-   *   has it.
+   * @param until - The run always ends when no node is spreading the rumor. With 'all-know', it ends earlier if every
+   *   node has the rumor.
    */
   spread(until: 'silence' | 'all-know' = 'silence', from?: number): RumorRun {
     const { nodes } = this.#plan
@@ -137,7 +136,10 @@ export class RumorCluster {
     return Math.floor(this.sim.now / CYCLE_MS)
   }
 
-  /** Whether no node spreads the rumor and no message mentions it. Empty pull requests may still be in flight. */
+  /**
+   * Whether the rumor has died out: no node is spreading it, and no message mentions it. Empty pull requests may still
+   * be in flight.
+   */
   get #isSilent(): boolean {
     return this.activeNodes === 0 && this.sim.now - this.#lastMentionAt > MAX_LATENCY_MS
   }
@@ -191,7 +193,7 @@ export class RumorCluster {
   }
 }
 
-/** Returns the production sampler over a fixed membership in which every node is live. */
+/** Returns the sampler that production code uses. Its membership is fixed, and every node is live. */
 export function uniformSampler(env: Env, nodes: number): PeerSampler {
   return new UniformSampler({
     node: '',

@@ -15,12 +15,12 @@ const SECOND = MAP.sites - MAP.first
 const CROSSINGS = (2 * MAP.first * SECOND) / (MAP.sites - 1)
 /** The distance exponents in tables 4 and 5 of Demers et al. The value 0 stands for uniform peer selection. */
 const EXPONENTS = [0, 1.2, 1.4, 1.6, 1.8, 2]
-/** The number of runs, keyed by distance exponent. Exponents that a claim checks get the most runs. */
+/** The number of runs, keyed by distance exponent. An exponent gets more runs if a claim depends on it. */
 const RUNS: Readonly<Record<number, number>> = { 0: 150, 1.2: 10, 1.4: 10, 1.6: 10, 1.8: 10, 2: 80 }
 const LIMITS = { free: 1000, limited: 1 } as const
 type Limit = keyof typeof LIMITS
 /**
- * The expected traffic per link on a line of n sites, for each distance exponent `a`. The traffic grows as n^`power`.
+ * The expected traffic per link when n sites form a line. With distance exponent `a`, the traffic grows as n^`power`.
  */
 const LINE_LAWS = [
   { a: 0.5, law: 'O(n)', power: 1 },
@@ -29,10 +29,11 @@ const LINE_LAWS = [
 ]
 const LINE_SIZES = [64, 128, 256, 512]
 const LINE_CYCLES = 60
-/** How many times longer the runs with distance exponent 2 last. Their traffic is noisy, so they need more cycles. */
+/** Runs with distance exponent 2 last this many times longer than other runs, because their traffic is noisy. */
 const CYCLE_FACTOR_A2 = 12
 /**
- * The counter limit k for uniform peer selection. With this limit, only one rumor in several thousand misses a site.
+ * The counter limit k for uniform peer selection. With this limit, only one rumor in several thousand fails to reach
+ * every site.
  */
 const UNIFORM_K = 12
 const SPATIAL_A = 1.2
@@ -232,7 +233,10 @@ async function measureLines(context: RunContext): Promise<Measurements> {
   return { ...all, 'line-a2': { value: (four - three) / (two - one) } }
 }
 
-/** Returns the mean number of calls per link per cycle, for each line length. */
+/**
+ * Runs one cluster for each size in `LINE_SIZES`, with its sites on a line. Returns each cluster's mean calls per link
+ * per cycle.
+ */
 async function lineTraffic({ seed, scale, signal }: RunContext, a: number): Promise<number[]> {
   const traffic: number[] = []
   for (const sites of LINE_SIZES) {

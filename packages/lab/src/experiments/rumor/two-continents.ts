@@ -1,4 +1,4 @@
-/** A set of sites, with the distance between any two sites measured in links. */
+/** A set of sites and the distances between them. A distance is a number of links. */
 export interface SiteMap {
   readonly sites: number
   distance(a: number, b: number): number
@@ -6,7 +6,7 @@ export interface SiteMap {
 
 /** Two continents joined by one long-distance link. */
 export interface TwoContinents extends SiteMap {
-  /** The number of sites on the first continent. They have the lowest indexes. */
+  /** The number of sites on the first continent. These sites have the lowest indexes. */
   readonly first: number
   /** Returns whether the path between two sites crosses the long-distance link. */
   crosses(a: number, b: number): boolean
@@ -31,9 +31,9 @@ const REMOTE_SITES: readonly Point[] = [
 ]
 
 /**
- * Approximates the Xerox network that Demers et al. studied, whose topology is unpublished. It has two square grids of
- * 256 and 49 sites, plus four outlying sites. Links within a grid run straight and diagonally. One long-distance link
- * joins the centers of the grids.
+ * Approximates the Xerox network that Demers et al. studied, whose topology is unpublished. The model has two square
+ * grids, one of 256 sites and one of 49, plus four outlying sites. Within a grid, links are horizontal, vertical and
+ * diagonal. One long-distance link joins the centers of the grids.
  */
 export function twoContinents(): TwoContinents {
   const points = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...REMOTE_SITES]

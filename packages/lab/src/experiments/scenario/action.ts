@@ -17,7 +17,7 @@ interface PublishAction extends ActionStart {
   readonly bytes: number
 }
 
-/** Writes a new key to a store that every node has open. */
+/** An action that writes a new key to a store. The store is open on every node. */
 interface WriteAction extends ActionStart {
   readonly kind: 'write'
   readonly store: string
@@ -57,7 +57,10 @@ const FIELDS = {
 } as const
 const KINDS = Object.keys(FIELDS) as readonly ScenarioAction['kind'][]
 
-/** Validates actions and applies their defaults. @throws RangeError whose message starts with the field's path */
+/**
+ * Validates actions and applies their defaults. @throws RangeError if a field is invalid. The message starts with the
+ * field's path.
+ */
 export function checkActions(value: unknown, nodes: number, durationMs: number): ScenarioAction[] {
   return list(value, 'actions').map((entry, i) => {
     const path = `actions[${i}]`

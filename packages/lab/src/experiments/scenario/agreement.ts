@@ -18,13 +18,13 @@ export interface AgreementOptions {
 /** A member whose status is checked: a `SimNode` for a current member, or a name for a replaced member. */
 type Subject = SimNode | string
 
-/** Checks whether every running node knows correctly which nodes are alive. */
+/** Checks whether every running node has a correct view of which nodes are alive. */
 export class AgreementChecker {
   readonly #cluster: ObservedCluster
   readonly #options: AgreementOptions
   /**
-   * The most recent mismatch found: a node, and the member about which that node was wrong. The next check tries this
-   * pair first, because it is probably still wrong.
+   * The last mismatch that was found: a node, and a member that the node was wrong about. The next check starts with
+   * this pair, because the mismatch probably still exists.
    */
   #last: readonly [SimNode, Subject] | undefined
 

@@ -10,8 +10,8 @@ import { rejectUnknownFields } from './reject-unknown-fields.ts'
 import type { Scenario, ScenarioEvent } from './scenario.ts'
 
 /**
- * The maximum cluster size for each value of `stack`. The limit for `node` is lower, because each such node holds a
- * full member table.
+ * The maximum cluster size for each `stack`. The `node` stack has a lower limit, because every node then holds a full
+ * member table.
  */
 const MAX_NODES = { node: 5000, swim: 100_000 }
 const MAX_DURATION_MS = 86_400_000
@@ -42,8 +42,8 @@ export const SCENARIO_KEYS: readonly (keyof Scenario)[] = [
   'properties',
 ]
 /**
- * The node options that a scenario may not set. Nodes are named and joined automatically, and a scenario file cannot
- * contain code.
+ * The node options that a scenario may not set. The scenario runner sets the names and seeds itself, and a scenario
+ * file cannot contain code.
  */
 const RESERVED_OPTIONS = ['name', 'join', 'plugins', 'signal', 'logger']
 const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
@@ -100,7 +100,7 @@ function assertSwimOnly({ events, actions, options, accrual }: Scenario): void {
   if (field !== undefined) throw new RangeError(`${field}: requires "stack: node"; these nodes run only SWIM`)
 }
 
-/** Rejects events and actions that cannot work with the nodes' options. */
+/** Rejects events and actions that the node options do not support. */
 function assertSupported({
   options: { dialect = 'serf', broadcasts = dialect === 'serf' },
   events,

@@ -5,7 +5,7 @@ import type { ScenarioRun } from './scenario-run.ts'
 export interface Difference {
   /** The number of events that the runs have in common. */
   readonly event: number
-  /** The trace entries that the first run recorded at the event where the two runs diverge. */
+  /** The first run's trace entries at the point where the two runs diverge. */
   readonly first: readonly TraceEntry[]
   readonly second: readonly TraceEntry[]
 }
@@ -21,8 +21,8 @@ export interface Comparison {
 }
 
 /**
- * Runs a scenario twice to detect nondeterminism. If the runs differ, it repeats both in lockstep to find where they
- * diverge.
+ * Runs a scenario twice to detect nondeterminism. If the two runs differ, repeats them in lockstep to find the first
+ * difference.
  *
  * @param start - Starts a run of the scenario.
  */

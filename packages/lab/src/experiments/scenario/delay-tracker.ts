@@ -1,13 +1,16 @@
 import type { SimNode } from 'hearsay/unstable'
 
 /**
- * Statistics on how long items, such as messages, took to reach the nodes. Each arrival of an item at a node is one
+ * Statistics on how long messages or other items took to reach the nodes. Each arrival of an item at a node is one
  * sample.
  */
 export interface Delays {
-  /** The number of times that an item reached a node. */
+  /** The number of arrivals, summed over all items and nodes. */
   readonly count: number
-  /** The number of outstanding arrivals. Each item counts once for every running node that it has not reached. */
+  /**
+   * The number of deliveries that are still missing. An item counts once for each running node that has not received
+   * it.
+   */
   readonly missed: number
   /** The median delay, rounded to a tenth of a millisecond, or `null` if `count` is 0. */
   readonly medianMs: number | null
@@ -27,7 +30,9 @@ const STEPS_PER_MS = 10
 /** Measures how long nodes take to learn of items, such as messages or failures. */
 export class DelayTracker<K> {
   readonly #pending = new Map<K, PendingItem>()
-  /** The number of samples for each delay. Storing counts instead of samples bounds the memory of a long run. */
+  /**
+   * A histogram that maps each delay to its number of samples. Unlike a list of samples, it stays small in a long run.
+   */
   readonly #histogram = new Map<number, number>()
   #count = 0
 
@@ -59,7 +64,10 @@ export class DelayTracker<K> {
     for (const [key, item] of this.#pending) this.#remove(key, item, node)
   }
 
-  /** @param obsolete - Items that do not count as missed, such as the failure of a member that has restarted. */
+  /**
+   * @param obsolete - Items that do not count as missed. For example, a member's failure is obsolete once the member
+   *   has restarted.
+   */
   summary(obsolete: ReadonlySet<K> = new Set()): Delays {
     const sorted = [...this.#histogram].sort(([a], [b]) => a - b)
     const quantile = (fraction: number): number | null => {

@@ -9,7 +9,7 @@ export interface ForkScenarioOptions {
   readonly moment: Moment
   /** How many times to continue the run from the fork point, each time with a different seed. */
   readonly forks: number
-  /** The seed from which the seed of each fork is derived. */
+  /** The base seed. Each fork derives its own seed from it. */
   readonly seed: number
   readonly signal: AbortSignal
   /** Receives the completed fraction, from 0 to 1. */
@@ -30,14 +30,15 @@ export interface Share {
 export interface Forks {
   /** Violations of any property. */
   readonly all: Share
-  /** The violations of each property, keyed by its fingerprint (`kind/name`), most frequent first. */
+  /** The violations of each property, most frequent first. The key is the property's fingerprint (`kind/name`). */
   readonly byFingerprint: ReadonlyMap<string, Share>
 }
 
 /**
  * Runs a scenario several times. The runs are identical up to the fork point, and each continues with a different seed.
  *
- * @throws ExperimentOptionError if a property is violated before that point; the signal's reason if it aborts.
+ * @throws ExperimentOptionError if a property is violated before the fork point. If the signal aborts, its reason is
+ *   thrown.
  */
 export async function forkScenario(scenario: Scenario, options: ForkScenarioOptions): Promise<Forks> {
   const counts = new Map<string, number>()

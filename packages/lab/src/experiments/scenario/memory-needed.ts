@@ -4,18 +4,21 @@ import type { Scenario } from './scenario.ts'
 /** The memory needed regardless of cluster size: the program, the recorded member events and V8's young generation. */
 const BASE_BYTES = 100 * 2 ** 20
 /**
- * The peak memory per default node, including headroom for the garbage collector. Runs with 100 and 200 nodes used 350
- * kB per node, plus 1,470 bytes per pair of nodes.
+ * The peak memory of a node with default options, including headroom for the garbage collector. Runs with 100 and 200
+ * nodes used 350 kB per node, plus 1,470 bytes per pair of nodes.
  */
 const NODE_BYTES = 400_000
 const PAIR_BYTES = 1600
 /**
- * The memory that a SWIM-only node needs: a fixed amount, plus an amount for each member that it probes or that a fault
- * affects. Runs with 500 to 3,000 nodes used at most 70 % of this estimate.
+ * The memory needed by a node that runs only SWIM. It needs a fixed amount, plus an amount per probed member and per
+ * member affected by a fault. Runs with 500 to 3,000 nodes used at most 70 % of this estimate.
  */
 const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 700 }
 
-/** Returns an upper bound on a scenario's heap usage in bytes, excluding a full trace. It increases with `nodes`. */
+/**
+ * Returns an upper bound on a scenario's heap usage, in bytes. The bound grows with `nodes`, and does not include the
+ * memory for a full trace.
+ */
 export function memoryNeeded({ stack, nodes, durationMs, swim, faults }: Scenario): number {
   if (stack === 'node') return BASE_BYTES + nodes * (NODE_BYTES + PAIR_BYTES * nodes)
   const probed = Math.min(nodes, durationMs / swimOptions('lan', swim).probeIntervalMs)
@@ -35,7 +38,7 @@ function affectedBy(faults: readonly Fault[]): number {
   return named.includes(undefined) ? Number.POSITIVE_INFINITY : new Set(named.flat()).size
 }
 
-/** Returns the nodes that a fault names, or `undefined` if it applies to all nodes. */
+/** Returns the nodes that are listed in a fault, or `undefined` if the fault applies to all nodes. */
 function namedIn(fault: Fault): readonly number[] | undefined {
   if ('groups' in fault) return fault.groups.flat()
   if ('nodes' in fault) return fault.nodes

@@ -1,7 +1,7 @@
 import { integerInRange, list, object } from 'hearsay-common'
 import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
-/** The incidents that nodes can report. A `false-death` is a death reported for a node that is up. */
+/** The incidents that nodes can report. `false-death` means that a running node was declared dead. */
 const INCIDENTS = ['suspicion', 'refutation', 'death', 'false-death'] as const
 
 /** A kind of incident that a property can refer to. */
@@ -15,8 +15,9 @@ export type ScenarioProperty =
   | EventualAgreement
 
 /**
- * Requires every running node to know correctly which nodes are alive. By default, this must hold at the end of the
- * run. If `byMs` is set, it must hold at least once between `afterMs` (default 0) and `byMs`, in virtual milliseconds.
+ * Requires every running node to have a correct view of which nodes are alive. By default, this must hold at the end of
+ * the run. If `byMs` is set, it must hold at least once between `afterMs` (default 0) and `byMs`, in virtual
+ * milliseconds.
  */
 export interface EventualAgreement {
   readonly eventually: 'agreement'

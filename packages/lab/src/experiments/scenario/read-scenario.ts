@@ -8,13 +8,16 @@ import type { Scenario } from './scenario.ts'
  * Parses a scenario in YAML or JSON.
  *
  * @param path - The file name, for error messages.
- * @throws ExperimentOptionError with the file, line, field path and allowed values.
+ * @throws ExperimentOptionError if the scenario is invalid. The message gives the file, line, field path and allowed
+ *   values.
  */
 export function readScenario(text: string, path: string): Scenario {
   return readChecked(text, path, checkScenario)
 }
 
-/** Parses YAML or JSON and validates the result with `check`. Errors are reported as by {@link readScenario}. */
+/**
+ * Parses YAML or JSON and validates the result with `check`. Reports errors in the same way as {@link readScenario}.
+ */
 export function readChecked<T>(text: string, path: string, check: (value: unknown) => T): T {
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
@@ -45,7 +48,7 @@ function fieldOf(error: Error): string[] {
   return field.split(/[.[\]]/).filter((part) => part !== '')
 }
 
-/** Returns the line of a field, or of its closest ancestor that is present in the file. */
+/** Returns a field's line number. If the field is not in the file, uses its closest ancestor that is. */
 function lineOf(document: Document, lines: LineCounter, field: readonly string[]): number {
   for (let depth = field.length; depth > 0; depth--) {
     const path = field.slice(0, depth).map((part) => (/^\d+$/.test(part) ? Number(part) : part))

@@ -29,7 +29,7 @@ export function createScenarioReplay(scenario: Scenario, end: ScenarioEnd, commi
  * Parses a replay file and reconstructs its scenario.
  *
  * @param path - The file name, for error messages.
- * @throws ExperimentOptionError with the file, field path and allowed values.
+ * @throws ExperimentOptionError whose message gives the file, the field path and the allowed values.
  */
 export function readScenarioReplay(text: string, path: string): { replayFile: ReplayFile; scenario: Scenario } {
   try {
@@ -43,8 +43,8 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
 }
 
 /**
- * The scenario fields that a replay file's `options` may omit. They are either optional or stored elsewhere in the
- * file.
+ * The scenario fields that may be missing from `options` in a replay file. They are either optional or stored elsewhere
+ * in the file.
  */
 const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set([
   'seed',
@@ -55,7 +55,7 @@ const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set([
   'actions',
 ])
 
-/** @throws RangeError whose message starts with the field's path in the replay file */
+/** @throws RangeError if a field is invalid. The message starts with the field's path in the replay file. */
 function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
   const missing = SCENARIO_KEYS.find((key) => !NOT_REQUIRED_IN_OPTIONS.has(key) && !(key in options))
   if (missing !== undefined)
@@ -69,8 +69,8 @@ function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
 }
 
 /**
- * Rewrites the field path in an error message to match a replay file. A replay file stores the faults under `schedule`,
- * and all other fields except the seed under `options`.
+ * Rewrites the field path in an error message to match a replay file. In a replay file, the faults are under
+ * `schedule`. All other fields are under `options`, except the seed.
  */
 function toReplayFilePath(message: string): string {
   if (message.startsWith('faults')) return `schedule${message.slice('faults'.length)}`

@@ -34,7 +34,7 @@ export interface ScenarioOutcome {
   readonly sim: Simulation
   /** The member events in chronological order, up to the recording limit. */
   readonly memberEvents: readonly ScenarioMemberEvent[]
-  /** The number of member events of each type, including those beyond the recording limit. */
+  /** The number of member events of each type. Events beyond the recording limit are also counted. */
   readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
   /** How long the other nodes took to declare a member dead after its process ended. Graceful leaves do not count. */
@@ -58,7 +58,9 @@ export interface ScenarioOutcome {
  */
 const MAX_MEMBER_EVENTS = 100_000
 
-/** The cluster operations that a scenario needs. Default nodes and SWIM-only nodes implement them differently. */
+/**
+ * The cluster operations that a scenario needs. Default nodes and SWIM-only nodes each have their own implementation.
+ */
 interface ScenarioCluster extends ObservedCluster {
   /** The workload that runs the scenario's actions. Absent if the nodes run only SWIM. */
   readonly workload?: Workload
@@ -80,7 +82,7 @@ export class ScenarioRun {
   readonly #detection = new DelayTracker<string>()
   readonly #faults: Fault[] = []
   #faultsStarted = 0
-  /** The members that have been the subject of any member event. */
+  /** The members that any member event has mentioned. */
   readonly #reportedMembers = new Set<string>()
   readonly #first = new Map<Incident, string>()
   #violation: InvariantError | undefined
@@ -120,8 +122,8 @@ export class ScenarioRun {
   }
 
   /**
-   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. With default nodes, it always
-   * completes the current virtual millisecond. Stopping midway would reorder promise callbacks.
+   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. A cluster of default nodes
+   * never stops in the middle of a virtual millisecond, because that would reorder promise callbacks.
    *
    * @returns The number of events run.
    */

@@ -17,7 +17,7 @@ export interface Scenario {
   readonly nodes: number
   /** The length of the run in virtual milliseconds. */
   readonly durationMs: number
-  /** The options of every node, as `createNode()` takes them, except for `swim` and `accrual`. */
+  /** The `createNode()` options that all nodes share. `swim` and `accrual` are not included. */
   readonly options: SharedNodeOptions
   /** Overrides of the SWIM profile. */
   readonly swim: Partial<SwimOptions>
@@ -28,7 +28,7 @@ export interface Scenario {
   readonly faults: FaultSchedule
   /** The user events to send. */
   readonly events: readonly ScenarioEvent[]
-  /** The actions of the application and its operator during the run. */
+  /** The actions that the application and its operator perform during the run. */
   readonly actions: readonly ScenarioAction[]
   /** The properties to check. */
   readonly properties: readonly ScenarioProperty[]

@@ -14,7 +14,7 @@ export interface ShrunkScenario {
   readonly shrunk: ShrinkResult
 }
 
-/** Shrinking never goes below this cluster size, because the first three nodes are the seed nodes. */
+/** The minimum cluster size after shrinking. The first three nodes are seeds, so they must stay. */
 const MIN_NODES = 3
 
 /**

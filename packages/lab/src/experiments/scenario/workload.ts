@@ -72,7 +72,7 @@ export class Workload {
     })
   }
 
-  /** Returns whether the latest node on machine `index` was asked to leave. */
+  /** Returns whether the most recently started node on machine `index` was asked to leave. */
   isLeaving(index: number): boolean {
     return this.#leaving.has(this.#cluster.latest(index))
   }

@@ -19,11 +19,11 @@ export interface LoadedOptions {
   readonly initialRate: (random: () => number) => number
 }
 
-/** How stale the nodes' copies of other participants are. */
+/** Measures how far each node's copy of another participant's state lags behind. */
 export interface Staleness {
   /** The age of the oldest update that some node is missing, in milliseconds. */
   readonly maxMs: number
-  /** The mean number of participants for which a node's copy is out of date. */
+  /** The number of outdated participant maps on a node, averaged over the nodes. */
   readonly participants: number
   /** The mean number of outdated mappings per node. */
   readonly mappings: number
@@ -33,7 +33,7 @@ export interface Staleness {
 export class LoadedCluster extends LayerCluster<Scuttlebutt> {
   readonly #options: LoadedOptions
   readonly #keys: readonly string[]
-  /** For each participant, the time of each of its updates, starting at version 1. */
+  /** The time of each update, indexed by participant. Each list starts at version 1. */
   readonly #updateTimes: number[][]
   readonly #latestVersions: Map<string, number>[]
   #perSecond = 0
@@ -57,7 +57,7 @@ export class LoadedCluster extends LayerCluster<Scuttlebutt> {
     for (let i = 0; i < participants; i++) this.#scheduleUpdate(i)
   }
 
-  /** Sets the number of updates per second that each application attempts from now on. */
+  /** Sets how many updates each application attempts per second. */
   load(perSecond: number): void {
     this.#perSecond = perSecond
   }
@@ -67,7 +67,7 @@ export class LoadedCluster extends LayerCluster<Scuttlebutt> {
     return this.#updateTimes.map((times) => times.length)
   }
 
-  /** The update rate that each participant is allowed, per second. */
+  /** Each participant's allowed rate, in updates per second. */
   get rates(): number[] {
     return this.layers.map(({ updateRate }) => updateRate)
   }
@@ -126,5 +126,5 @@ export class LoadedCluster extends LayerCluster<Scuttlebutt> {
   }
 }
 
-/** How often an idle application checks for a new load, in milliseconds. */
+/** How often an idle application checks whether its load has changed, in milliseconds. */
 const IDLE_MS = 500

@@ -10,16 +10,16 @@ import { scuttlebuttSize } from './size-of.ts'
 export const KEYS = 64
 /** The size of each value. Not from the paper. */
 export const VALUE_BYTES = 8
-/** The bytes available for updates in a message, which is the payload of a memberlist packet. */
+/** The space for updates in one message, in bytes. It equals the payload size of a memberlist packet. */
 export const MTU_BYTES = 1398
 /** The number of updates that fit into MTU_BYTES without any overhead. */
 export const MTU_UPDATES: number = Math.floor(MTU_BYTES / 22)
 /**
- * The timeline of a run, in virtual seconds. `settle` is the length of the warm-up, and the other times count from its
- * end. The overload lasts from `begin` to `end`. The run stops at `over`.
+ * The timeline of a run, in virtual seconds. The warm-up lasts for `settle`. The other times are measured from the end
+ * of the warm-up: the overload starts at `begin` and stops at `end`, and the run stops at `over`.
  */
 export const TIMES = { settle: 15, begin: 15, end: 75, over: 120 } as const
-/** The update rate before and during the overload, as a multiple of the highest rate that the MTU allows. */
+/** The update rate before and during the overload. A value of 1 is the highest rate that the MTU allows. */
 export const OFFERED = { before: 0.25, during: 2 } as const
 /**
  * The range of initial update rates, per second. Rates start out different so that flow control has to equalize them.

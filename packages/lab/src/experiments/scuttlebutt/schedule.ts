@@ -20,7 +20,7 @@ export interface ScheduleOptions {
   readonly nodes: number
   readonly seed: number
   readonly ordering: ScuttlebuttOptions['ordering']
-  /** Whether each new Scuttlebutt instance is given an increasing start count. Otherwise, it is given 0. */
+  /** If true, each new Scuttlebutt instance gets a higher start count than the previous one. If false, all get 0. */
   readonly countsStarts: boolean
 }
 
@@ -36,8 +36,8 @@ interface ScheduledNode {
 }
 
 /**
- * Steps a few nodes through a schedule in which messages are lost, duplicated, delayed and reordered, and checks the
- * invariants after each step.
+ * Runs a few nodes step by step, and checks the invariants after each step. Messages are lost, duplicated, delayed and
+ * reordered.
  */
 export class Schedule {
   readonly #options: ScheduleOptions
@@ -170,7 +170,7 @@ const PERIOD_MS = 1000
 const EXCHANGE_BYTES = 65
 const KEYS = 5
 const MAX_STEPS = 120
-/** The number of all-pairs exchange rounds allowed for convergence. */
+/** The nodes must converge within this many rounds. In each round, every pair of nodes exchanges state. */
 const ROUNDS = 8
 /** The maximum number of messages in flight. Beyond that, the oldest are dropped. */
 const MAX_IN_FLIGHT = 60

@@ -20,14 +20,14 @@ import { runSchedule } from './schedule.ts'
 
 const PARTICIPANTS = 128
 const SCHEDULES = 10_000
-/** The time that flow control is given to equalize the rates, in seconds. */
+/** Flow control gets this many seconds to equalize the rates. */
 const EQUAL_AFTER = 20
 /** The seconds from the start of the overload until the backlog becomes measurable. */
 const GROWS_AFTER = 10
 
 /**
- * Checks Scuttlebutt's invariants, measures overload with and without flow control, and compares its two orders of
- * sending updates.
+ * Checks Scuttlebutt's invariants, and measures overload with and without flow control. Also compares the two orderings
+ * in which Scuttlebutt can send updates.
  */
 export const scuttlebutt: Experiment = {
   id: 'scuttlebutt',

@@ -3,8 +3,8 @@ import type { Message } from 'hearsay/core'
 import type { DeltaGroup, ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 
 /**
- * Returns the size of a Scuttlebutt message in a plain binary encoding: IPv4 addresses, 8-byte instance ids, 4-byte
- * versions, checksums and rates, and 2-byte lengths and counts.
+ * Returns the size of a Scuttlebutt message in a plain binary encoding. Addresses are IPv4. Instance ids take 8 bytes.
+ * Versions, checksums and rates take 4 bytes. Lengths and counts take 2 bytes.
  */
 export function scuttlebuttSize(message: Message): number {
   const parts = message as Partial<Extract<ScuttlebuttMessage, { lines: unknown }> & { groups: readonly DeltaGroup[] }>

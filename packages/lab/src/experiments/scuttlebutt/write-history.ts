@@ -2,7 +2,9 @@ import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
 import type { DigestEntry, Update } from '../../protocols/scuttlebutt/messages.ts'
 import type { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 
-/** The write history of one participant instance: every write from version 1 on, and the latest version of each key. */
+/**
+ * The write history of one participant instance. It holds every write since version 1, and each key's latest version.
+ */
 interface History {
   readonly written: Pick<Update, 'key' | 'value'>[]
   readonly latestVersions: Map<string, number>

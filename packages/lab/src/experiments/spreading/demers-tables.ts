@@ -5,7 +5,7 @@ import type { Claim } from '../experiment.ts'
 export const DEMERS_SOURCE =
   'Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart, Terry: Epidemic algorithms for replicated database maintenance, PODC 1987 (Xerox PARC CSL-89-1), section 1.4, tables 1-3'
 
-/** The number of sites in all three tables. */
+/** The number of sites. It is the same in all three tables. */
 export const DEMERS_NODES = 1000
 
 /** A table row, with its figures as printed in the paper. */
@@ -25,7 +25,7 @@ export interface DemersTable {
   readonly mode: SpreadMode
   readonly kind: Extract<StopRule, { k: number }>['kind']
   readonly rows: readonly DemersRow[]
-  /** The tolerance for t_last, in addition to rounding. */
+  /** The minimum tolerance for t_last, in cycles. The paper's rounding error is added to it. */
   readonly tLastBand: number
 }
 
@@ -35,7 +35,7 @@ function row(figures: string, runs = 2000): DemersRow {
   return { k: Number(k), residue, traffic, tAve, tLast, runs }
 }
 
-/** Tables 1 to 3 of Demers et al. Rows that are harder to measure precisely get more runs. */
+/** Tables 1 to 3 of Demers et al. Noisier rows get more runs. */
 export const DEMERS_TABLES: readonly DemersTable[] = [
   {
     ...{ id: 't1', name: 'push, feedback, counter', mode: 'push', kind: 'feedback-counter', tLastBand: 0.3 },
@@ -63,7 +63,7 @@ export const DEMERS_TABLES: readonly DemersTable[] = [
   },
 ]
 
-/** The two stopping rules that the paper mentions without giving a table. */
+/** Two stopping rules that the paper mentions, but has no table for. */
 export const DEMERS_MIXED = [
   { id: 'push-feedback-coin', kind: 'feedback-coin' },
   { id: 'push-blind-counter', kind: 'blind-counter' },
@@ -72,8 +72,8 @@ export const DEMERS_MIXED = [
 export const DEMERS_MIXED_K = 2
 
 /**
- * Tolerances for an experiment with few runs. Each is four standard errors, and applies only if it exceeds the default
- * tolerance.
+ * Tolerances for an experiment with few runs. Each equals four standard errors. The default tolerance applies instead
+ * if it is larger.
  */
 export interface DemersErrors {
   readonly residue: number
@@ -133,7 +133,7 @@ function meanCaveat({ mode }: DemersTable): { informative?: string } {
   }
 }
 
-/** A figure as printed in the paper, and the tolerance that is allowed on top of its rounding error. */
+/** A figure as printed in the paper, with a tolerance. The tolerance is added to the figure's rounding error. */
 interface PrintedFigure {
   readonly id: string
   readonly text: string
@@ -149,15 +149,15 @@ function claim({ id, text, figure, tolerance, unit }: PrintedFigure): Claim {
   return { id, text, measure: id, published, provenance: 'source', band, ...(unit === undefined ? {} : { unit }) }
 }
 
-/** Returns half a unit in the last printed digit. */
+/** Returns the largest rounding error of a printed number, which is half a unit in its last digit. */
 function rounding(figure: string): number {
   const decimals = figure.split('.')[1]?.length ?? 0
   return 0.5 * Number(`1e-${decimals}`)
 }
 
 /**
- * Returns the tolerance for a residue, which is the fraction of sites that a rumor misses. Small residues are noisier,
- * so their relative tolerance is larger.
+ * Returns the tolerance for a residue. The residue is the fraction of sites that a rumor misses. Small residues are
+ * noisier, so their relative tolerance is larger.
  */
 function residueBand(residue: number): number {
   if (residue >= 0.01) return 0.06 * residue

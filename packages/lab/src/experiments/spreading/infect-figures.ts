@@ -15,8 +15,8 @@ export const LOSSY_INFECT = { fanout: 5, loss: 0.2 }
 export const INFECT_FANOUTS: readonly number[] = [...new Set([...COVERAGE_FANOUTS, ...REACH_FANOUTS])]
 
 /**
- * Tolerances for an experiment with few runs. Each is four standard errors, and applies only if it exceeds the default
- * tolerance.
+ * Tolerances for an experiment with few runs. Each tolerance is four standard errors. The default tolerance applies if
+ * it is larger.
  */
 export interface InfectErrors {
   coverage(fanout: number): number

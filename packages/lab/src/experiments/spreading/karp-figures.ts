@@ -5,17 +5,17 @@ export const KARP_SOURCE =
   'Karp, Schindelhauer, Shenker, Vöcking: Randomized rumor spreading, FOCS 2000, section 3; Doerr, Kostrygin: Randomized rumor spreading revisited, ICALP 2017'
 /** The values of ctrMax to test. */
 export const COUNTERS: readonly number[] = [1, 2, 3, 4, 5]
-/** Mean rounds to inform every node in pilot runs, keyed by log2 of the cluster size. */
+/** The mean number of rounds that pilot runs took to inform every node. The key is log2 of the cluster size. */
 export const KARP_ROUNDS: Readonly<Record<number, number>> = { 10: 9.2, 12: 10.7, 14: 12.1, 16: 13.6, 18: 15 }
 /** Mean rounds with 20% of calls lost. */
 export const KARP_LOSSY_ROUNDS: Readonly<Record<number, number>> = { 10: 11.4, 12: 13.5, 14: 15.5, 16: 17.5 }
-/** The round after which all nodes stop spreading the rumor, as a multiple of log2 n. */
+/** All nodes stop spreading the rumor after `SILENT_WITHIN` × log2 n rounds. */
 export const SILENT_WITHIN = 3
 
 /**
  * Returns the claim about the number of transmissions per node at a given `ctrMax`.
  *
- * @param error - Four standard errors of the mean. Used as the tolerance if it exceeds the default.
+ * @param error - Four standard errors of the mean. It replaces the default tolerance if it is larger.
  */
 export function sentClaim(ctrMax: number, error = 0): Claim {
   const tolerance = Math.max(0.3, error)
@@ -35,7 +35,7 @@ export function allClaim(ctrMax: number): Claim {
 /**
  * Returns the claim about the number of rounds needed to inform every node.
  *
- * @param tolerance - Four standard errors of the mean plus the rounding error of `published`.
+ * @param tolerance - Four standard errors, plus the rounding error of `published`.
  */
 export function roundsClaim(id: string, label: string, published: number, tolerance: number): Claim {
   const band = { min: published - tolerance, max: published + tolerance }

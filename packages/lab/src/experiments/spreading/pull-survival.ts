@@ -7,8 +7,8 @@ import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 const N = 1000
 const RUNS = 2000
 /**
- * The length in cycles of the runs that start with half of the sites informed. It is usually enough for push to inform
- * all sites.
+ * The number of cycles in a run that starts with half of the sites informed. Push usually informs all sites in that
+ * time.
  */
 const CYCLES = 10
 const HALF = 500
@@ -90,7 +90,10 @@ function curve(): Figure {
   }
 }
 
-/** Returns the theoretical uninformed share after each cycle. Omits shares that are too small to measure. */
+/**
+ * Returns the share of uninformed nodes that theory predicts after each cycle. Omits shares that are too small to
+ * measure.
+ */
 function squares(cycles: readonly number[]): { x: number; value: number }[] {
   let share = 1 - HALF / N
   const points = cycles.map((x) => {
@@ -122,7 +125,7 @@ interface Series {
 }
 
 /**
- * Returns the uninformed share after each cycle of each run.
+ * Returns the share of uninformed nodes after each cycle of each run.
  *
  * @param from - The reported progress rises from this value to `from + 0.25`.
  */
@@ -149,7 +152,7 @@ function sharesOf({ calls, informed, cycles }: Series, random: () => number): nu
   return shares
 }
 
-/** Returns the mean fraction of uninformed sites at `cycle`. A negative lower confidence bound is raised to 0. */
+/** Returns the mean fraction of uninformed sites at `cycle`. The confidence interval is clamped at 0. */
 function meanAt(shares: readonly number[][], cycle: number): Measurement {
   const mean = meanOf(shares.map((run) => run[cycle] as number))
   return mean.low === undefined ? mean : { ...mean, low: Math.max(0, mean.low) }

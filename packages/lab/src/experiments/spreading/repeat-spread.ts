@@ -35,7 +35,9 @@ export function meanOver(results: readonly SpreadResult[], select: (result: Spre
   return meanOf(results.map(select))
 }
 
-/** Returns a function that computes the transmissions per node, counting pushes and pull responses. */
+/**
+ * Returns a function that computes the transmissions per node. Both pushes and pull responses count as transmissions.
+ */
 export function sentPerNode(nodes: number): (result: SpreadResult) => number {
   return ({ messages }) => (messages.pushes + messages.responses) / nodes
 }

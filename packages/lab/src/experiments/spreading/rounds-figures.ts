@@ -1,12 +1,12 @@
 import type { SpreadMode } from '../../population/index.ts'
 
-/** The citation for the experiments on round counts. */
+/** The citation for the experiments that count rounds. */
 export const ROUNDS_SOURCE =
   'Pittel: On spreading a rumor, 1987; Doerr, Künnemann: Tight analysis of randomized rumor spreading in complete graphs, ANALCO 2014; Karp, Schindelhauer, Shenker, Vöcking: Randomized rumor spreading, FOCS 2000'
 /** The modes, in the order used by the tuples below. */
 export const SPREAD_MODES: readonly SpreadMode[] = ['push', 'pull', 'push-pull']
 
-/** Mean rounds per mode in pilot runs, keyed by cluster size. */
+/** The mean number of rounds that each mode took in pilot runs, by cluster size. */
 export const ROUNDS: Readonly<Record<string, readonly [push: number, pull: number, pushPull: number]>> = {
   '1e3': [18.02, 13.78, 9.15],
   '1e4': [23.67, 17.52, 11.61],

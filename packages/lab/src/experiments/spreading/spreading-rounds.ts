@@ -4,7 +4,7 @@ import { FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from './roun
 import { meanOver, sentPerNode, SpreadRepeater, type SpreadSeries } from './repeat-spread.ts'
 
 const SIZES = ['1e3', '1e4', '1e5', '1e6', '1e7']
-/** The extra rounds that push needs when the cluster grows tenfold: log2 10 + ln 10. */
+/** How many more rounds the push protocol needs when the cluster grows tenfold: log2 10 + ln 10. */
 const PUSH_PER_DECADE = 5.6245
 
 /** Measures the rounds needed to inform every node. */
@@ -65,8 +65,8 @@ function pilotClaim(measure: string, text: string, published: number, tolerance:
 }
 
 /**
- * Returns the claim that the formula predicts how the number of rounds grows. The formula's error must be the same at
- * 10^3 and 10^6 nodes.
+ * Returns the claim that the round count grows as the formula predicts. The claim holds if the formula's error is the
+ * same at 10^3 and 10^6 nodes.
  */
 function driftClaim(mode: SpreadMode, law: string, provenance: 'memory' | 'formula'): Claim {
   const band = { min: -0.4, max: 0.4 }

@@ -13,7 +13,7 @@ export interface SpreadOptions {
   readonly informed?: number
   /** A source of uniform 32-bit integers. */
   readonly random: () => number
-  /** Fills `out` with the peers that a member calls. Default: uniformly random peers. */
+  /** Fills `out` with the peers that member `self` should call. Default: uniformly random peers. */
   readonly choose?: (self: number, out: number[]) => void
 }
 
@@ -25,8 +25,8 @@ export class SynchronousSpread {
   /** The number of informed members. */
   informed: number
   /**
-   * The number of times that the update was sent. Counts every push by an informed member, even a redundant one, and
-   * every pull response that carries the update.
+   * How many times the update was sent. Counts every push by an informed member, including redundant pushes. Also
+   * counts every pull response that carries the update.
    */
   messages = 0
   round = 0

@@ -4,7 +4,7 @@ import { yieldToEventLoop, maxOf, meanOf } from '../measure.ts'
 import { ProbeLog } from './probe-log.ts'
 import { meanOfRandom, meanOfRoundRobin, randomFirstDetection, randomWait } from './probing-models.ts'
 
-/** The group sizes for which detection is timed. */
+/** The group sizes at which the detection time is measured. */
 export const GROUPS = [8, 16, 32, 56, 128, 1000] as const
 /**
  * The number of simulated crashes per group size. It is chosen so that the tolerance of 0.03 equals three standard
@@ -18,8 +18,8 @@ export const CRASHES = 8000
 const EVERY_MS = 3137
 
 /**
- * Measures how long a crashed member takes to be first probed and first detected, for each group size (SWIM paper,
- * section 3.1).
+ * Measures the time from a member's crash to its first probe, and to its first detection. Runs for each group size
+ * (SWIM paper, section 3.1).
  */
 export async function measureDetection(
   seed: number,
@@ -49,8 +49,8 @@ export async function measureDetection(
 }
 
 /**
- * Measures the longest time that a member takes to probe a given peer, with round-robin and with random probing. The
- * group has 8 members (SWIM paper, section 4.3).
+ * Measures the longest wait until a member probes a given peer. Compares round-robin probing with random probing, in a
+ * group of 8 members (SWIM paper, section 4.3).
  */
 export function measureWorstWaits(seed: number, scale: number): Record<string, Measurement> {
   const rng = new Rng(deriveSeed(seed, 2))

@@ -8,17 +8,18 @@ export interface LossyJoin {
   readonly seed: number
   readonly swim: Partial<SwimOptions>
   /**
-   * The protocol variant from the SWIM paper. The default is hearsay's behavior, in which a member can rejoin after
-   * being falsely declared dead.
+   * A protocol variant from the SWIM paper. If unset, hearsay's behavior applies: a member can rejoin after being
+   * falsely declared dead.
    */
   readonly variant?: ProtocolVariant
 }
 
 /**
- * Runs the scenario of section 5.3 of the paper: processes join one at a time with 10% datagram loss, for 175 s.
+ * Runs the scenario of section 5.3 of the paper: processes join one at a time while 10% of datagrams are lost. The run
+ * lasts 175 s.
  *
- * @returns The final size of the member list on the first process that was not expelled.
- *   The list includes that process.
+ * @returns The number of members that one process sees at the end, including itself. The first process that was not
+ *   expelled is used.
  */
 export function membersSeen({ seed, swim, variant }: LossyJoin): number {
   const processes: SelfTerminatingProcess[] = []

@@ -46,7 +46,7 @@ export function stateAfter(received: readonly MemberAssertion[]): MemberAssertio
   return { kind: state === 'left' ? 'dead' : state, incarnation }
 }
 
-/** Returns the number of pairs of updates for which the layer deviates from the paper's rules. */
+/** Counts the update pairs that the layer handles differently from the paper's rules. */
 export function countRuleViolations(): number {
   const pairs = ALL_STATES.flatMap((stored) => ALL_STATES.map((received) => ({ stored, received })))
   return pairs.filter(({ stored, received }) => {

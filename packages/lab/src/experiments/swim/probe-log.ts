@@ -8,8 +8,8 @@ interface Snapshot {
 }
 
 /**
- * Records every probe in a healthy SWIM cluster, to compute how soon a crash would have been detected. No real crash is
- * needed: an undetected crash does not change which members are probed.
+ * Records every probe in a healthy SWIM cluster, to compute how soon a crash would have been detected. No member has to
+ * crash, because the probe targets stay the same until a crash is detected.
  */
 export class ProbeLog {
   readonly members: number
@@ -60,7 +60,10 @@ export class ProbeLog {
     return this.#minOverPeers(victim, (member) => this.periodsUntil(snapshot, member, victim))
   }
 
-  /** Returns the time from the crash to the start of the first probe of the victim, in fractional periods. */
+  /**
+   * Returns the time from the victim's crash until a member first starts to probe it. The unit is probe periods, not
+   * rounded.
+   */
   firstProbe(snapshot: number, victim: number): number {
     const { at, started } = this.#snapshots[snapshot] as Snapshot
     const startedAfter = (member: number): number | undefined => {
@@ -81,10 +84,10 @@ export class ProbeLog {
 
 const PERIOD_MS = 1000
 /**
- * How many periods the log keeps recording after the last snapshot. The chance that a member goes unprobed for this
+ * How many periods the log keeps recording after the last snapshot. The chance that a member is not probed for this
  * long is about 3 in ten million (e^-15).
  */
 const TAIL_PERIODS = 16
-/** A group with more members than this gets a shorter warm-up before the first snapshot. */
+/** Groups larger than this get a shorter warm-up before the first snapshot. */
 const LARGE_GROUP = 100
 const SHARE_OF_CYCLE = 0.02

@@ -10,19 +10,19 @@ export function randomFirstDetection(members: number, random: () => number): num
   }
 }
 
-/** Samples how many periods a member needs to reach a given peer, if the member picks its probe targets at random. */
+/** Samples how many periods pass before a member probes a given peer, if probe targets are picked at random. */
 export function randomWait(members: number, random: () => number): number {
   for (let period = 1; ; period++) if (randomInt(random, members - 1) === 0) return period
 }
 
-/** Returns the mean first detection time with random probing: 1 / (1 − (1 − 1/(n−1))^(n−1)). */
+/** Returns the mean time until a failure is first detected with random probing: 1 / (1 − (1 − 1/(n−1))^(n−1)). */
 export function meanOfRandom(members: number): number {
   return 1 / (1 - (1 - 1 / (members - 1)) ** (members - 1))
 }
 
 /**
- * Returns the mean first detection time with round-robin probing. It assumes that all members start their probe cycles
- * at the same time.
+ * Returns the mean time until a failure is first detected, with round-robin probing. Assumes that all members start
+ * their probe cycles at the same time.
  */
 export function meanOfRoundRobin(members: number): number {
   const others = members - 1

@@ -73,7 +73,7 @@ export class SelfTerminatingProcess implements Layer {
 
 class SelfTerminatingEnv extends WrappedEnv {
   isDeclaredDead = false
-  /** Whether the current event was caused by an incoming message. */
+  /** Whether an incoming message triggered the event that is being handled. */
   isReceiving = false
   readonly #variant: ProtocolVariant
   readonly #dead = new Set<string>()

@@ -4,13 +4,14 @@ import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { PAPER_SWIM } from './load.ts'
 
 /**
- * Returns the SWIM paper's suspicion timeout, in probe periods. The paper also piggybacks each update this many times.
+ * Returns the SWIM paper's suspicion timeout, in probe periods. The paper uses the same number as the piggyback count
+ * for each update.
  */
 export function paperPeriods(members: number): number {
   return 3 * Math.ceil(ln(members + 1))
 }
 
-/** Returns options that give the SWIM paper's suspicion timeout in a cluster of size `members`. */
+/** Returns options that reproduce the SWIM paper's suspicion timeout for a cluster of size `members`. */
 export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
   const scale = Math.floor(Math.max(1, log10(members)) * 1000) / 1000
   return { ...PAPER_SWIM, suspicionMult: paperPeriods(members) / scale }
@@ -20,13 +21,13 @@ export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
 export interface CrashOutcome {
   /** How many periods the first suspicion lasted before the crashed member was declared dead. */
   readonly suspectedFor: number
-  /** Periods from the first suspicion until half of the other members had received it. */
+  /** The number of periods from the first suspicion until half of the other members have heard of it. */
   readonly medianInfection: number
 }
 
 /**
- * Crashes one member, and runs the simulation until two things have happened. Half of the other members have heard the
- * suspicion, and the first member to suspect has declared the crashed member dead.
+ * Crashes one member. Runs until half of the other members have heard the suspicion, and the first accuser has declared
+ * the member dead.
  */
 export function crashOne(seed: number, members: number, swim: Partial<SwimOptions>): CrashOutcome {
   const cluster = new SwimCluster({ seed, size: members, swim })

@@ -128,7 +128,7 @@ const LOAD_GROUPS = [8, 16, 32, 64, 128, 256, 512] as const
 const LOSSY_PERIODS = 400
 const HELPERS = 3
 const LOSS = 0.05
-/** Pairs of a group size and its suspicion timeout in periods, from the SWIM paper's figure 3c. */
+/** Pairs of [group size, suspicion timeout in periods], from figure 3c of the SWIM paper. */
 const SUSPICION_GROUPS = [
   [8, 9],
   [19, 9],

@@ -7,8 +7,8 @@ const message = v.object({ message: anyValue })
 const topologyRequest = v.object({ topology: v.record(v.string(), v.array(v.string())) })
 
 /**
- * The `broadcast` workload: every value reaches all nodes. The topology that Maelstrom suggests is acknowledged but
- * ignored.
+ * The `broadcast` workload: every value reaches all nodes. Nodes acknowledge Maelstrom's suggested topology but do not
+ * use it.
  */
 export class BroadcastWorkload implements Workload {
   readonly #values = new ValueSet()

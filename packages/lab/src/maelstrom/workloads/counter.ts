@@ -11,14 +11,14 @@ const updateSchema = v.object({ instanceId: v.pipe(v.string(), v.maxLength(1024)
 const increment = v.object({ delta: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) })
 const anyDelta = v.object({ delta: v.pipe(v.number(), v.safeInteger()) })
 
-/** The sums of one node instance's increments and decrements. */
+/** What one node instance has added and subtracted in total. */
 interface Totals {
   readonly plus: number
   readonly minus: number
 }
 
 /**
- * The `g-counter` and `pn-counter` workloads. Each node instance publishes the totals of its own increments and
+ * The `g-counter` and `pn-counter` workloads. Each node instance publishes two totals: its own increments and its own
  * decrements. Receivers keep the highest totals of each instance (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506,
  * 2011, specifications 6 and 7).
  */

@@ -103,7 +103,7 @@ class Integration {
     }
   }
 
-  /** Computes the slopes, and returns the last stage, which is the solution. */
+  /** Computes the slope at each stage. Returns the value of the last stage, which is the step's solution. */
   #stages(step: number): Float64Array {
     let y = this.#y
     STAGES.forEach((weights, stage) => {
@@ -134,7 +134,7 @@ function weighted(weights: readonly number[], slopes: readonly Float64Array[], i
   return sum
 }
 
-/** Returns the factor for the next step size. The error grows with the fifth power of the step. */
+/** Returns the factor by which to scale the step size. The error grows with the fifth power of the step size. */
 function factor(error: number): number {
   if (!(error < Number.POSITIVE_INFINITY)) return 0.2
   return error === 0 ? 5 : Math.min(5, Math.max(0.2, 0.9 * exp(-ln(error) / 5)))

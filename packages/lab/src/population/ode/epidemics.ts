@@ -13,9 +13,9 @@ export interface EpidemicPoint {
 export interface EpidemicOptions {
   /** The initial infective fraction. The rest of the population is susceptible. */
   readonly infective: number
-  /** The run ends when the infective fraction drops below this. Defaults to 1e-9. */
+  /** The run ends when the fraction of infective nodes drops below this value. Default: 1e-9. */
   readonly minInfective?: number
-  /** The run ends at this time at the latest. Defaults to 10,000. */
+  /** The time limit of the run. Defaults to 10,000. */
   readonly maxTime?: number
 }
 
@@ -35,8 +35,8 @@ export function sir(beta: number, gamma: number, options: EpidemicOptions): Epid
 
 /**
  * Solves the rumor-mongering model, ds/dt = -s i and di/dt = s i - (1/k)(1-s) i (Demers et al. 1987, section 1.4). It
- * models the `feedback-coin` rule with one push per unit of time. The fraction s that is never reached satisfies s =
- * e^{-(k+1)(1-s)}.
+ * models the `feedback-coin` rule with one push per unit of time. The rumor never reaches a fraction s of the nodes,
+ * where s = e^{-(k+1)(1-s)}.
  *
  * @param k - A node stops with probability 1/k after each unnecessary contact.
  * @returns The state after every integration step.

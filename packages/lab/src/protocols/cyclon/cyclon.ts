@@ -52,7 +52,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     return this.#view.peers
   }
 
-  /** The view with the ages of its peers, as plain data. */
+  /** The peers in the view and their ages, as plain data. */
   get view(): readonly AgedPeer[] {
     return this.#view.peers.map((peer) => this.#withAge(peer))
   }
@@ -96,7 +96,8 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   }
 
   /**
-   * Drops a peer as soon as it is known to be gone. Otherwise, it would stay until it was the oldest peer in the view.
+   * Drops a peer as soon as it is reported gone. Cyclon alone would keep it until it became the oldest peer in the
+   * view.
    */
   onEvent(event: LayerEvent): void {
     const knownEvent = event as RuntimeEvent | MembershipEvent
@@ -120,7 +121,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     else this.#env.send(next, { tag: CYCLON_TAGS.walk, newcomer, hops }, 'datagram')
   }
 
-  /** Replaces a random peer in this view with the new node, and sends the replaced peer to the new node. */
+  /** Adds the new node to this view. If that evicts a random peer, tells the new node about the evicted peer. */
   #placeNewNode(newcomer: PeerId): void {
     if (newcomer === this.#env.self || this.#view.has(newcomer)) return
     const replaced = this.#view.isFull ? this.#view.pick(this.#random) : undefined

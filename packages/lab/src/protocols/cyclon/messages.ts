@@ -20,7 +20,7 @@ export interface CyclonJoin extends Message {
   readonly tag: typeof CYCLON_TAGS.join
 }
 
-/** A random walk that finds a view slot for a new node. */
+/** A random walk that looks for a view with a slot for a new node. */
 export interface CyclonWalk extends Message {
   readonly tag: typeof CYCLON_TAGS.walk
   readonly newcomer: PeerId
@@ -28,7 +28,10 @@ export interface CyclonWalk extends Message {
   readonly hops: number
 }
 
-/** Tells a new node which peer it has replaced in the sender's view. The new node adds that peer to its own view. */
+/**
+ * Sent to a new node after it has replaced a peer in the sender's view. The new node adds the replaced peer to its own
+ * view.
+ */
 export interface CyclonPlace extends Message {
   readonly tag: typeof CYCLON_TAGS.place
   readonly peers: readonly AgedPeer[]

@@ -2,11 +2,11 @@ import { DURATION, integers, invalidOption, resolveOptions } from 'hearsay-commo
 
 /** Options for Cyclon. The default sizes come from the HyParView paper (section 5.1). */
 export interface CyclonOptions {
-  /** The view size (c). Default 35, for 10,000 nodes. */
+  /** The view size (c in the Cyclon paper). Default: 35, which suits 10,000 nodes. */
   readonly viewSize: number
-  /** The number of peers sent in a shuffle, including this node (l). Default 14. */
+  /** The number of peers sent in a shuffle, including this node. The paper calls it l. Default: 14. */
   readonly shuffleSize: number
-  /** The length in hops of the random walks that place a new node. Default 5. */
+  /** The number of hops in each random walk that inserts a new node into the overlay. Default 5. */
   readonly walkLength: number
   /** The interval between shuffles in milliseconds. Default 10000. */
   readonly shuffleIntervalMs: number

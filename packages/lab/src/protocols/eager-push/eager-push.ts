@@ -4,8 +4,8 @@ import { EAGER_PUSH_TAGS, type EagerGossip } from './protocol.ts'
 import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 
 /**
- * Eager push: a node that receives a message for the first time forwards it immediately, once, to some or all peers in
- * its view (a flood). Lost messages are not repaired.
+ * Eager push (flooding): when a node first receives a message, it immediately forwards the message to some or all peers
+ * in its view. Each node forwards a message only once. Lost messages are not repaired.
  *
  * This is the baseline that gossip protocols are compared with (Leitão, Pereira, Rodrigues, "HyParView", DSN 2007,
  * section 5; Kermarrec, Massoulié, Ganesh, IEEE TPDS 14(3), 2003).

@@ -3,7 +3,10 @@ import type { Channel } from 'hearsay/core'
 
 /** Options for eager push. By default, it floods over datagrams. The defaults are not from a paper. */
 export interface EagerPushOptions {
-  /** Number of peers a message is forwarded to, not counting its sender. Default: 1000, which covers any view. */
+  /**
+   * How many peers a message is forwarded to, not counting the peer that sent it. Default: 1000, which in practice
+   * means all neighbors.
+   */
   readonly fanout: number
   /**
    * The channel to send on. A stream corresponds to "gossip over TCP" or "gossip with acks" in the papers. Default:

@@ -5,7 +5,7 @@ import type { Publication } from './publication.ts'
 export interface PublicationEvent extends LayerEvent {
   readonly type: 'publication'
   readonly publication: Publication
-  /** The peer from which the publication was received, or the local node for its own publications. */
+  /** The peer that sent the publication, or the local node if it is the publisher. */
   readonly from: PeerId
 }
 

@@ -7,7 +7,7 @@ export const REPAIR_TAGS = {
   publications: 2,
 } as const
 
-/** A summary of the publications a node has from one publisher. */
+/** Summarizes which of one publisher's messages a node has. */
 export interface LogState {
   readonly origin: number
   /** All sequence numbers up to this one have arrived or are no longer expected. */
@@ -15,8 +15,8 @@ export interface LogState {
   /** The highest sequence number received. */
   readonly highest: number
   /**
-   * The sequence number of the publisher's oldest message within the retention period. A node that has just discovered
-   * the publisher requests messages from this number on.
+   * The sequence number of the publisher's oldest message within the retention period. When a node discovers the
+   * publisher, it requests messages starting at this number.
    */
   readonly floor: number
 }

@@ -8,8 +8,8 @@ export interface RepairOptions {
   /** Average interval between digests sent to a random peer, in milliseconds. Default: 1000. */
   readonly exchangeIntervalMs: number
   /**
-   * How long to wait before requesting a missing message, in milliseconds. The request goes to the peer from which this
-   * node learned of the message. Default: 200.
+   * How long to wait before requesting a missing message, in milliseconds. The request goes to the peer that told this
+   * node about the message. Default: 200.
    */
   readonly requestDelayMs: number
   /** Minimum interval between two requests for missing messages, per publisher, in milliseconds. Default: 500. */

@@ -2,13 +2,13 @@ import { varintLength, VarintReader, writeVarint } from 'hearsay-common'
 
 /** A broadcast message with its position in its publisher's sequence. */
 export interface Publication {
-  /** A random id for the publisher, chosen when it first publishes. A restarted node gets a new origin. */
+  /** The publisher's random id, chosen when it first publishes. The id changes when the node restarts. */
   readonly origin: number
   /** Starts at 1. */
   readonly sequence: number
   /**
-   * The sequence number of the publisher's oldest message within the retention period. A node that has just discovered
-   * the publisher requests messages from this number on.
+   * The sequence number of the publisher's oldest message within the retention period. When a node discovers the
+   * publisher, it requests messages starting at this number.
    */
   readonly floor: number
   readonly body: Uint8Array

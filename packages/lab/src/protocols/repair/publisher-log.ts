@@ -19,20 +19,20 @@ export class PublisherLog {
   floor = 1
   /** When the log last received a new publication, in milliseconds. */
   activeAt: number
-  /** The peer whose message or digest revealed that publications are missing. */
+  /** The peer that revealed the missing publications, through a message or a digest. */
   reportedBy: PeerId | undefined
   /** When publications were last requested, in milliseconds. */
   requestedAt: number = Number.NEGATIVE_INFINITY
   readonly #ahead = new Set<number>()
-  /** The log expects only publications after this sequence number. */
+  /** The log starts after this sequence number. It does not expect earlier publications. */
   readonly #begin: number
-  /** The received sequence numbers that are at or below `#begin`. */
+  /** Sequence numbers at or below `#begin` that have been received. */
   readonly #early = new Set<number>()
   #through: number
   #known: number
   #holeSince = 0
 
-  /** @param through - Sequence numbers up to this one are not expected. */
+  /** @param through - The log expects only sequence numbers above this one. */
   constructor(id: number, origin: number, through: number, now: number) {
     this.id = id
     this.origin = origin
@@ -61,8 +61,8 @@ export class PublisherLog {
   }
 
   /**
-   * Accepts a publication that precedes the start of the log, and returns whether it is new. A log can start too late
-   * if a digest opens it while the publication is still in flight.
+   * Accepts a publication from before the start of the log, and returns whether it is new. This happens when a digest
+   * opens the log while the publication is still in flight.
    */
   acceptEarly(sequence: number): boolean {
     if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
@@ -84,7 +84,7 @@ export class PublisherLog {
     if (!hasHoles) this.#holeSince = now
   }
 
-  /** Records that publications up to this sequence number exist. */
+  /** Records that the publisher has reached this sequence number. */
   note(sequence: number, now: number): void {
     if (!this.hasHoles) this.#holeSince = now
     this.#known = Math.max(this.#known, sequence)
@@ -103,8 +103,8 @@ export class PublisherLog {
   }
 
   /**
-   * Gives up on the missing publications below `before`, and returns their ranges. By default, it gives up only on the
-   * first missing range.
+   * Gives up on the missing publications below `before`, and returns their ranges. Without `before`, only the first
+   * missing range is skipped.
    */
   skipHoles(now: number, before: number = this.#firstAhead()): Range[] {
     const lost = this.holes(Number.POSITIVE_INFINITY).filter(({ first }) => first < before)
@@ -116,8 +116,8 @@ export class PublisherLog {
   }
 
   /**
-   * The sequence number to skip to, if a missing publication is more than {@link MAX_AHEAD} behind the newest one.
-   * Otherwise undefined.
+   * Returns the sequence number to skip to when a missing publication is more than {@link MAX_AHEAD} behind the newest
+   * one. Returns undefined if no skip is needed.
    */
   get tooFarBehind(): number | undefined {
     const lowest = this.#known - MAX_AHEAD

@@ -28,8 +28,8 @@ import { RetransmitBuffer } from './retransmit-buffer.ts'
 const STEP_MS = 1000
 
 /**
- * Assigns a publisher's sequence numbers. It also tracks the floor, which is the number of the oldest message within
- * the retention period.
+ * Assigns a publisher's sequence numbers. Also tracks the floor: the sequence number of the oldest message that is
+ * still retained.
  */
 export class LowWaterMark {
   readonly #retentionMs: number
@@ -64,8 +64,8 @@ export interface RepairCounters {
  * Anti-entropy for broadcasts (Demers et al. 1987, section 1.5: rumors backed up by anti-entropy).
  *
  * Each publisher numbers its messages. If a node receives a message that skips a number, it requests the missing
- * message (a hole) from the same peer. Missing messages at the end of a sequence are detected by exchanging digests
- * with random peers. Messages that cannot be recovered are reported as a gap.
+ * message (a hole) from the same peer. To detect losses at the end of a sequence, nodes exchange digests with random
+ * peers. Messages that cannot be recovered are reported as a gap.
  */
 export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #env: Env<RepairMessage>
@@ -106,7 +106,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     return this.#counters
   }
 
-  /** Whether this node has learned from a peer's digest which messages were published before it joined. */
+  /** Whether this node knows which messages were published before it joined. It learns this from a peer's digest. */
   get isReady(): boolean {
     return this.#isReady
   }
@@ -151,7 +151,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     else if (layerEvent.type === 'neighbor' && layerEvent.isUp) this.#sendDigest(layerEvent.peer, this.#recent(), true) // the neighbor sends its own
   }
 
-  /** @param through - Sequence numbers up to this one are not expected. */
+  /** @param through - The log expects only sequence numbers above this one. */
   #openLog(origin: number, through: number): PublisherLog {
     if (this.#logs.size >= this.#options.maxPublishers) {
       const oldest = this.#logs.values().next().value as PublisherLog
@@ -269,8 +269,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Returns where a newly discovered publisher's log starts. Publications up to the returned sequence number are not
-   * requested.
+   * Returns the starting sequence number for the log of a newly discovered publisher. Only publications after that
+   * number are requested.
    */
   #initialSequence({ origin, sequence, floor }: Publication): number {
     return this.#isReady && origin !== this.#origin ? floor - 1 : sequence - 1
@@ -313,8 +313,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Requests a log's missing publications. The first request goes to the peer that revealed they were missing, and
-   * retries go to random peers.
+   * Requests a log's missing publications. The first request goes to the peer that revealed the loss. Retries go to
+   * random peers.
    */
   #requestMissing(log: PublisherLog): void {
     const peer = log.reportedBy ?? this.#sampler.sample(1)[0]
@@ -342,8 +342,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * Sends a repair message. A non-member gets it over a connection. With datagrams, an attacker could spoof a request's
-   * address and flood a victim with the responses.
+   * Sends a repair message. Messages to non-members use a connection instead of a datagram. Otherwise an attacker could
+   * spoof a request's source address, and flood a victim with the responses.
    */
   #send(to: PeerId, message: RepairMessage): void {
     const isNonMember = this.#sampler.includes?.(to) === false
@@ -366,7 +366,7 @@ const MAX_RANGES = 64
 /** The maximum number of publications in one retransmission. `MESSAGE_BYTES` also limits its size. */
 const MAX_BATCH = 256
 const MESSAGE_BYTES = 16_384
-/** Maximum bytes sent in response to one request. The peer must send another request for whatever did not fit. */
+/** The maximum size of the response to one request. The peer must request the rest again. */
 const MAX_RESPONSE_BYTES = 1 << 20
 
 function totalBytes(publications: readonly Uint8Array[]): number {

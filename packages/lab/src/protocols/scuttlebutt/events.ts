@@ -8,13 +8,13 @@ export interface KeyChangedEvent extends LayerEvent {
   readonly value: Uint8Array
 }
 
-/** Emitted when a participant is first seen or has restarted. Its previous keys are discarded. */
+/** Emitted when a participant is first seen or has restarted. After a restart, its old keys are discarded. */
 export interface InstanceStartedEvent extends LayerEvent {
   readonly type: 'instance-started'
   readonly peer: PeerId
 }
 
-/** Emitted when this node's allowed update rate differs by 10% or more from the rate that was last emitted. */
+/** Emitted when this node's allowed update rate has changed by 10% or more since the last such event. */
 export interface UpdateRateEvent extends LayerEvent {
   readonly type: 'update-rate'
   /** Updates per second. */

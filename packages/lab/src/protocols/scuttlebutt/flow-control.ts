@@ -3,7 +3,7 @@ import type { FlowOptions } from './options.ts'
 
 /**
  * Limits this node's update rate (Scuttlebutt paper, section 4). The rate rises when all updates fit into an exchange,
- * and falls when they do not. In an exchange, the two nodes also add up their rates and divide the total according to
+ * and falls when they do not. The two nodes in an exchange also pool their rates, and split the total according to
  * demand.
  */
 export class ScuttlebuttFlowControl {
@@ -52,7 +52,7 @@ export class ScuttlebuttFlowControl {
     return this.#tokens >= 1 ? 0 : (1000 * (1 - this.#tokens)) / this.#rate
   }
 
-  /** Adjusts the rate according to whether an exchange was truncated (section 4.2). */
+  /** Adjusts the rate after an exchange. A truncated exchange lowers the rate (section 4.2). */
   adapt(isTruncated: boolean, participants: number, now: number): void {
     if (isTruncated) this.#setRate(this.#rate * this.#options.decrease, now)
     // an unused rate says nothing about the cluster's capacity

@@ -5,10 +5,7 @@ import { randomInt } from 'hearsay-common'
  * the same id.
  */
 const PER_GENERATION = 0x100000
-/**
- * Received instance ids must be below this limit. The limit leaves room to pick an id that is larger than any accepted
- * id.
- */
+/** Received instance ids must be below this limit. The limit leaves room for a new id above every accepted id. */
 const ID_LIMIT = 0x10000000000000
 
 /** The largest valid generation. */

@@ -14,7 +14,7 @@ export interface Update {
   readonly version: number
 }
 
-/** One digest entry. It states that the sender has all updates of one participant instance up to `version`. */
+/** One digest entry: the sender has all updates up to `version` from one instance of a participant. */
 export interface DigestEntry {
   readonly peer: PeerId
   /** The participant's instance id. A later instance has a larger id. */
@@ -31,7 +31,7 @@ export interface DigestEntry {
 export interface DeltaGroup {
   readonly peer: PeerId
   readonly instance: number
-  /** The version that the updates follow. The receiver must already have this version. */
+  /** The version on which the updates build. The receiver must already have this version. */
   readonly base: number
   readonly updates: readonly Update[]
 }
@@ -62,7 +62,7 @@ export interface ScuttlebuttDeltas extends Message {
   readonly groups: readonly DeltaGroup[]
   /**
    * The amount that the receiver adds to its rate, in updates per second. The sender subtracts the same amount from its
-   * own rate. It may be negative.
+   * own rate. The amount may be negative.
    */
   readonly gain: number
 }

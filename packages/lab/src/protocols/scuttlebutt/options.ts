@@ -1,8 +1,8 @@
 import { choices, COUNT, DURATION, invalidOption, numbers, resolveOptions } from 'hearsay-common'
 
 /**
- * Which updates to send first if not all fit. `breadth` takes one update from each participant in turn. `depth` takes
- * all updates of one participant before the next.
+ * The order of updates when they do not all fit in one message. `breadth` takes one update from each participant in
+ * turn. `depth` takes all updates of one participant before the next.
  */
 export type DeltaOrdering = 'breadth' | 'depth'
 
@@ -15,8 +15,8 @@ export interface FlowOptions {
   /** The maximum rate. Default: 10,000. */
   readonly maxRate: number
   /**
-   * How much the rate grows after an exchange in which all updates fit, in updates per second. The value is divided by
-   * the number of participants, so that large clusters do not overshoot. Default: 1.25.
+   * The rate increase after an exchange that had room for all updates, in updates per second. The increase is divided
+   * by the number of participants, so that large clusters do not overshoot. Default: 1.25.
    */
   readonly increase: number
   /** The factor applied to the rate after a truncated exchange. Default: 0.95. */
@@ -49,7 +49,7 @@ export interface ScuttlebuttOptions extends FlowOptions {
    * one hour.
    */
   readonly forgetAfterMs: number
-  /** Default: `'depth'`, which performs better in the paper. */
+  /** Which updates to send first if not all fit. Default: `'depth'`, which performs better in the paper. */
   readonly ordering: DeltaOrdering
   /**
    * Whether updates above the allowed rate are queued. If false, every update is applied immediately. Default: true.

@@ -19,7 +19,7 @@ export interface Packed {
   readonly isTruncated: boolean
 }
 
-/** The updates of one participant that the peer lacks. */
+/** One participant's updates that the peer does not have yet. */
 interface Backlog {
   readonly peer: PeerId
   readonly instance: number
@@ -41,7 +41,10 @@ export function packDeltas(
   return { groups: packing.groups, isTruncated: !isComplete }
 }
 
-/** Scuttle-depth (section 3.2): packs participants with the largest backlog first. Returns whether everything fit. */
+/**
+ * Scuttle-depth (section 3.2): packs the participants' updates, starting with the largest backlog. Returns whether
+ * everything fit.
+ */
 function packDepth(packing: Packing, backlogs: readonly Backlog[]): boolean {
   return packInTurn(
     packing,
@@ -49,7 +52,7 @@ function packDepth(packing: Packing, backlogs: readonly Backlog[]): boolean {
   )
 }
 
-/** Packs the backlogs one at a time, each in full before the next. Returns whether everything fit. */
+/** Packs the backlogs in order, and finishes one before it starts the next. Returns whether everything fit. */
 function packInTurn(packing: Packing, backlogs: readonly Backlog[]): boolean {
   return backlogs.every((backlog) =>
     backlog.updates.length === 0
@@ -92,11 +95,12 @@ function findBacklogs(
 }
 
 /**
- * Finds participants whose maps have the same version here and at the peer, but different checksums. This happens when
- * a node skips an overwritten update, and the participant dies before the newer update has spread.
+ * Finds participants whose map has the same version on this node and on the peer, but a different checksum. This
+ * happens if a node skips an update that was overwritten, and the participant dies before the overwriting update
+ * spreads.
  *
- * Returns updates to resend for each of these participants: its whole map, or a random suffix. The participants are
- * shuffled, because some mismatches never resolve and would otherwise fill every message.
+ * Returns the updates to resend for each such participant: either its whole map or a random suffix of it. The
+ * participants are shuffled, because some mismatches never resolve and would otherwise fill every message.
  */
 function findMismatches(
   replicas: Iterable<readonly [PeerId, ParticipantMap]>,

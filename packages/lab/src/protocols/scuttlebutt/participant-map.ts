@@ -6,7 +6,7 @@ export class ParticipantMap {
   #instance: number
   #version = 0
   readonly #byKey = new Map<string, Update>()
-  /** Updates in version order. Overwritten ones are compacted away once they make up half of the log. */
+  /** The updates, in version order. Overwritten updates are removed once they make up half of the log. */
   #log: Update[] = []
   #bytes = 0
   #checksum = 0
@@ -73,12 +73,12 @@ export class ParticipantMap {
     if (this.#log.length > 2 * this.#byKey.size + SLACK) this.#log = this.#log.filter((one) => this.#isCurrent(one))
   }
 
-  /** Returns whether an update is missing from the map, even though the update's version is not above the map's. */
+  /** Returns whether the map has skipped an update: the map has reached the update's version, but lacks the update. */
   lacks({ key, version }: Update): boolean {
     return version <= this.#version && (this.#byKey.get(key)?.version ?? 0) < version
   }
 
-  /** Inserts an update for which {@link lacks} is true. */
+  /** Inserts a missing update. Requires that {@link lacks} is true for the update. */
   fill(update: Update): void {
     this.#hold(update)
     this.#log.splice(this.#firstAfter(update.version), 0, update)
@@ -131,5 +131,5 @@ function hashVersion(version: number): number {
   return z ^ (z >>> 15)
 }
 
-/** The log is compacted once its overwritten updates outnumber its current ones by more than this. */
+/** The log is compacted when it holds over `SLACK` more overwritten updates than current ones. */
 const SLACK = 16

@@ -33,7 +33,7 @@ export class ParticipantMaps {
   readonly #self: PeerId
   readonly #limits: ParticipantLimits
   readonly #all = new Map<PeerId, ParticipantMap>()
-  /** The time at which each departed participant left, oldest first. */
+  /** When each participant left, oldest departure first. */
   readonly #goneAt = new Map<PeerId, number>()
   /** Departed participants whose entries have been dropped. */
   readonly #forgotten = new Set<PeerId>()
@@ -72,8 +72,8 @@ export class ParticipantMaps {
   }
 
   /**
-   * Applies a group's updates, up to the size limits, and skips those that this node already has. Returns undefined if
-   * the group is stale or rejected.
+   * Applies the updates in a group, up to the size limits. Skips updates that this node already has. Returns undefined
+   * if the group is stale or rejected.
    */
   take(group: DeltaGroup): ApplyResult | undefined {
     if (group.peer === this.#self || !isInstanceId(group.instance)) return undefined
@@ -104,7 +104,7 @@ export class ParticipantMaps {
     return this.#bytes + reserved + replica.growth(key, value) <= maxBytes
   }
 
-  /** Moves this node to a new instance id, keeping its entries and renumbering them from 1. */
+  /** Gives this node a new instance id. Its entries are kept, and their versions restart at 1. */
   renewInstance(instance: number): void {
     const mappings = this.own.current()
     this.own.begin(instance)

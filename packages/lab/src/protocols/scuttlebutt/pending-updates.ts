@@ -16,7 +16,7 @@ export class PendingUpdates {
     return this.#byKey.size
   }
 
-  /** The number of queued keys that have never been written. */
+  /** The number of queued keys that do not exist yet. */
   get newKeys(): number {
     return this.#newKeys
   }

@@ -33,10 +33,10 @@ export interface ScuttlebuttCounters {
 }
 
 /**
- * Scuttlebutt anti-entropy. Each participant owns a map that only it writes, and numbers its updates. Once per period,
- * a node exchanges version digests with a random peer, and each side sends as many of the missing updates as fit,
- * oldest first and without gaps. Updates above the sustainable rate are queued at their source. See README.md for
- * deviations from the paper.
+ * Scuttlebutt anti-entropy. Each participant owns a map and is its only writer. It gives each update a version number.
+ * Once per period, a node exchanges version digests with a random peer. Each side then sends as many missing updates as
+ * fit, oldest first and without gaps. If a participant writes faster than the sustainable rate, it queues the excess.
+ * See README.md for deviations from the paper.
  *
  * Source: van Renesse, Dumitriu, Gough, Thomas, "Efficient Reconciliation and Flow Control for Anti-Entropy Protocols",
  * LADIS 2008.
@@ -77,7 +77,7 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
     this.#reportedRate = this.#options.rate
   }
 
-  /** The participants whose maps are held, including this node. */
+  /** The participants whose maps this node stores, including itself. */
   get participants(): PeerId[] {
     return Array.from(this.#replicas, ([peer]) => peer)
   }
@@ -172,8 +172,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Sends a peer the updates that it lacks. If the peer sent its update rates, also splits the combined rate between
-   * the two nodes.
+   * Sends a peer the updates that it lacks. If the peer sent its update rates, the two nodes' combined rate is also
+   * redistributed between them.
    */
   #sendDeltas(peer: PeerId, lines: readonly DigestEntry[], theirs?: Rates): void {
     const digest = this.#read(lines)
@@ -209,8 +209,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Raises this node's instance id if a peer holds state from this node's previous run that would override the current
-   * state.
+   * Raises this node's instance id if a peer still has state from this node's previous run, and that state would
+   * override the current one.
    */
   #supersede({ instance, version }: DigestEntry): void {
     const { own } = this.#replicas

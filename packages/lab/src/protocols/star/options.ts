@@ -5,7 +5,7 @@ export interface StarOptions {
   /** How long a node waits for its hub to answer a message before it pings the hub, in milliseconds. Default 1000. */
   readonly silentMs: number
   /**
-   * How long a node waits for the hub's response before it abandons the hub, in milliseconds. Allow several round
+   * The timeout for the hub's response, in milliseconds. On a timeout, the node abandons the hub. Allow several round
    * trips. Default 1000.
    */
   readonly replyTimeoutMs: number

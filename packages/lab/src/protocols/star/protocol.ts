@@ -21,7 +21,7 @@ export interface StarResponse extends Message {
   readonly tag: typeof STAR_TAGS.response
 }
 
-/** Tells the sender's previous hub that the sender has switched to a new hub. */
+/** Tells a hub that the sender has switched to another hub. */
 export interface Detach extends Message {
   readonly tag: typeof STAR_TAGS.detach
 }

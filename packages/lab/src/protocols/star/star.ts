@@ -5,12 +5,12 @@ import { type StarOptions, starOptions } from './options.ts'
 
 /** The interval between timeout checks, in milliseconds. */
 const TICK_MS = 100
-/** How many of the highest-ranked nodes are pinged in a search for a hub. */
+/** A search for a hub pings this many of the highest-ranked nodes. */
 const MAX_CANDIDATES = 64
 
 /**
- * A star overlay for small clusters in which every node knows every other. Each node connects to the highest-ranked
- * node that it can reach (its hub), so a broadcast reaches all nodes in two hops.
+ * A star overlay for small clusters in which every node knows every other. Each node connects to its hub: the
+ * highest-ranked node that it can reach. A broadcast therefore reaches all nodes in two hops.
  *
  * A node that loses its hub switches to the highest-ranked node that responds, as in the bully algorithm
  * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). Nodes need not
@@ -23,11 +23,11 @@ export class Star implements Layer<StarMessage>, PeerSampler {
   /** All nodes, highest rank first. */
   readonly #peers: readonly PeerId[]
   readonly #ranks: ReadonlyMap<PeerId, number>
-  /** The lease expiry time of each neighbor that uses this node as its hub. */
+  /** The neighbors that use this node as their hub, each with the time at which its lease expires. */
   readonly #leaves = new Map<PeerId, number>()
   #hub: PeerId
   #neighbors: readonly PeerId[] = []
-  /** When the oldest unanswered message was sent to the hub. */
+  /** When this node sent the oldest message that the hub has not answered. */
   #unansweredSince: number | undefined
   /** When this node pinged the hub. Reset to undefined when any message arrives from the hub. */
   #pingedAt: number | undefined
@@ -50,7 +50,7 @@ export class Star implements Layer<StarMessage>, PeerSampler {
     this.#updateNeighbors()
   }
 
-  /** This node's hub. A node that can reach no higher-ranked node is its own hub. */
+  /** This node's hub. If this node cannot reach any higher-ranked node, it is its own hub. */
   get hub(): PeerId {
     return this.#hub
   }

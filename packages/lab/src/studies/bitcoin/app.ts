@@ -14,7 +14,7 @@ export interface BitcoinRelayOptions {
   readonly clock: { readonly now: number }
 }
 
-/** A fee below this many satoshis per byte is low. */
+/** The threshold for a low fee, in satoshis per byte. */
 const LOW_FEE = 2
 
 /**

@@ -3,7 +3,7 @@ import { BytesReader } from '../../protocols/bip152/compact-size.ts'
 
 const HEADER_BYTES = 80
 const MAX_BLOCK_BYTES = 4_000_000
-/** The start of the coinbase output that commits to the witnesses (BIP141). */
+/** The first bytes of the witness commitment, which is an output of the coinbase (BIP141). */
 const COMMITMENT_PREFIX = Buffer.from('6a24aa21a9ed', 'hex')
 
 /** A block as it is relayed: its header and its serialized transactions, of which the first is the coinbase. */
@@ -15,7 +15,7 @@ export interface Block {
 /** A parsed transaction. All byte arrays are views of the input. */
 export interface Transaction {
   readonly bytes: Uint8Array
-  /** The parts of the transaction that its id covers: everything except the marker and the witnesses. */
+  /** The parts of the transaction that are hashed into its id: everything except the marker and the witnesses. */
   readonly idParts: readonly Uint8Array[]
   /** The coins that the transaction spends. Each is a transaction id and an output index. */
   readonly outpoints: readonly Uint8Array[]
@@ -39,7 +39,10 @@ export function parseBlock(bytes: Uint8Array): Block {
   }))
 }
 
-/** Parses a transaction with or without witnesses (BIP144). @throws Error with the byte offset, if it is malformed */
+/**
+ * Parses a transaction with or without witnesses (BIP144). @throws Error if the transaction is malformed. The message
+ * gives the byte offset.
+ */
 export function parseTransaction(bytes: Uint8Array): Transaction {
   return parseAll(bytes, readTransaction)
 }
@@ -54,25 +57,28 @@ function merkleRoot(hashes: readonly Buffer[]): Buffer {
   return merkleRoot(left.map((hash, i) => hash256(hash, hashes[2 * i + 1] ?? hash)))
 }
 
-/** Returns the Merkle root of the ids of serialized transactions. */
+/** Returns the Merkle root of the transactions' ids. */
 export function transactionRoot(transactions: readonly Uint8Array[]): Buffer {
   return merkleRoot(transactions.map((bytes) => hash256(...parseTransaction(bytes).idParts)))
 }
 
-/** Returns the coinbase output script that commits to the witnesses of all other transactions in the block. */
+/**
+ * Returns the witness commitment, an output script in the coinbase transaction. It covers the witnesses of all other
+ * transactions in the block.
+ */
 export function witnessCommitment(transactions: readonly Uint8Array[], reserved: Uint8Array): Buffer {
   const root = merkleRoot([Buffer.alloc(32), ...transactions.map((bytes) => hash256(bytes))])
   return Buffer.concat([COMMITMENT_PREFIX, hash256(root, reserved)])
 }
 
-/** Returns whether a header both declares the difficulty `bits` and has a hash that meets it. */
+/** Returns whether a header declares the difficulty `bits`, and its hash meets that difficulty. */
 export function hasProofOfWork(header: Uint8Array, bits: number): boolean {
   if (header.length !== HEADER_BYTES || Buffer.from(header).readUInt32LE(72) !== bits) return false
   const target = BigInt(bits & 0x7fffff) << BigInt(8 * ((bits >>> 24) - 3))
   return BigInt(`0x${hash256(header).reverse().toString('hex')}`) <= target
 }
 
-/** @throws Error unless the hashes in the block's header and coinbase match its transactions */
+/** @throws Error if the transactions do not match the hashes in the header and the coinbase */
 export function verifyBlock({ header, transactions }: Block): void {
   const parsed = transactions.map(parseTransaction)
   const ids = parsed.map(({ idParts }) => hash256(...idParts))

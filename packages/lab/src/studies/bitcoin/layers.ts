@@ -17,7 +17,7 @@ import { mempool } from './workload.ts'
 
 const TIMEOUTS = { requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS }
 
-/** The cost of relaying a block or transactions to all nodes, measured with Bitcoin's message sizes. */
+/** The cost of relaying data (a block or transactions) to all nodes. It is measured with Bitcoin's message sizes. */
 export interface Spread {
   readonly bytesPerNode: number
   /** The time until 90% of the nodes have the relayed data, in seconds. */
@@ -28,8 +28,8 @@ export interface Spread {
 }
 
 /**
- * Relays payloads with inv and getdata messages. Bitcoin relays transactions this way, and relayed blocks this way
- * before BIP152.
+ * Relays payloads with `inv` and `getdata` messages. Bitcoin uses this method for transactions. Before BIP152, it also
+ * used it for blocks.
  */
 export function announce(context: Context, payloads: readonly Uint8Array[], trickleMs: number): Spread {
   const [hash, options] = [
@@ -55,8 +55,8 @@ export function announce(context: Context, payloads: readonly Uint8Array[], tric
 }
 
 /**
- * Relays a compact block. With `isSketch`, each node pushes the block to all peers, instead of only to its
- * high-bandwidth peers.
+ * Relays a compact block. If `isSketch` is true, each node pushes the block to all peers. Otherwise it pushes only to
+ * its high-bandwidth peers.
  */
 export function compact(context: Context, block: Block, overlap: number, isSketch = false): Spread {
   const [hash, random] = [memoizedSha256(), context.random('mempools')]

@@ -7,7 +7,7 @@ import { loadBlock } from './workload.ts'
 /** The Merkle root of block 702,861. */
 export const REAL_ROOT = '407d72768cec1a244b7599af79f554055c72d6b2356c890f8c25abf797679022'
 const OVERLAPS = [0, 50, 90, 100]
-/** How many of the block's transactions are relayed to measure the cost of announcements. */
+/** The number of transactions to relay when measuring the cost of announcements. They are taken from the block. */
 const SAMPLE_SIZE = 100
 
 const claims = [
@@ -24,7 +24,7 @@ const claims = [
   claim('unsourced', 'storm-saved-share', { min: 0.8 }, 'that rate limiting cut the impact of a storm by 80%'),
 ]
 
-/** Relays a real block as a compact block, and transactions during a spam storm. */
+/** Tests two cases: relaying a real block as a compact block, and relaying transactions during a spam storm. */
 export const study: Study<keyof Context['parameters']> = {
   name: 'bitcoin',
   title: 'Bitcoin: compact blocks and a spam storm',

@@ -16,7 +16,7 @@ export const TRANSACTION_RATE = 7
 export const LATENCY = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
 const TIMEOUT_MS = 120_000
 
-/** Publishes a block from one node. The other nodes rebuild the block, and their Merkle roots are returned. */
+/** Publishes a block from one node. The other nodes rebuild the block. Returns the Merkle roots that they compute. */
 export function rebuildBlock(context: Context, block: Block): Promise<string[]> {
   const bits = Buffer.from(block.header).readUInt32LE(72)
   return withNodes(context, bits, 1, async (net, [miner, ...others]) => {
@@ -33,7 +33,10 @@ export function rebuildBlock(context: Context, block: Block): Promise<string[]> 
   })
 }
 
-/** Relays payments at the usual rate, while one node adds fee-less spam that raises the total rate by `factor`. */
+/**
+ * Relays payments at the usual rate while one node publishes spam transactions with no fee. The spam multiplies the
+ * total rate by `factor`.
+ */
 export function relayStorm(
   context: Context,
   factor: number,

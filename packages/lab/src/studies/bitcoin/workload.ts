@@ -2,13 +2,14 @@ import { compactSizeBytes, writeCompactSize } from '../../protocols/bip152/compa
 import type { DataFolder, Random } from '../study.ts'
 import { type Block, hasProofOfWork, parseBlock, transactionRoot, verifyBlock, witnessCommitment } from './block.ts'
 
-/** The value of every coin that a generated transaction spends. */
+/** The value of each coin spent by the generated transactions. */
 export const COIN_SATOSHIS = 1_000_000
-/** The difficulty of Bitcoin's test mode, which half of all hashes meet. */
+/** The difficulty in Bitcoin's test mode. Half of all hashes meet it. */
 const EASY_BITS = 0x207fffff
 
 /**
- * Returns Bitcoin block 702,861. Without real data, generates a valid block of `count` transactions with similar sizes.
+ * Returns Bitcoin block 702,861. If its data file is unavailable, generates a valid block of `count` transactions, with
+ * sizes like those in the real block.
  */
 export function loadBlock(data: DataFolder, random: Random, count: number): Block {
   const real = data.binary('bitcoin-block-702861.bin', (bytes) => {
@@ -29,7 +30,10 @@ export function loadBlock(data: DataFolder, random: Random, count: number): Bloc
   return parseBlock(Buffer.concat([header, compactSize(count), ...transactions]))
 }
 
-/** Returns a transaction that spends one coin. As in the real block, the mean size is 550 bytes, and 83% have a witness. */
+/**
+ * Returns a transaction that spends one coin. The mean transaction size is 550 bytes, and 83% of transactions have a
+ * witness. Both figures come from a real block.
+ */
 export function payment(random: Random, feeSatoshis: number): Uint8Array {
   const filler = new Uint8Array(Math.min(4000, 100 + Math.round(random.exponential(385))))
   const [outpoint, satoshis] = [random.bytes(36), COIN_SATOSHIS - feeSatoshis]
@@ -39,8 +43,8 @@ export function payment(random: Random, feeSatoshis: number): Uint8Array {
 }
 
 /**
- * Returns the block's transactions that a node already has. Each transaction except the coinbase is included with
- * probability `overlap`.
+ * Returns the transactions of a block that a node already has. The result includes each transaction with probability
+ * `overlap`, but never the coinbase.
  */
 export function mempool({ transactions }: Block, overlap: number, random: Random): Uint8Array[] {
   return transactions.filter((_, i) => i > 0 && random.bool(overlap))

@@ -2,8 +2,7 @@ import type { HearsayNode } from 'hearsay'
 import type { Plugin, Signatures, Statement } from 'hearsay/plugin-api'
 
 /**
- * A payment. Each payer numbers its payments, so two different payments with the same payer and number are a double
- * spend.
+ * A payment. Each payer numbers its payments. Two different payments with the same payer and number are a double spend.
  */
 export interface Payment {
   readonly payer: string

@@ -11,12 +11,12 @@ import {
 } from '../study.ts'
 import { type Payment, Payments, signing } from './app.ts'
 
-/** The zones of the scenario. Half of the members subscribe to each. */
+/** The two zones of the scenario. Half of the members subscribe to one zone, and half to the other. */
 const ZONES = ['east', 'west'] as const
 
 /**
- * The payee's name in each kind of false payment. The study recognizes false payments by these names, but the members
- * do not.
+ * The payee name that marks each kind of false payment. Only the study uses these names to detect false payments; the
+ * members do not.
  */
 const FALSE_PAYEES = { conflict: 'accomplice', forgery: 'thief' } as const
 
@@ -55,10 +55,10 @@ const silentAuditor: Plugin = {
 type Parameter = 'attackerShare' | 'lieRate' | 'payments' | 'intervalMs'
 type Context = StudyContext<Parameter>
 
-/** Attackers pay this many times as often as honest members. */
+/** An honest member pays once in this many rounds. An attacker pays in every round. */
 const HONEST_INTERVALS = 30
 const SETTLE_TIMEOUT_MS = 60_000
-/** The points that a member loses for a conflicting or a forged payment, under the research notes' point system. */
+/** The penalty points for a conflicting payment and for a forged payment, as in the research notes. */
 const PENALTIES: Readonly<Record<Attack, number>> = { conflict: 5, forgery: 10 }
 
 /** The lie rates to test, in addition to the `lieRate` parameter. */
@@ -66,8 +66,8 @@ const LIE_RATES = [0.01, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1]
 const ATTACKS = { conflict: 'Double spends', forgery: 'Forgeries' } as const
 
 /**
- * The study of members that send conflicting or forged payments in strict mode. It compares hearsay with the point
- * system from the research notes.
+ * A study of strict mode, in which some members send conflicting or forged payments. It compares hearsay with the
+ * point-based system from the research notes.
  */
 export const study: Study<Parameter> = {
   name: 'byzantine',
@@ -172,7 +172,7 @@ interface Observations {
   readonly attack: Attack
   readonly lieRate: number
   readonly histories: readonly History[]
-  /** For each honest member and each attacker, the time of the first quarantine. */
+  /** When each honest member first quarantined each attacker. */
   readonly quarantinedAt: readonly (readonly (number | undefined)[])[]
   readonly counts: { honestQuarantines: number; acceptedLies: number; expected: number; delivered: number }
 }
@@ -241,8 +241,8 @@ async function runAttack(context: Context, net: StudyNetwork, attack: Attack, li
 }
 
 /**
- * Returns when the research notes' point system would quarantine each attacker. All members are assumed to recognize
- * each lie at once, so they share one list of times.
+ * Returns the time at which each attacker would be quarantined under the point system from the research notes. It
+ * assumes that all members detect each lie immediately, so one list of times applies to all members.
  */
 function applyPoints({ attack, histories }: Observations): Observations['quarantinedAt'] {
   const quarantinedAt = (history: History): number | undefined => {
@@ -275,12 +275,12 @@ function percent(share: number): string {
   return `${Number((100 * share).toFixed(1))}%`
 }
 
-/** A run, with the results of hearsay and of the point system on the same payments. */
+/** A run in which hearsay and the point system both assess the same payments. */
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes the lie rates at which the point system matches or beats hearsay. The system that quarantines more
- * attackers wins; in a tie, the faster one wins.
+ * Describes the lie rates at which the point system matches or beats hearsay. The better system is the one that
+ * quarantines more attackers. Speed breaks a tie.
  */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)

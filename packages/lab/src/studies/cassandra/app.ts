@@ -3,10 +3,10 @@ import { CassandraPhiAccrual, type HearsayNode, type ReplicatedStore } from 'hea
 import type { EndpointChange, endpointState } from 'hearsay-extras'
 import type { store } from 'hearsay/plugins'
 
-/** A node with a `region` and the `store()` and `endpointState()` plugins. */
+/** A node that has the `store()` and `endpointState()` plugins, and whose `region` is set. */
 export type GossipNode = HearsayNode<[ReturnType<typeof store>, ReturnType<typeof endpointState>]>
 
-/** A monotonic clock in milliseconds. `setInterval` returns a function that cancels the timer. */
+/** A monotonic clock in milliseconds. Its `setInterval` method returns a function that cancels the timer. */
 export interface Clock {
   now(): number
   setInterval(action: () => void, intervalMs: number): () => void
@@ -33,7 +33,7 @@ export interface DatabaseOptions {
    * a failure.
    */
   readonly regionSize: number
-  /** The heartbeat interval in milliseconds. Use the plugin's `periodMs`. */
+  /** The heartbeat interval in milliseconds. It should equal the `periodMs` of the `endpointState` plugin. */
   readonly gossipMs: number
   /** Cassandra's `phi_convict_threshold`. */
   readonly phi: number
@@ -78,15 +78,16 @@ export class Database extends EventEmitter<{ down: [member: string] }> {
     this.#stopTimer = clock.setInterval(() => this.#round(), options.gossipMs)
   }
 
-  /** Returns whether this node considers a member up. */
+  /** Returns whether this node believes that a member is up. */
   isUp(member: string): boolean {
     return this.#up.has(member)
   }
 
   /**
-   * Writes a row, and resolves when enough replicas have it.
+   * Writes a row, and resolves when enough replicas have it. If the write fails with `ERR_TIMEOUT`, the row may or may
+   * not survive.
    *
-   * @throws {UnavailableError} If too few nodes are up. After `ERR_TIMEOUT`, the row may or may not survive.
+   * @throws {UnavailableError} If too few nodes are up.
    */
   async write(key: string, value: string, level: Level): Promise<void> {
     const replicas = LEVELS[level](this.#options.regionSize)
@@ -115,8 +116,8 @@ export class Database extends EventEmitter<{ down: [member: string] }> {
 }
 
 /**
- * Creates Cassandra's failure detector, which initially expects a heartbeat every `gossipMs`. That models a
- * long-running Cassandra node; a newly started one would expect twice the interval.
+ * Creates Cassandra's failure detector, which initially expects a heartbeat every `gossipMs`. This models a
+ * long-running Cassandra node. A newly started node would expect a heartbeat half as often.
  */
 export function createDetector(threshold: number, gossipMs: number): CassandraPhiAccrual {
   return new CassandraPhiAccrual({ threshold, firstIntervalMs: gossipMs, maxIntervalMs: 2 * gossipMs })

@@ -10,7 +10,10 @@ const THRESHOLDS: readonly number[] = [1, 2, 3, 4, 6, 8]
 const WARM_UP_ROUNDS = 16
 const HEALTHY_ROUNDS = 14
 const MAX_ROUNDS = 200
-/** The time window of the research notes' partition detector, which counts the peers that a node has heard from. */
+/**
+ * The research notes describe a partition detector. It counts the peers that a node has heard from within this time
+ * window.
+ */
 const SKETCH_WINDOW_MS = 10_000
 const NO_DETECTOR = { heartbeat() {}, isAvailable: () => true, resume() {} }
 
@@ -25,7 +28,7 @@ export interface LayerSetup {
 /** The failure reports (convictions) at one phi threshold. */
 export interface Convictions {
   readonly phi: number
-  /** The seconds until a survivor reported a crash, for each pair of crashed node and survivor. */
+  /** The time to report a crash, in seconds. There is one entry per pair of crashed node and survivor. */
   readonly seconds: number[]
   ofLiveNodes: number
 }
@@ -33,19 +36,20 @@ export interface Convictions {
 /** The result of {@link measureDetection}. */
 export interface Detection {
   readonly byThreshold: readonly Convictions[]
-  /** The total hours of monitoring, summed over all pairs of a node and a live peer. */
+  /** The total hours of monitoring, summed over all (node, live peer) pairs. */
   readonly pairHours: number
-  /** How many times a surviving node missed a crash at the highest phi threshold. */
+  /** The number of missed crashes at the highest phi threshold, summed over all survivors. */
   readonly undetected: number
   /**
-   * The share of nodes in a healthy cluster that would wrongly become read-only under the research notes' partition
-   * detector.
+   * The share of nodes that would wrongly become read-only in a healthy cluster, with the partition detector from the
+   * research notes.
    */
   readonly readOnlyShare: number
 }
 
 /**
- * Gossips the heartbeats of the first `watched` nodes through the whole cluster, and then crashes half of those nodes.
+ * Measures how long it takes to detect a crash. Only the first `watched` nodes are watched. Their heartbeats are
+ * gossiped through the whole cluster, and then half of them crash.
  *
  * To save memory, nodes store only the state of the watched nodes. One run measures all phi thresholds, because the
  * threshold does not affect gossip.

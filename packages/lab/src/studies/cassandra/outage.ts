@@ -22,17 +22,17 @@ export interface Write {
 /** The result of {@link runOutage}. */
 export interface Outage {
   readonly writes: readonly Write[]
-  /** The acknowledged writes that at least one replica lacks at the end. */
+  /** The writes that were acknowledged, but are missing from at least one replica at the end. */
   readonly lost: readonly Write[]
-  /** For each failure detector, the seconds until all surviving nodes had reported all failed nodes. */
+  /** The seconds until every surviving node had reported every failed node, per failure detector. */
   readonly detectionSeconds: Readonly<Record<'phi' | 'swim', number>>
-  /** The seconds from the restart until all replicas were equal. */
+  /** How many seconds the replicas took to become equal after the restart. */
   readonly repairSeconds: number
   /** The number of waits that timed out. */
   readonly timeouts: number
 }
 
-/** Returns the region of a node. The last 30% of the nodes are in region 2, which fails. */
+/** Returns the region of a node. Region 2 has the last 30% of the nodes, and is the region that fails. */
 export function regionOf(index: number, nodes: number): number {
   return index >= nodes - Math.round(0.3 * nodes) ? 2 : index % 2
 }
@@ -80,8 +80,8 @@ export async function runOutage(
   const writes: Write[] = []
   const pending: Promise<void>[] = []
   /**
-   * Writes one row per consistency level and region, skipping regions without power. The coordinator varies between
-   * writes.
+   * Writes one row for each pair of consistency level and region, through a random coordinator. Skips regions that have
+   * a power outage.
    */
   const writeRows = (): void => {
     for (const [region, local] of byRegion.entries()) {
@@ -135,7 +135,7 @@ export async function runOutage(
   return { writes, lost: writes.filter(isLost), detectionSeconds, repairSeconds, timeouts }
 }
 
-/** Returns whether a write was made in the failing region at the level `two-regions`. */
+/** Returns whether a write came from the failing region and used the level `two-regions`. */
 export function isProtected({ level, region }: Write): boolean {
   return region === 2 && level === 'two-regions'
 }

@@ -9,11 +9,12 @@ type Parameter = OutageParameter | 'layerNodes' | 'watched'
 const INTERVALS_MS = [1000, 500, 250]
 const CLAIMED_SECONDS = 10
 /**
- * The largest cluster whose traffic is measured. Larger clusters cost too much, because the tables need nodes² entries.
+ * Traffic is measured only in clusters up to this size. Larger clusters cost too much, because the tables need nodes²
+ * entries.
  */
 const MAX_FULL_TABLE_NODES = 100
 
-/** Failure detection by phi accrual over gossip, and the loss of a region. */
+/** A study of phi accrual failure detection over gossip. It also covers the loss of a region. */
 export const study: Study<Parameter> = {
   name: 'cassandra',
   title: 'Cassandra: phi accrual over gossip, and a regional outage',

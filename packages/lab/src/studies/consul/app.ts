@@ -31,7 +31,7 @@ export interface CheckedService extends Omit<ServiceRegistration, 'checks'> {
   check(this: void): unknown
   /** Default: 2000. */
   readonly intervalMs?: number
-  /** The consecutive failures after which the instance is critical. Default: 3. */
+  /** The number of consecutive failures after which the instance is critical. Default: 3. */
   readonly failureThreshold?: number
 }
 
@@ -49,8 +49,8 @@ export function wanOptions(datacenter: string): PoolOptions {
 }
 
 /**
- * Checks a service instance periodically, and keeps its entry in the catalog up to date. The instance is registered when
- * its first check has ended. After that, only changes of its status are gossiped.
+ * Checks a service instance periodically, and keeps its entry in the catalog up to date. The instance is registered
+ * after its first check. From then on, only status changes are gossiped.
  *
  * @returns A function that stops the checks and removes the instance.
  */

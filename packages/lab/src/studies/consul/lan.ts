@@ -7,13 +7,13 @@ import { Observations, TIMEOUT_MS } from './observe.ts'
 /** The parameters of the scenarios in one datacenter. */
 export type LanParameter = 'services' | 'changes' | 'checkIntervalMs' | 'probeIntervalMs' | 'poolNodes' | 'loss'
 
-/** The results for one datacenter. Each list holds one time per service instance, in seconds. */
+/** The results for one datacenter. Each list holds durations in seconds, one for each service instance. */
 export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRemoved' | 'recovered', number[]> {
   readonly observations: Observations
   readonly bytesPerSecond: number
   /**
-   * The results of the research notes' design, as counts of members. `stale` counts the members that still listed an
-   * instance after its host had failed.
+   * The results for the design that the research notes propose. Each value is a number of members. `stale` counts the
+   * members that still listed an instance after its host had failed.
    */
   readonly sketch: Record<'seen' | 'missed' | 'stale', number>
 }
@@ -21,8 +21,8 @@ export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRe
 const SKETCH_TARGETS = 3
 
 /**
- * Runs the scenario for one datacenter. Instances are registered and fail their checks. Then their hosts are cut off,
- * and later return.
+ * Runs the scenario for one datacenter. It registers service instances and makes their health checks fail. Then it
+ * disconnects their hosts, and later reconnects them.
  */
 export async function runLan(context: StudyContext<LanParameter>, net: StudyNetwork): Promise<LanResult> {
   const { nodes: count, services, changes, checkIntervalMs: intervalMs, probeIntervalMs } = context.parameters
@@ -82,8 +82,8 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Starts the research notes' design, which sends each service registration once to a few members. The receivers list
- * the instance as healthy, which is an assumption of this study. They never forward or expire the registration.
+ * Starts the design proposed in the research notes. It sends each service registration once to a few members. The
+ * receivers never forward or expire the registration. This study assumes that they list the instance as healthy.
  */
 function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: DiscoveryNode[]) => DiscoveryNode[]) {
   const listed = new Map(nodes.map((node) => [node, new Set<string>()]))
@@ -100,8 +100,8 @@ function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: Discove
 }
 
 /**
- * Cuts off hosts of a large pool, one at a time. For each host, returns the seconds until all members declared it
- * failed. The nodes run only SWIM, because the catalog would add no delay.
+ * Disconnects hosts from a large cluster, one at a time. For each host, returns the seconds until all members declared
+ * it failed. The nodes run only SWIM, because the catalog would add no delay.
  */
 export async function runLargePool(context: StudyContext<LanParameter>): Promise<number[]> {
   const { poolNodes: nodes, probeIntervalMs, changes, loss } = context.parameters

@@ -1,6 +1,6 @@
 import type { StudyNetwork } from '../study.ts'
 
-/** The timeout for every wait. It allows for a loaded machine and for the slowest parameters. */
+/** The timeout for every wait. It is long enough for a busy machine and for the slowest parameters. */
 export const TIMEOUT_MS = 180_000
 
 /** Measures how long observers take to see a change, and counts the observers that miss it. */
@@ -17,7 +17,7 @@ export class Observations {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Returns the seconds until the last observer has seen a change, or until the timeout. */
+  /** Waits until every observer has seen a change, or until the timeout. Returns the elapsed seconds. */
   async until<T>(observers: readonly T[], hasSeen: (observer: T) => boolean, everyMs = 2): Promise<number> {
     let waiting = observers
     const isDone = (): boolean => (waiting = waiting.filter((observer) => !hasSeen(observer))).length === 0

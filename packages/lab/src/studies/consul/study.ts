@@ -56,7 +56,7 @@ function count(value: number, min: number, max: number, description: string) {
   return { default: value, min, max, integer: true, description }
 }
 
-/** Service discovery in one datacenter and across many. */
+/** A study of service discovery, both within one datacenter and across many. */
 export const study: Study<LanParameter | WanParameter> = {
   name: 'consul',
   title: 'Service discovery with LAN and WAN pools',

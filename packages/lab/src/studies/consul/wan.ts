@@ -11,7 +11,7 @@ export interface WanResult extends Record<'replicated' | 'onDemand' | 'duringOut
   readonly observations: Observations
   /** The duration of the first lookup in each remote datacenter, in milliseconds. */
   readonly lookups: number[]
-  /** The number of datacenters that lost power. `affected` counts the clients that were using those datacenters. */
+  /** The number of datacenters that lost power. Their clients are counted in `affected`. */
   readonly failed: number
   readonly affected: number
   readonly localFailures: number
@@ -28,7 +28,7 @@ interface Datacenter {
 
 const HEALTHY = { check() {} }
 
-/** Federated datacenters: services change and are looked up, and then some datacenters lose power. */
+/** Simulates federated datacenters. Nodes change and look up services, and then some datacenters lose power. */
 export async function runWan(
   context: StudyContext<WanParameter>,
   net: StudyNetwork,
@@ -52,7 +52,7 @@ export async function runWan(
     gateway.stats().federation.datacenters.filter(({ state }) => state === 'current').length === all.length
   await observations.until(all, isFederated, 250)
 
-  /** Adds an instance of a service. Returns the seconds until the clients in `datacenters` all see it. */
+  /** Adds a service instance. Returns how many seconds pass before all clients in `datacenters` see it. */
   const release = async (name: string, replicate: boolean, datacenters: readonly Datacenter[]): Promise<number> => {
     const balancers = datacenters.map(({ client }) => new LoadBalancer(client, name, { datacenter: origin.name }))
     expose(origin.gateway, net, { name, replicate, ...HEALTHY })

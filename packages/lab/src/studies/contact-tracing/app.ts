@@ -3,11 +3,10 @@ import type { HearsayNode } from 'hearsay'
 import { AnyResponder, AutoInitiator, CodedSet, ItemSet, Reconciler } from 'hearsay-extras/reconcile'
 import { BLOCK_BYTES, identifiersOf, intervalOf, ROLLING_PERIOD, rollingStartOf } from './gaen.ts'
 
-/** A person is alerted after this many seconds near people who were later diagnosed. */
+/** A person gets an alert after spending this many seconds near people who were later diagnosed. */
 export const ALERT_AFTER_S = 900
 /**
- * The size of a diagnosis key's record in bytes: 16 for the key, 4 for its first interval, 1 for its number of
- * intervals, and 64 for the signature.
+ * The size of a diagnosis key record, in bytes: key (16), first interval (4), interval count (1) and signature (64).
  */
 export const RECORD_BYTES = 85
 
@@ -15,8 +14,8 @@ const SIGNED_BYTES = 21
 const ID_BYTES = 32
 const RETENTION = 14 * ROLLING_PERIOD
 /**
- * How far from its expected time an identifier may be heard, in intervals (12 intervals are two hours). Outside this
- * range, it counts as a replay.
+ * How much earlier or later than expected an identifier may be heard, in 10-minute intervals. Outside this range, it
+ * counts as a replay.
  */
 const TOLERANCE = 12
 /**
@@ -30,7 +29,7 @@ export type Connection = (method: (typeof METHODS)[number], payload: Uint8Array)
 
 /**
  * The options of a phone. `authority` is the health authority's Ed25519 public key. `now` returns the Unix time in
- * seconds. Pass `randomBytes` from `node:crypto`.
+ * seconds. For `randomBytes`, pass the function from `node:crypto`.
  */
 export interface PhoneOptions {
   readonly authority: KeyObject
@@ -38,7 +37,7 @@ export interface PhoneOptions {
   readonly randomBytes: (length: number) => Uint8Array
 }
 
-/** An exposure notification app that needs no internet: phones pass diagnosis keys on when they meet. */
+/** An exposure notification app that needs no internet: phones exchange diagnosis keys when they meet. */
 export class Phone {
   readonly #options: PhoneOptions
   /** This phone's keys, by their first interval. */
@@ -132,7 +131,7 @@ export class Phone {
     if (have.length > 0) await connection('offer', this.#records(Buffer.concat(have)))
   }
 
-  /** Handles a request of another phone's {@link exchange}. */
+  /** Handles a request that another phone sent from {@link exchange}. */
   respond(method: (typeof METHODS)[number], payload: Uint8Array): Uint8Array {
     if (method === 'compare') return this.#responder.respond(payload)
     if (method === 'fetch') return this.#records(payload)
@@ -165,7 +164,7 @@ export function attach(phone: Phone, node: HearsayNode): (member: string) => Con
   return (member) => (method, payload) => node.request(member, `tracing.${method}`, payload)
 }
 
-/** Signs a patient's keys with the health authority's private key, so that false alarms cannot be spread. */
+/** Signs a patient's keys with the health authority's private key, so that nobody can spread false alarms. */
 export function certify(keys: readonly Buffer[], authority: KeyObject): Buffer {
   return Buffer.concat(keys.flatMap((key) => [key, sign(null, key, authority)]))
 }
@@ -176,7 +175,7 @@ export function identifiersIn(record: Buffer): string[] {
   return identifiersOf(record.subarray(0, BLOCK_BYTES), start, count)
 }
 
-/** Splits `bytes` into copied chunks of `size` bytes. @throws RangeError if bytes are left over */
+/** Copies `bytes` into chunks of `size` bytes. @throws RangeError if bytes are left over */
 export function split(bytes: Uint8Array, size: number): Buffer[] {
   if (bytes.length % size !== 0) throw new RangeError(`expected a multiple of ${size} bytes, got ${bytes.length}`)
   return Array.from({ length: bytes.length / size }, (_, i) => Buffer.from(bytes.subarray(i * size, (i + 1) * size)))

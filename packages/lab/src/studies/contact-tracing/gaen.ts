@@ -3,7 +3,7 @@ import { createCipheriv, hkdfSync } from 'node:crypto'
 
 /** An identifier is used for this many seconds. */
 export const INTERVAL_S = 600
-/** A temporary exposure key is used for this many intervals, which is one day. */
+/** The number of intervals in one day, which is the lifetime of a temporary exposure key. */
 export const ROLLING_PERIOD = 144
 /** The size of keys and identifiers. */
 export const BLOCK_BYTES = 16
@@ -34,7 +34,7 @@ export function identifiersOf(exposureKey: Uint8Array, firstInterval: number, co
   return Array.from({ length: count }, (_, i) => hex.slice(2 * i * BLOCK_BYTES, 2 * (i + 1) * BLOCK_BYTES))
 }
 
-/** Encrypts or decrypts the metadata that is sent with an identifier, such as the transmit power. */
+/** Encrypts or decrypts an identifier's metadata, such as the transmit power. */
 export function cryptMetadata(exposureKey: Uint8Array, identifier: string, metadata: Uint8Array): Buffer {
   const counter = Buffer.from(identifier, 'hex')
   return createCipheriv('aes-128-ctr', deriveKey(exposureKey, 'EN-AEMK'), counter).update(metadata)

@@ -3,7 +3,7 @@ import type { Beacon } from './scenario.ts'
 
 const SKETCH_EPOCH_S = 900
 const TRIALS = 100_000
-/** The privacy estimate ignores any output with fewer samples than this. */
+/** The privacy estimate ignores outputs that occurred fewer than this many times. */
 const MIN_SAMPLES = 8000
 
 /**
@@ -14,16 +14,19 @@ export function sketchIdentifier(person: number, atS: number): string {
   return hash('sha256', `salt user-${person} ${Math.floor(atS / SKETCH_EPOCH_S)}`)
 }
 
-/** Guesses each user's identifiers by hashing every user id with every epoch that has a beacon. */
+/**
+ * Guesses each user's identifiers by brute force. It hashes every pair of user id and epoch, for all epochs that have a
+ * beacon.
+ */
 export function guessSketchIdentifiers(people: number, beacons: readonly Beacon[]): string[][] {
   const epochs = [...new Set(beacons.map(({ atS }) => atS - (atS % SKETCH_EPOCH_S)))]
   return Array.from({ length: people }, (_, person) => epochs.map((atS) => sketchIdentifier(person, atS)))
 }
 
 /**
- * Simulates an eavesdropper who links beacons into tracks. Two beacons are linked if their identifiers are equal, or
- * are in the same entry of `groups`. Returns the beacons of all tracks that last over 15 minutes, and the longest
- * track's duration.
+ * Simulates an eavesdropper who links beacons into tracks. Two beacons are linked if their identifiers are equal or
+ * belong to the same group. Returns the beacons whose track is longer than 15 minutes. Also returns the duration of the
+ * longest track.
  */
 export function link(beacons: readonly Beacon[], groups: readonly string[][]): { linked: Beacon[]; longestS: number } {
   const owners = new Map(groups.flatMap((group, owner) => group.map((identifier) => [identifier, owner] as const)))

@@ -14,7 +14,7 @@ const KEY_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
  */
 export type Diagnosis = Readonly<Record<'atS' | 'patient' | 'worker', number>>
 
-/** The contacts, in the order of time, and the diagnoses. */
+/** The contacts in chronological order, and the diagnoses. */
 export interface Outbreak {
   readonly people: number
   readonly contacts: readonly Contact[]
@@ -27,8 +27,8 @@ export interface Outbreak {
 export type Alerts = Map<number, number>
 
 /**
- * An identifier that a phone has broadcast. `person` is the sender, which is known to the scenario but not to other
- * phones.
+ * An identifier that a phone has broadcast. `person` is the sender. The scenario knows the sender, but other phones do
+ * not.
  */
 export type Beacon = Readonly<{ person: number; atS: number; identifier: string }>
 

@@ -55,7 +55,7 @@ const claims: readonly StudyClaim[] = [
   },
 ]
 
-/** Exposure notification with rotating identifiers, and diagnosis keys that spread from phone to phone. */
+/** Studies exposure notification. Phones use rotating identifiers, and pass diagnosis keys directly to each other. */
 export const study: Study<Parameter> = {
   name: 'contact-tracing',
   title: 'Exposure notification without internet',
@@ -128,7 +128,7 @@ export const study: Study<Parameter> = {
   },
 }
 
-/** Diagnoses random people halfway through the trace, and removes the contacts that they have after their diagnosis. */
+/** Picks random people to be diagnosed halfway through the trace, and removes their later contacts. */
 function createOutbreak({ parameters, data, random: randomFor }: StudyContext<Parameter>): Outbreak {
   const { nodes, cases, conference, people: maxPeople } = parameters
   const random = randomFor('outbreak')

@@ -26,7 +26,10 @@ export function pack(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat(parts.flatMap((part) => [Buffer.from(part.length.toString(16).padStart(8, '0'), 'hex'), part]))
 }
 
-/** Reverses {@link pack}. Truncated input does not throw: the last part is too short, and later fails verification. */
+/**
+ * Reverses {@link pack}. It does not throw for truncated input. Instead, the last part comes out too short and later
+ * fails verification.
+ */
 export function unpack(packed: Uint8Array): Buffer[] {
   const [bytes, parts] = [Buffer.from(packed.buffer, packed.byteOffset, packed.length), [] as Buffer[]]
   for (let at = 0; at + 4 <= bytes.length; at += 4 + bytes.readUInt32BE(at))

@@ -6,11 +6,11 @@ import { hash, pack } from './messages.ts'
 
 /** The study's parameters besides `nodes`. */
 export type Parameter = 'slots' | 'slotMs' | 'blockKiB' | 'uploadMbps' | 'subnets' | 'votes' | 'attackers'
-/** The inputs of a scenario. `regions` are the names that the network model knows. */
+/** The inputs of a scenario. `regions` holds the region names used by the network model. */
 export type Setting = StudyContext<Parameter> & { readonly net: StudyNetwork; readonly regions: readonly string[] }
 /**
- * The results of block propagation. `delays[i]` lists the milliseconds that each honest node took to get and execute
- * block i. `bytes` is the traffic per node and block.
+ * The results of block propagation. `delays[i]` lists how long each honest node took to receive and execute block i, in
+ * milliseconds. `bytes` is the traffic per node and block.
  */
 export type Propagation = { readonly delays: number[][]; readonly bytes: number }
 
@@ -27,8 +27,8 @@ type Send = (slot: number, body: Uint8Array) => Promise<unknown>
 const [EPOCH_SLOTS, EXECUTION_MS, STATE_BYTES, TIMEOUT_MS, CLEAN_BLOCKS] = [32, 50, 128 * 1024, 120_000, 3]
 
 /**
- * Runs a baseline design that sends whole blocks. `sketch` is the research notes' design: the proposer sends a block to
- * 20 peers, and each receiver forwards it to 10.
+ * Runs a baseline design that sends whole blocks. The `sketch` design comes from the research notes. In it, the
+ * proposer sends a block to 20 peers, and each receiver forwards the block to 10.
  */
 export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub'): Promise<Propagation> {
   const { net, parameters } = setting
@@ -56,8 +56,8 @@ export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub
 }
 
 /**
- * Measures block propagation before and during an attack. Then runs slots with votes, including a double vote, and
- * starts a node that joins late.
+ * Measures block propagation before and during an attack. Then simulates voting, including a double vote. Finally, adds
+ * a node that joins late.
  */
 export async function runChain(setting: Setting): Promise<ChainOutcome> {
   const { net, parameters, isReal } = setting

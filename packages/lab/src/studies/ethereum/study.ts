@@ -116,7 +116,7 @@ function forkRate({ delays }: Propagation): number {
   return 1 - mean(delays.flat().map((ms) => Math.exp(-ms / BLOCK_INTERVAL_MS)))
 }
 
-/** Returns the seconds until a block had reached 95% of the nodes, averaged over all blocks. */
+/** Returns the mean time that a block took to reach 95% of the nodes, in seconds. */
 function p95Mean(blocks: readonly number[][]): number {
   return mean(blocks.map((delays) => quantile(delays, 0.95) / 1000))
 }

@@ -64,7 +64,7 @@ export class Shop {
     this.#plan.value.set(START, this.node.clock.now() + delayMs)
   }
 
-  /** Waits for the announcement and its start time, and then starts to sell. */
+  /** Waits for the sale to be announced. Starts selling at the announced time. */
   async open(signal?: AbortSignal): Promise<void> {
     const startAt = (): number | undefined => this.#plan.value.get(START) as number | undefined
     if (startAt() === undefined)

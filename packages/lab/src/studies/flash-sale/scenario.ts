@@ -16,8 +16,8 @@ function allocateBySketch(units: number, ratios: readonly number[], random: Rand
 }
 
 /**
- * Runs the research notes' countdown, and resolves with the time at which the node starts selling. The node receives
- * the remaining time in a message, and checks its deadline every 100 ms.
+ * Runs the countdown from the research notes, and resolves with the time at which the node starts selling. The node
+ * receives the remaining time in a message, and checks its deadline every 100 ms.
  *
  * @param phase - The delay from the deadline to the next check, as a fraction of the 100 ms interval.
  */
@@ -50,13 +50,13 @@ type Context = StudyContext<Parameter>
 const EPOCH_MS = Date.UTC(2023, 9, 8)
 const HOUR_MS = 3_600_000
 const DRIFT_PPM = 100
-/** The slack allowed because timers are rounded up to whole milliseconds. */
+/** A tolerance for timers, which are rounded up to whole milliseconds. */
 const TIMER_MS = 2
 const SETUP_TIMEOUT_MS = 120_000
 
 /**
- * A customer, who arrives `atMs` after the start. The load balancer tries `shop` first, and `fallback` if that shop has
- * failed.
+ * A customer who arrives `atMs` after the start. The load balancer sends the customer to `shop`, or to `fallback` if
+ * `shop` has failed.
  */
 interface Customer {
   readonly atMs: number
@@ -72,7 +72,7 @@ export interface Workload {
   readonly customers: readonly Customer[]
 }
 
-/** The outcome of one sale on whole nodes. */
+/** The outcome of one sale in which each shop runs a full hearsay node. */
 export interface Sale {
   readonly purchases: readonly { readonly result: Purchase; readonly waitMs: number }[]
   /** For each surviving shop, the delay between the announced start time and the shop's opening. */
@@ -110,8 +110,8 @@ function route({ atMs, shop, fallback }: Customer, failing: readonly number[], f
 }
 
 /**
- * Simulates the sale with the research notes' fixed quotas, which need no messages. Returns the number of units sold,
- * and the number left on failed shops.
+ * Simulates the sale with the fixed quotas from the research notes. Fixed quotas need no messages. Returns the number
+ * of units sold, and the number of units left in failed shops.
  */
 export function runSketch(context: Context, { ratios, failing, customers }: Workload): { sold: number; lost: number } {
   const { units, failAtS } = context.parameters
@@ -126,7 +126,7 @@ export function runSketch(context: Context, { ratios, failing, customers }: Work
   return { sold, lost: failing.reduce((sum, shop) => sum + (quotas[shop] as number), 0) }
 }
 
-/** Runs the allocation, the countdown and the sale on whole nodes. */
+/** Runs the allocation, the countdown and the sale. Each shop runs a full hearsay node. */
 export function runSale(context: Context, workload: Workload): Promise<Sale> {
   const { latencyMs, asymmetry, countdownS, failAtS } = context.parameters
   const latency = (from: number, to: number): number => latencyMs * (from < to ? 1 + asymmetry : 1 - asymmetry)

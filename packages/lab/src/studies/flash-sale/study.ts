@@ -65,8 +65,8 @@ const claims: readonly StudyClaim[] = [
 ]
 
 /**
- * The study of a flash sale with escrowed stock and a common start time. It compares this design with the fixed quotas
- * and the countdown from the research notes.
+ * A study of a flash sale that uses escrowed stock and a common start time. It compares this design with the one in the
+ * research notes, which uses fixed quotas and a countdown.
  */
 export const study: Study<Parameter> = {
   name: 'flash-sale',

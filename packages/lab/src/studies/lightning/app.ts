@@ -20,7 +20,7 @@ export class ChannelGossip {
   readonly plugin: ReturnType<typeof relay>
   /** The number of signatures in the accepted messages. `node.stats().relay` counts the rejected messages. */
   verifiedSignatures = 0
-  /** The channel updates that arrived before their channel was announced, oldest first. Each maps to its channel id. */
+  /** Maps each channel update that arrived before its channel's announcement to the channel id. Oldest first. */
   readonly #orphans = new Map<Uint8Array, string>()
   #relay: Relay | undefined
 
@@ -75,8 +75,8 @@ export class ChannelGossip {
   }
 
   /**
-   * Publishes the updates that arrived before this channel was announced. They have not been forwarded yet, because the
-   * relay rejected them on arrival.
+   * Publishes the updates that arrived before this channel was announced. The relay rejected them at the time, so they
+   * were never forwarded.
    */
   #adoptOrphans(channel: string): void {
     for (const [bytes, awaited] of this.#orphans)

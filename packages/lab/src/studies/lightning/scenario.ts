@@ -24,8 +24,8 @@ const LATENCY = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
 const DAY_MS = 86_400_000
 
 /**
- * Computes a payer's routes from `view`, and counts how many would fail in `truth`. A route fails if a hop is now
- * disabled or charges more.
+ * Computes a payer's routes from the graph `view`, and counts how many would fail in the real graph, `truth`. A route
+ * fails if a hop has been disabled or has raised its fee.
  */
 function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tried: number; failed: number } {
   const failing = new Set<Route | undefined>()
@@ -41,8 +41,8 @@ function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tr
 }
 
 /**
- * Runs the scenario on full nodes. An attacker sends a tampered copy ahead of each message. Later, the node with the
- * most channels disables some channels.
+ * Runs the scenario on full nodes. Before each message is sent, an attacker sends a tampered copy. Later, the node with
+ * the most channels disables some channels.
  */
 export function gossipSigned(context: Context, snapshot: ChannelGraph, messages: readonly Buffer[]): Promise<Figures> {
   const { nodes: size, reconcileMs } = context.parameters
@@ -94,8 +94,8 @@ export function gossipSigned(context: Context, snapshot: ChannelGraph, messages:
 }
 
 /**
- * Spreads updates through the protocol layers. At the time of the last update, each payer computes routes from its own
- * view of the graph.
+ * Gossips channel updates through a simulated cluster. At the time of the last update, each payer computes routes from
+ * its own view of the graph.
  */
 export async function gossipUpdates(context: Context, snapshot: ChannelGraph, floodMs?: number): Promise<Figures> {
   const { updateRate, durationS, reconcileMs, payers } = context.parameters
@@ -154,7 +154,8 @@ export async function gossipUpdates(context: Context, snapshot: ChannelGraph, fl
 }
 
 /**
- * Picks a connected part of the graph, starting at its best-connected node. Returns each picked node's gossip peers.
+ * Picks a connected subgraph, starting from the graph's best-connected node. Returns the gossip peers of each node in
+ * the subgraph.
  */
 function gossipOverlay(context: Context, { outgoing }: ChannelGraph) {
   const [random, hub] = [context.random('overlay'), publicKey('hub')]

@@ -18,7 +18,7 @@ export function publicKey(name: string): string {
   return curve.getPublicKey('hex', 'compressed')
 }
 
-/** Encodes a `channel_update`. Without a signer, its signature is zero. */
+/** Encodes a `channel_update`. If `signer` is not given, the signature is all zeros. */
 export function encodeUpdate({ channel, direction }: EdgeId, policy: Policy, signer?: string): Buffer {
   const { timestamp, isDisabled, cltv, baseMsat, ppm, maxMsat } = policy
   const flags = hex(0x100 + direction + (isDisabled ? 2 : 0), 2)
@@ -28,8 +28,8 @@ export function encodeUpdate({ channel, direction }: EdgeId, policy: Policy, sig
 }
 
 /**
- * Returns up to 89 channel announcements, followed by updates for those channels. Without real data, the messages are
- * generated.
+ * Returns up to 89 channel announcements, followed by updates for those channels. Generates the messages if the data
+ * folder has no recorded ones.
  */
 export function loadMessages(data: DataFolder, random: Random, count: number): Buffer[] {
   const real = data.lines('lightning-bolt7.hex', 97, (line) => {
@@ -49,8 +49,8 @@ export function loadMessages(data: DataFolder, random: Random, count: number): B
 }
 
 /**
- * Loads the real channel graph, or generates `count` channels if there is no data. The node with the most channels has
- * the id `publicKey('hub')`. All other nodes are numbered.
+ * Loads the channel graph of the real Lightning Network. Generates `count` channels instead if there is no data. The
+ * node with the most channels has the id `publicKey('hub')`. All other nodes are numbered.
  */
 export function loadGraph(data: DataFolder, random: Random, count: number): ChannelGraph {
   const ends = [0]

@@ -2,7 +2,7 @@ import type { Gauge, HearsayNode } from 'hearsay'
 
 /** The bitrates of the quality levels, from 240p to 2160p. */
 export const BITRATES_KBPS: readonly number[] = [200, 500, 1200, 2500, 5000, 12_000]
-/** After a player lowers its quality level, it does not raise the level for this many segments. */
+/** After lowering its quality level, a player waits this many segments before it may raise the level. */
 export const HOLD_SEGMENTS = 8
 /** The number of recent downloads from which a player estimates its throughput. */
 const WINDOW_SEGMENTS = 5
@@ -22,7 +22,7 @@ export function enterCell(node: HearsayNode, cell: string): void {
   node.setTags({ ...node.tags, cell })
 }
 
-/** Opens a gauge that only the viewers of one cell share. */
+/** Opens a gauge that is shared only among the viewers in one cell. */
 export function openCellGauge(node: HearsayNode, name = 'throughput-kbps'): Gauge {
   return node.aggregate(name, { by: 'tag:cell' })
 }
@@ -40,7 +40,7 @@ export interface ControllerOptions {
  *
  * If a player downloads while its neighbors pause, it overestimates its fair share of the cell (Akhshabi et al.,
  * NOSSDAV 2012). The estimate is therefore capped at the upper quartile of the cell's throughput reports. False reports
- * do little harm, because the cap never raises the quality and lowers it by at most one level.
+ * do little harm: the cap can only lower the quality, and by at most one level.
  *
  * @example
  * import { BitrateController, enterCell, openCellGauge } from './app.ts'
@@ -62,8 +62,8 @@ export class BitrateController {
   }
 
   /**
-   * The estimated throughput, or undefined before the first download. It is the lower of two values: the latest
-   * download's throughput, and the harmonic mean over the recent downloads.
+   * The estimated throughput, or undefined before the first download. The estimate is the harmonic mean of the recent
+   * downloads' throughputs, capped at the latest download's throughput.
    */
   get throughputKbps(): number | undefined {
     const last = this.#samples.at(-1)
@@ -79,7 +79,8 @@ export class BitrateController {
   /**
    * Returns the level of the next segment, as an index into {@link BITRATES_KBPS}.
    *
-   * @param bufferFill - From 0 to 1. Below one half, the player asks for less than its throughput allows.
+   * @param bufferFill - How full the buffer is, from 0 to 1. Below 0.5, the player chooses a lower bitrate than its
+   *   throughput allows.
    */
   choose(bufferFill: number): number {
     const measured = this.throughputKbps

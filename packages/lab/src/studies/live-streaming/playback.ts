@@ -17,15 +17,15 @@ export class Player {
     switches: 0,
     /** The number of quality increases that came too soon after a decrease. */
     flaps: 0,
-    /** How often other viewers' reports raised the chosen quality level, or lowered it by two or more levels. */
+    /**
+     * How often reports from other viewers distorted the chosen quality level: any increase, or a drop of at least two
+     * levels.
+     */
     misled: 0,
   }
   readonly #policy: Policy
   readonly #maxBufferS: number
-  /**
-   * A second controller that ignores other viewers' reports. It shows what the player would choose without those
-   * reports.
-   */
+  /** A bitrate controller that ignores other viewers' reports. It shows what the player would choose on its own. */
   readonly #alone = new BitrateController()
   #download: { readonly kbit: number; leftKbit: number; elapsedS: number } | undefined
   #bufferS = 0
@@ -38,7 +38,10 @@ export class Player {
     this.#policy = policy
   }
 
-  /** Plays for `seconds`, requests a segment if there is room for one, and returns whether a download is in progress. */
+  /**
+   * Advances playback by `seconds`, and requests a segment if the buffer has room. Returns whether a download is in
+   * progress.
+   */
   play(seconds: number): boolean {
     const playedS = Math.min(seconds, this.#bufferS)
     this.#bufferS -= playedS

@@ -1,13 +1,13 @@
 import type { DataFolder, Random, StudyContext } from '../study.ts'
 
-/** Congestion lasts for a third of this period. */
+/** The length of a congestion cycle. Congestion lasts for a third of each cycle. */
 const CONGESTION_PERIOD_S = 120
 /** The share of viewers that move to the next cell during the stream. */
 const MOVING_SHARE = 0.2
 
 /**
- * The two radio technologies. Cells alternate between them. `capacityKbps` is an assumed capacity per viewer, and the
- * other fields describe the data files.
+ * The two radio technologies. Network cells use them alternately. `capacityKbps` is the assumed capacity per viewer.
+ * The other fields describe the data files.
  */
 const TECHNOLOGIES = [
   { file: 'bandwidth-4g.csv', rows: 18_036, meanKbps: 30_219, capacityKbps: 8000 },
@@ -22,7 +22,7 @@ export interface Radio {
   cellOf(viewer: number, atS: number): number
   /** The rate that a viewer would get if it were alone in its cell. */
   linkKbps(viewer: number, atS: number): number
-  /** The rate that all viewers of a cell share. */
+  /** The total bandwidth of a cell, shared by all of its viewers. */
   capacityKbps(cell: number, atS: number): number
 }
 
@@ -66,7 +66,7 @@ export function createRadio(context: StudyContext<'cellSize' | 'durationS' | 'co
   }
 }
 
-/** Returns each trace as one rate per second. */
+/** Reads the throughput traces. Each trace becomes a list of rates, with one entry for each second. */
 function readTraces(data: DataFolder, { file, rows }: Technology): number[][] | undefined {
   const samples = data.csv(file, rows, (row) => ({
     id: row.integer('trace'),
@@ -84,10 +84,7 @@ function readTraces(data: DataFolder, { file, rows }: Technology): number[][] | 
   return [...traces.values()].map(({ rates }) => rates)
 }
 
-/**
- * Generates log-normal bandwidth traces. They have the same mean as the real traces, and fluctuations that last about
- * ten seconds.
- */
+/** Generates log-normal bandwidth traces with the same mean as the real traces. Fluctuations last about ten seconds. */
 function generateTraces(random: Random, { meanKbps }: Technology): number[][] {
   const [between, within, memory] = [0.4, 0.7, 0.9]
   return Array.from({ length: 40 }, () => {

@@ -8,18 +8,18 @@ type Parameter = 'cellSize' | 'durationS' | 'bufferS' | 'congestion' | 'steady' 
 type Context = StudyContext<Parameter>
 
 /**
- * The number of gossip exchanges per aggregation round. It is low to keep reports fresh, at a small cost in accuracy.
+ * The number of gossip exchanges per aggregation round. A low number keeps reports fresh, at a small cost in accuracy.
  */
 const CYCLES = 8
 /**
- * The fractions of the estimated throughput to try for viewers that ignore reports. Viewers that use reports always get
- * the first value.
+ * The safety factors to try for viewers that ignore reports. Each factor is a fraction of the estimated throughput.
+ * Viewers that use reports always get the first factor.
  */
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
 /**
- * Returns the research notes' policy: play the highest level that fits the mean reported throughput. The policy needs
- * more than five reports.
+ * Returns the policy from the research notes: play the highest level that fits the mean reported throughput. The policy
+ * keeps its current level unless there are more than five reports.
  */
 function sketch(cell: Gauge): Policy {
   const meter = new BitrateController({ cell })
@@ -36,7 +36,7 @@ function sketch(cell: Gauge): Policy {
 
 const gossip = (cell: Gauge): Policy => new BitrateController({ cell })
 
-/** The policies that use reports from other viewers. `falseKbps` is the throughput that lying viewers report. */
+/** The policies that use reports from other viewers. Viewers who lie report a throughput of `falseKbps`. */
 const REPORTING: readonly { name: string; create: (cell: Gauge) => Policy; falseKbps?: number }[] = [
   { name: 'gossip', create: gossip },
   { name: 'gossip-low-lies', create: gossip, falseKbps: 1 },
@@ -46,8 +46,8 @@ const REPORTING: readonly { name: string; create: (cell: Gauge) => Policy; false
 ]
 
 /**
- * Plays the stream once for each bitrate policy. All policies run on the same nodes, but each has its own gauge and
- * radio capacity.
+ * Plays the stream once for each bitrate policy. All policies run on the same nodes, but each policy has its own gauge
+ * and radio capacity.
  */
 async function stream(context: Context, net: StudyNetwork) {
   const { nodes: count, durationS, bufferS, liars, roundS, speed } = context.parameters
@@ -216,7 +216,7 @@ async function run(context: Context): Promise<StudyResult> {
 const never = (id: string, text: string) =>
   ({ id, text, measure: id, provenance: 'guarantee', band: { max: 0 } }) as const
 
-/** Viewers of a live stream choose bitrates from the throughput in their radio cell. */
+/** A study of live streaming. Viewers choose their bitrates based on the throughput in their radio cell. */
 export const study: Study<Parameter> = {
   name: 'live-streaming',
   title: 'Bitrate selection from local aggregates',

@@ -25,7 +25,7 @@ export type Routing = 'home' | 'random' | 'gossip'
 
 /** The settings of an edge server. */
 export interface EdgeOptions {
-  /** The messages per second that this server may admit. */
+  /** How many messages this server may admit per second. */
   readonly capacity: number
   readonly routing: Routing
   readonly ttlMs: number
@@ -36,7 +36,7 @@ export interface EdgeOptions {
 
 /** A server counts as busy if its queueing delay exceeds this. */
 const BUSY_MS = 150
-/** A server refuses messages if its queueing delay exceeds this. The phones then retry. */
+/** A server refuses messages while its queueing delay is above this limit. The phones then retry. */
 const MAX_QUEUE_MS = 2000
 const LOAD_INTERVAL_MS = 1000
 const RETRY_MS = 1000
@@ -44,12 +44,12 @@ const WRITE = { timeoutMs: 3000 }
 /** The id prefix of an expiry notice, which tells a sender that its message has expired. */
 const NOTICE = 'expired:'
 
-/** Accepts messages from phones, and delivers them to the phones that connect to it. */
+/** Accepts messages from phones, and delivers messages to the phones that are connected to this server. */
 export class EdgeServer {
   readonly #node: EdgeNode
   readonly #mail: Mailbox
   readonly #options: EdgeOptions
-  /** When the rate limit admits the next message. */
+  /** The earliest time at which the rate limit allows another message. */
   #freeAt = 0
   #admitted = 0
   #isStopped = false
@@ -101,10 +101,7 @@ export class EdgeServer {
     await this.#mail.send(to, text, { id, ttlMs, ...WRITE })
   }
 
-  /**
-   * Picks a random peer, weighted by spare capacity. The choice is random so that servers do not all overload the
-   * idlest peer.
-   */
+  /** Picks a random peer, weighted by spare capacity. If all servers picked the idlest peer, they would overload it. */
   #pickPeer(): string | undefined {
     const { routing, random } = this.#options
     if (routing === 'home') return undefined
@@ -146,7 +143,7 @@ export class EdgeServer {
   }
 }
 
-/** A phone's connection to the nearest server that is up. Both methods reject when the connection drops. */
+/** A phone's connection to the nearest running server. Its two methods reject if the connection drops. */
 export interface Uplink {
   submit(chat: Chat): Promise<void>
   /** Passes incoming messages to `onChat` and confirms each one, until the connection ends. */
@@ -160,8 +157,8 @@ export interface Screen {
 }
 
 /**
- * A chat client. A real client would persist its counter, its unsent messages and the ids of the messages that it has
- * shown.
+ * A chat client. It keeps its counter, its unsent messages and the ids of displayed messages in memory. A production
+ * client would persist them.
  */
 export class Phone {
   readonly #user: string

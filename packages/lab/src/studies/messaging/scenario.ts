@@ -5,13 +5,13 @@ import { type Chat, type EdgeNode, EdgeServer, Phone, type Routing, type Uplink 
 import type { Fate, Parameter, User, Workload } from './workload.ts'
 
 /**
- * The servers' relative capacities. They are made-up values from the research notes, for Mumbai, Delhi, Bangalore,
- * Hyderabad, Pune and Chennai.
+ * The relative capacities of the servers in Mumbai, Delhi, Bangalore, Hyderabad, Pune and Chennai. The values come from
+ * the research notes and are made up.
  */
 const CAPACITIES = [10, 8, 7, 5, 4, 6]
 const SETTLE_TIMEOUT_MS = 600_000
 
-/** A message's outcome, with the times of its arrival, acceptance and display. */
+/** A message's outcome, including when it arrived, was accepted and was displayed. */
 export interface TimedFate extends Fate {
   arrivedAt?: number
   acceptedAt?: number
@@ -59,7 +59,7 @@ export async function runScenario(
   const now = (): number => net.now - startedAt
   const fates = new Map<string, TimedFate>()
 
-  /** Runs `use` on a connection, which ends when the radio link drops or the server fails. */
+  /** Opens a connection and passes it to `use`. The connection ends when the radio link drops or the server fails. */
   const connect = (user: User, use: (server: EdgeServer, signal: AbortSignal) => Promise<void>): Promise<void> =>
     new Promise((resolve, reject) => {
       const edge = [...edges.slice(user.home), ...edges].find((one) => one !== undefined)
@@ -147,7 +147,5 @@ export async function runScenario(
   return [...fates.values()]
 }
 
-/**
- * One error object for all failed attempts. Creating a stack trace for each attempt would take most of the run's time.
- */
+/** All failed attempts share this error object. Creating a stack trace for each attempt would dominate the run time. */
 const DISCONNECTED = new Error('the connection was lost')

@@ -7,8 +7,8 @@ import { attemptsToReach, createWorkload, type Fate, type Parameter, runSketch }
 const MAX_MESSAGES = 200_000
 const BACKBONE = { latency: 10, jitterMs: 5 }
 /**
- * The variants of the study. Only the first has server failures and waits for delivery. The others measure only how
- * soon servers accept messages.
+ * The variants of the study. Only the first variant makes servers fail and waits for delivery. The other variants
+ * measure only how soon servers accept messages.
  */
 const VARIANTS = [
   { name: 'failures', routing: 'gossip', label: 'By gossiped capacity, with failures' },
@@ -17,7 +17,7 @@ const VARIANTS = [
   { name: 'gossip', routing: 'gossip', label: 'By gossiped capacity' },
 ] as const
 
-/** Counts the lost messages (neither shown nor reported as expired) and the messages that were shown more than once. */
+/** Counts lost and duplicated messages. A message is lost if it was neither shown nor reported as expired. */
 function audit(fates: readonly Fate[]): { lost: number; duplicated: number } {
   return {
     lost: fates.filter(({ shown, isReportedExpired }) => shown === 0 && !isReportedExpired).length,
@@ -25,7 +25,7 @@ function audit(fates: readonly Fate[]): { lost: number; duplicated: number } {
   }
 }
 
-/** Returns a percentile of the time from a message's first arrival at a server to its acceptance. */
+/** Returns a percentile of the acceptance delay. The delay starts when a message first reaches a server. */
 function acceptanceMs(fates: readonly TimedFate[], percentile: number): number {
   const times = fates.flatMap(({ arrivedAt = 0, acceptedAt }) =>
     acceptedAt === undefined ? [] : acceptedAt - arrivedAt,

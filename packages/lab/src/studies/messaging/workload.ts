@@ -12,9 +12,9 @@ export type Parameter =
   | 'ttlMs'
   | 'crashes'
 
-/** A mobile link that alternates between online and offline periods of exponential length. */
+/** A mobile link that alternates between online and offline. The length of each period is exponentially distributed. */
 export class Radio {
-  /** The end of each period. Periods with an even index are online. */
+  /** The end time of each period. The periods alternate between online and offline, starting with online. */
   readonly #ends: number[]
   readonly #draw: (index: number) => number
 
@@ -37,7 +37,7 @@ export interface User {
   readonly name: string
   /** The index of the nearest edge server. */
   readonly home: number
-  /** The phone of an `absent` user stays off for the whole run. */
+  /** The type of user. An `absent` user's phone stays off for the whole run. */
   readonly kind: 'urban' | 'rural' | 'absent'
   readonly radio: Radio
   /** The one-way latency of the link. */
@@ -55,7 +55,7 @@ export interface Written {
 export interface Workload {
   readonly users: readonly User[]
   readonly messages: readonly Written[]
-  /** The length of the ordinary traffic before the peak. */
+  /** How long normal traffic runs before the peak starts. */
   readonly calmMs: number
 }
 
@@ -98,9 +98,9 @@ export function attemptsToReach({ kind, radio }: User, at: number, gapMs: number
 }
 
 /**
- * Simulates the research notes' design, without crashes or overload. The sender's server and the recipient's server
- * each try to deliver a message up to five times. If a server fails to deliver it, that server's two neighbours also
- * try. Messages have no ids, so the recipient may see duplicates.
+ * Simulates the design from the research notes, without crashes or overload. The sender's server and the recipient's
+ * server each try to deliver a message up to five times. If a server fails to deliver it, that server's two neighbours
+ * also try. Messages have no ids, so the recipient may see duplicates.
  */
 export function runSketch({ messages }: Workload, gapMs: number): Fate[] {
   return messages.map((written) => {

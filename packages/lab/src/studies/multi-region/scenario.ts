@@ -16,7 +16,7 @@ export type Variant = (typeof VARIANTS)[number]
 /** The measurements of one variant. */
 export interface VariantResult {
   /**
-   * The delay of each write to each server other than the writer. `ms` counts from the write's acknowledgement, and is
+   * How long each write took to reach each of the other servers. `ms` counts from the write's acknowledgement, and is
    * Infinity if the write never arrived. `responseMs` is the time from the commit to the acknowledgement.
    */
   readonly arrivals: readonly { readonly ms: number; readonly responseMs: number }[]
@@ -26,7 +26,7 @@ export interface VariantResult {
   readonly staleness: readonly number[]
   readonly inPartition: readonly number[]
   readonly staleAfterHealing: number
-  /** The bytes that all servers sent during the replay, and the replay's start and end times. */
+  /** The total bytes that the servers sent during the replay. `from` and `to` are the replay's start and end times. */
   readonly traffic: Record<'bytes' | 'from' | 'to', number>
 }
 
@@ -47,7 +47,7 @@ const AUDITED_KEYS = ['audit-1', 'audit-2', 'audit-3']
 class Origin {
   loads = 0
   readonly committedAt = new Map<string, number>()
-  /** The time at which each write was acknowledged to its writer, by key and version. */
+  /** When each write was acknowledged to its writer, indexed by key and then by version. */
   readonly #acknowledgedAt = new Map<string, number[]>()
   readonly #net: StudyNetwork
 
@@ -83,7 +83,10 @@ class Origin {
     return this.#acknowledgedAt.get(key) ?? []
   }
 
-  /** Reads a key. Returns how long the result had already been outdated when the read started, or 0 if it was fresh. */
+  /**
+   * Reads a key. If the result was stale, returns how long it had been stale when the read started. Otherwise returns
+   * 0.
+   */
   async staleMs({ products }: Server, key: string): Promise<number> {
     const startedAt = this.#net.now
     const { version } = await products.read(key)
@@ -91,7 +94,7 @@ class Origin {
   }
 }
 
-/** Replays the trace with added writes, and then cuts off one region for longer than the staleness bound. */
+/** Replays the trace, with writes added to it. Then disconnects one region for longer than the staleness bound. */
 export async function runVariant(
   context: StudyContext<Parameter>,
   net: StudyNetwork,

@@ -14,8 +14,8 @@ const DISTANCES = [300, 1200, 3000, 13_756]
 const REQUESTS = [46_860, 17_057, 9208, 8726, 13_756]
 
 /**
- * Returns the first `length` requested keys of the real trace. Without real data, generates a trace with similar LRU
- * hit rates.
+ * Returns the keys of the first `length` requests in the recorded trace. If that trace is unavailable, generates a
+ * trace with similar LRU hit rates.
  */
 export function loadTrace(data: DataFolder, random: Random, length: number): number[] {
   const real = data.lines('cache-web12.txt', TRACE_LENGTH, (line) => {

@@ -21,7 +21,7 @@ const CHUNK_BYTES = 4 * 2 ** 20
 const IDS_PER_REQUEST = 500
 const CONCURRENCY = 8
 /**
- * Two writes this close together can have the same modification time, because servers report times in whole seconds.
+ * Servers report modification times in whole seconds. Two writes within this interval can therefore have the same time.
  */
 const SAME_TIME_MS = 2000
 
@@ -37,7 +37,7 @@ export interface RegionOptions {
   readonly clock: { readonly now: number; sleep(ms: number): Promise<void> }
   /** 16 random bytes that all regions share. */
   readonly secret: Uint8Array
-  /** The budget for object data that this region fetches from its peers. */
+  /** The bandwidth limit for fetching object data from this region's peers. */
   readonly bytesPerSecond: number
   readonly index?: Index | undefined
   /** Saves a key's index entry. Called before the region changes the object under that key. */
@@ -54,8 +54,8 @@ export interface ScanOptions {
    */
   readonly isAllowed?: (key: string, object: ObjectInfo | undefined) => boolean
   /**
-   * Returns whether a peer has yet to copy a change from an earlier scan. If so, the change counts again toward the
-   * check for a wiped or replaced bucket.
+   * Returns whether a change from an earlier scan is still waiting to be copied by a peer. The check for a wiped or
+   * replaced bucket counts such changes too.
    */
   readonly isPending?: (version: Version) => boolean
   /** Replaces {@link inspect} for new and changed objects, for example to add a cache. */
@@ -138,8 +138,8 @@ export class Region {
   }
 
   /**
-   * Compares the index with a peer's index, and returns the actions to take. They are sorted by priority, and then by
-   * ascending size.
+   * Compares the index with a peer's index, and returns the actions to take. The actions are sorted by priority, then
+   * smallest first.
    */
   async plan(peer: string): Promise<Action[]> {
     const request = async (method: string, payload: Uint8Array): Promise<Uint8Array> => {
@@ -172,8 +172,8 @@ export class Region {
   }
 
   /**
-   * Carries out a planned action. If the object has changed since planning, here or at the peer, the promise rejects
-   * and the key is left unchanged.
+   * Carries out a planned action. If the local or remote object has changed since the plan was made, the promise
+   * rejects and the key is left unchanged.
    */
   async apply(peer: string, { kind, local, version }: Action): Promise<void> {
     const { bucket, bytesPerSecond, clock } = this.#options
@@ -198,7 +198,8 @@ export class Region {
   }
 
   /**
-   * Repairs this region from each peer in turn until the signal aborts. Every fifth round also verifies all objects.
+   * Runs repair rounds until the signal aborts. This region repairs itself from each peer in turn. Every fifth round
+   * also verifies all objects.
    */
   async run(intervalMs: number, signal: AbortSignal, onError: (error: unknown) => void): Promise<void> {
     for (let round = 0; !signal.aborted; round++) {
@@ -220,7 +221,10 @@ export class Region {
     return { metadataTag, seenAt: this.#options.clock.now }
   }
 
-  /** Records any change to an object's metadata, which bucket listings do not show. Returns whether it changed. */
+  /**
+   * Checks an object's metadata and records any change. Bucket listings do not show such changes. Returns whether the
+   * metadata changed.
+   */
   async #checkMetadata(key: string): Promise<boolean> {
     const { bucket, clock } = this.#options
     const entry = this.index.entries.get(key) as Entry
@@ -236,8 +240,8 @@ export class Region {
   }
 
   /**
-   * Records deletions. Returns true if the bucket seems to have been wiped, restored from a backup or swapped. In that
-   * case, the bucket's changes do not override the peers' objects.
+   * Records the deletions in the bucket. Returns true if the bucket seems to have been wiped, swapped, or restored from
+   * a backup. In that case, the bucket's changes do not override the peers' objects.
    */
   #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): boolean {
     const changed: string[] = []
@@ -265,8 +269,8 @@ export class Region {
   }
 
   /**
-   * Saves a copy of an object before it is overwritten or deleted. The copy goes to the trash, or to a conflict key if
-   * the object lost a conflict.
+   * Saves a copy of an object before it is overwritten or deleted. If the object lost a conflict, the copy goes to a
+   * conflict key. Otherwise it goes to the trash.
    */
   async #keep(object: ObjectInfo, loser: Version | undefined): Promise<void> {
     const { bucket } = this.#options
@@ -293,8 +297,8 @@ export class Region {
   }
 
   /**
-   * Offers an object's version to peers, unless the object is corrupt. Corruption therefore cannot spread, and this
-   * region fetches an intact copy instead.
+   * Offers an object's version to peers. A corrupt object is never offered, so corruption cannot spread. This region
+   * fetches an intact copy instead.
    */
   #offer({ version, isCorrupt }: Entry): void {
     if (isCorrupt || version.rank === 0) return
@@ -313,7 +317,9 @@ export async function inspect(bucket: Bucket, object: ObjectInfo): Promise<Conte
   return { size: object.size, sha256: hash.digest('hex'), metadata: await bucket.metadata(object) }
 }
 
-/** Starts the tasks in order, a few at a time. After an error it starts no more, and waits for those that are running. */
+/**
+ * Starts the tasks in order, a few at a time. After an error, it stops starting tasks and waits for the running ones.
+ */
 export async function forEachConcurrently<T>(items: readonly T[], task: (item: T) => Promise<void>): Promise<void> {
   const errors: unknown[] = []
   let next = 0

@@ -134,8 +134,8 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
 }
 
 /**
- * Repairs the buckets by the rule from the research notes: the latest timestamp wins. The rule has no tombstones, and
- * compares listings rather than content.
+ * Repairs the buckets as the research notes describe: the latest timestamp wins. This method uses no tombstones. It
+ * compares listings, not content.
  */
 function repairAsInTheNotes(buckets: readonly MemoryBucket[]): void {
   for (const key of new Set(buckets.flatMap(({ objects }) => [...objects.keys()]))) {
@@ -187,7 +187,7 @@ class World {
     }
   }
 
-  /** Counts, over all buckets, the keys whose objects differ from the ground truth. */
+  /** Counts the keys whose objects differ from the ground truth. Adds up the counts of all buckets. */
   countWrong(onlyFaults = false): number {
     const limit = onlyFaults ? FAULTS.length * this.#context.parameters.changes : undefined
     const expected = [...this.#expected].slice(0, limit)

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto'
 import type { Content, ObjectInfo } from './bucket.ts'
 
-/** A version of an object, as regions exchange it. A version without `content` is a tombstone. */
+/** A version of an object, in the form that regions send to each other. A version without `content` is a tombstone. */
 export interface Version {
   readonly key: string
-  /**
-   * The version vector. For each region, it counts the writes to this key that the region has found in its own bucket.
-   */
+  /** The version vector. Each region counts the writes to this key that it has found in its own bucket. */
   readonly vector: Readonly<Record<string, number>>
   /** A timestamp that decides which version wins a conflict. It increases with every version of the key. */
   readonly rank: number
@@ -19,20 +17,20 @@ export interface Entry {
   readonly object?: ObjectInfo | undefined
   readonly isCorrupt?: boolean | undefined
   /**
-   * Whether the object comes from a bucket that seems to have been wiped or replaced. If so, its modification time is
-   * not trusted. Cleared once the object is read.
+   * Whether the object's bucket seems to have been wiped or replaced. If so, the object's modification time is not
+   * trusted. The flag is cleared once the object is read.
    */
   readonly isDoubtful?: boolean | undefined
   /** A hash of the object's metadata as read back from this bucket. A server may alter metadata when it stores it. */
   readonly metadataTag?: string | undefined
   /**
-   * When the object was first seen. While this field is set, every scan rechecks the metadata. A second write soon
-   * after the first can change the metadata but keep the ETag and modification time.
+   * When the object was first seen. While this field is set, every scan rechecks the metadata. The reason: if two
+   * writes are close together, the second can change the metadata without changing the ETag or modification time.
    */
   readonly seenAt?: number | undefined
   /**
-   * The version that this region has started to write. It lets a scan tell the region's own write from a client's
-   * write.
+   * The version that this region has started to write. A scan uses it to distinguish the region's own write from a
+   * client's write.
    */
   readonly intent?: Version | undefined
 }
@@ -43,7 +41,7 @@ export const emptyVersion = (key: string): Version => ({ key, vector: {}, rank: 
 /** The kinds of action, highest priority first. `record` changes only the index. */
 export const PRIORITIES = ['record', 'repair', 'copy', 'conflict', 'replace', 'delete'] as const
 
-/** A change to a region's own bucket, which turns `local` into `version`. */
+/** An action on a region's own bucket. It replaces `local` with `version`. */
 export type Action = Readonly<{ kind: (typeof PRIORITIES)[number]; local: Entry | undefined; version: Version }>
 
 /**
@@ -67,7 +65,7 @@ export function decide(local: Entry | undefined, theirs: Version): Action | unde
   return action(isConcurrent ? 'conflict' : 'replace')
 }
 
-/** Returns the id of a version in set reconciliation. */
+/** Returns the id that identifies a version during set reconciliation. */
 export function idOf({ key, vector, rank, content }: Version): string {
   return sha256(JSON.stringify([key, Object.entries(vector).sort(byName), rank, describe(content)]))
 }
@@ -77,7 +75,7 @@ export function tagOf({ key, content }: Pick<Version, 'key' | 'content'>): strin
   return sha256(describe(content) + key).slice(0, 16)
 }
 
-/** Returns the key under which the losing version of a conflict is kept. Every region derives the same key. */
+/** Returns the key that stores the losing version of a conflict. Every region derives the same key. */
 export function conflictKeyOf(loser: Version): string {
   return `${loser.key}.conflict-${tagOf(loser)}`
 }

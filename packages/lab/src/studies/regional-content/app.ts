@@ -1,7 +1,7 @@
 import type { HearsayNode } from 'hearsay'
 import { rumor, type RumorPluginOptions } from 'hearsay-extras'
 
-/** The language of an item that is meant for the whole country. */
+/** The language value that marks an item as meant for the whole country. */
 export const ALL_LANGUAGES = '*'
 
 /** An item of content. Its language and id must not contain a line break. */
@@ -12,12 +12,12 @@ export interface Item {
 }
 
 /**
- * The rumor settings. A server that forwards an item offers its id to ten peers, and sends the body only to those that
- * lack it.
+ * The rumor settings. To forward an item, a server offers the item's id to ten peers. It sends the body only to the
+ * peers that lack the item.
  */
 export const GOSSIP = { mode: 'push', stop: 'blind-counter', k: 10, bodies: 'on-request' } as const
 
-/** Encodes an item with its language first, so that a server can route it without parsing the rest. */
+/** Encodes an item. The language comes first, so that a server can route the item without parsing the rest. */
 export function encodeItem({ language, id, body }: Item): Uint8Array {
   return Buffer.from(`${language}\n${id}\n${body}`)
 }
@@ -28,7 +28,10 @@ export function decodeItem(payload: Uint8Array): Item | undefined {
   return language === undefined || id === undefined || body === undefined ? undefined : { language, id, body }
 }
 
-/** Returns how strongly a server prefers a peer. Related languages could get a weight between 0 and 1. */
+/**
+ * Returns how strongly a server prefers a peer: 1 for the same language, otherwise 0. It could be extended to give
+ * related languages a value in between.
+ */
 export function affinity(own: string, other: string | undefined): number {
   return own === other ? 1 : 0
 }
@@ -43,11 +46,11 @@ export function isRelevant(payload: Uint8Array, language: string): boolean {
 export type Server = HearsayNode<[ReturnType<typeof rumor>]>
 
 /**
- * Returns the options of a server whose users speak one language.
+ * Returns the options for a server whose users all speak the same language.
  *
- * The server gossips mostly with servers of the same language, and forwards only relevant items. A share of its calls
- * (`uniformShare`) goes to servers of any language. Those calls carry national items across languages, and give each
- * server a sample of the items in other languages.
+ * The server gossips mostly with servers of the same language, and forwards only relevant items. A fraction of its
+ * gossip calls (`uniformShare`) goes to servers of any language. Those calls carry national items across languages, and
+ * give each server a sample of the items in other languages.
  *
  * @example
  * import { onItem, publishItem, serverOptions } from './app.ts'
@@ -74,7 +77,10 @@ export async function publishItem(server: Server, item: Item): Promise<void> {
   await server.rumor.publish(encodeItem(item))
 }
 
-/** Calls a listener for each item that reaches a server, in any language, including the server's own items. */
+/**
+ * Calls a listener for each item that reaches a server, whatever the item's language. This includes the server's own
+ * items.
+ */
 export function onItem(server: Server, listener: (item: Item) => void): void {
   server.rumor.on('message', ({ payload }) => {
     const item = decodeItem(payload)

@@ -25,7 +25,7 @@ export function placeServers(communities: readonly Community[], count: number, r
   return Array.from({ length: count }, (_, i) => main[i] ?? (bySize[random.weighted(weights)] as Site))
 }
 
-/** Returns the mother tongues from India's 2011 census. Without the data file, generates a similar table. */
+/** Loads the native-language table of India's 2011 census. If the data file is missing, generates a similar table. */
 export function loadCensus(data: DataFolder): Community[] {
   const rows = data.csv(FILE, 3116, (row) => ({
     state: row.text('state'),
@@ -38,7 +38,10 @@ export function loadCensus(data: DataFolder): Community[] {
   return communities
 }
 
-/** Generates a census of 35 states. The largest has 16.5% of the people, and Hindi is the mother tongue of 43%. */
+/**
+ * Generates a census of 35 states. The largest state has 16.5% of the population. Overall, 43% are native Hindi
+ * speakers.
+ */
 function generateCensus(): Community[] {
   return Array.from({ length: 35 }, (_, i) => {
     const [state, people] = [`State ${i + 1}`, 200e6 * 0.835 ** i]

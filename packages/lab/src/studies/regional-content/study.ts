@@ -21,7 +21,10 @@ type Context = StudyContext<Parameter>
 
 const LATENCY_MS = 20
 const UNIFORM_SHARES = [0, 0.1, 0.2, 0.4]
-/** If an Indian state has received no national item, the study publishes up to this many more, to rule out bad luck. */
+/**
+ * The maximum number of extra national items. They are published while any Indian state has received none, to rule out
+ * bad luck.
+ */
 const EXTRA_ITEMS = 50
 
 /** Runs the application on whole nodes. */
@@ -47,8 +50,8 @@ async function runNodes(context: Context, net: StudyNetwork, sites: readonly Sit
 }
 
 /**
- * Runs the plugin's rumor layer and peer sampler on their own. Leaving out membership makes it possible to simulate
- * thousands of servers.
+ * Runs only the plugin's rumor layer and peer sampler. Without the membership layer, thousands of servers can be
+ * simulated.
  */
 function runLayers(context: Context, sites: readonly Site[], uniformShare: number, forwardsAll: boolean) {
   const { items, cycleMs } = context.parameters
@@ -85,9 +88,10 @@ function runLayers(context: Context, sites: readonly Site[], uniformShare: numbe
 }
 
 /**
- * Simulates the research notes' model, in which an item spreads between whole Indian states for ten rounds. The
- * infection probability is 0.8 between states that share a language, and otherwise 0.3. The notes multiply it by three
- * undefined factors, each assumed to be 0.8 here. Which states an infected state contacts is also an assumption.
+ * Simulates the model from the research notes. An item spreads for ten rounds, and each Indian state counts as one
+ * unit. The infection probability is 0.8 between states that share a language, and 0.3 otherwise. The notes multiply
+ * this probability by three factors, but do not define them. This function assumes 0.8 for each factor. The choice of
+ * states to contact is also an assumption.
  */
 function runSketch(sites: readonly Site[], workload: readonly Publication[], random: Random): Score {
   const mainLanguages = new Map(sites.toReversed().map(({ state, language }) => [state, language]))
@@ -170,7 +174,7 @@ async function run(context: Context): Promise<StudyResult> {
   }
 }
 
-/** Items in India's languages spread by gossip that prefers servers of the same language. */
+/** A study of gossip for content in India's languages. Gossip prefers servers that have the same language. */
 export const study: Study<Parameter> = {
   name: 'regional-content',
   title: 'Language-weighted gossip',

@@ -12,7 +12,7 @@ export interface Publication {
   readonly item: Item
 }
 
-/** Returns an item for the whole country. Its publisher is the first server, which is in the largest state. */
+/** Returns a nationwide item. The first server, located in the country's largest state, publishes it. */
 export function nationalItem(id: number): Publication {
   return { server: 0, item: { language: ALL_LANGUAGES, id: `${id}`, body: BODY } }
 }
@@ -41,7 +41,7 @@ export class Tally {
     this.#starved = new Set(sites.map(({ state }) => state))
   }
 
-  /** The number of states that no national item has reached. */
+  /** The number of Indian states that have received no national item. */
   get starvedStates(): number {
     return this.#starved.size
   }
@@ -86,15 +86,18 @@ export class Tally {
 
 /** The results of one strategy. */
 export type Score = {
-  /** The percentage of same-language servers that a regional item reached. */
+  /** The percentage of servers that a regional item reached, counting only the servers for the item's language. */
   readonly 'relevant-reach-percent': number
-  /** The percentage of all servers that a regional item reached. */
+  /** The percentage of all servers that received a regional item. */
   readonly 'copies-percent': number
-  /** The percentage of servers that use a regional item's language. It is the ideal value of `copies-percent`. */
+  /**
+   * The percentage of servers whose language matches that of a regional item. Ideally, `copies-percent` equals this
+   * value.
+   */
   readonly 'audience-percent': number
   /** The delivery rate of national items in the worst-served Indian state, in percent. */
   readonly 'worst-state-percent': number
   readonly 'starved-states': number
-  /** The 80th percentile of the time that a regional item took to reach a server of the same language. */
+  /** The 80th percentile delay until a regional item reaches a server for the same language. */
   readonly 'delay-p80-s': number
 }

@@ -6,7 +6,10 @@ import { GeoIndex, type GeoIndexOptions, type Place, type Point } from './geo-in
 export interface Dispatcher {
   readonly drivers: GeoIndex
   readonly restaurants: GeoIndex
-  /** Reports a driver as free. The driver's app calls this every few seconds, and raises `version` after each trip. */
+  /**
+   * Reports that a driver is available. The driver's app calls this method every few seconds, and raises `version`
+   * after each trip.
+   */
   report(driver: Omit<Place, 'expiresAt'>): Promise<void>
   /** Assigns the nearest free driver, if there is one. `nearby` is the result of the last search. */
   match(ride: string, pickup: Point): Promise<{ readonly driver?: Place; readonly nearby: Place[] }>

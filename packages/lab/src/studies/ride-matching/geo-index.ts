@@ -19,11 +19,11 @@ export interface Place {
 
 /** Options for {@link GeoIndex}. */
 export interface GeoIndexOptions {
-  /** The wall clock, and a timer that returns a function to cancel it. */
+  /** The wall clock and an interval timer. `setInterval` returns a function that cancels the timer. */
   readonly clock: { readonly now: number; setInterval(action: () => void, intervalMs: number): () => void }
   /**
-   * A cell is split when it gets more requests per second than this. Setting it also lets busy cells move between
-   * nodes. If it is undefined, cells neither split nor move.
+   * The load above which a cell is split, in requests per second. This option also lets busy cells move between nodes.
+   * Without it, cells neither split nor move.
    */
   readonly splitLoad: number | undefined
   /** Called when a split fails. The split is retried a second later. */
@@ -36,8 +36,8 @@ type Cell = { isSplit: boolean; readonly places: Map<string, Place> }
 /** The search radius. Places farther away are never returned. */
 export const RADIUS_KM = 3
 /**
- * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search reaches `ROOT_RINGS`
- * large cells out from its starting cell.
+ * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). The search radius is
+ * `ROOT_RINGS` large cells.
  */
 const [ROOT_RESOLUTION, MAX_RESOLUTION, ROOT_RINGS] = [7, 9, 3]
 const MAX_PLACES = 5000
@@ -47,7 +47,7 @@ const circles = new Map<string, { readonly center: Point; readonly km: number }>
 /** A geospatial index. It divides the map into H3 cells, and assigns the cells to nodes with a hash ring. */
 export class GeoIndex {
   readonly ring: Ring<Request, Place[] | 'split'>
-  /** The ids of the cells that have been split. They are replicated so that requests can skip those cells. */
+  /** The ids of the cells that have been split. The ids are replicated so that requests can skip those cells. */
   readonly splits: ReplicatedStore
   readonly close: () => void
   readonly #cells = new Map<string, Cell>()
@@ -149,8 +149,8 @@ export class GeoIndex {
 }
 
 /**
- * Returns the cell that stores a point. H3 cells do not nest exactly, so a direct lookup could disagree between
- * resolutions. This function therefore finds the smallest cell, and returns its ancestor.
+ * Returns the cell that stores a point. It finds the smallest cell, and returns that cell's ancestor. Direct lookups at
+ * different resolutions could disagree, because H3 cells do not nest exactly.
  */
 export function cellOf([lat, lng]: Point, resolution: number = ROOT_RESOLUTION): string {
   return h3.cellToParent(h3.latLngToCell(lat, lng, MAX_RESOLUTION), resolution)

@@ -22,8 +22,8 @@ export interface Search {
 export interface Outcome {
   readonly searches: readonly Search[]
   /**
-   * The requests per second that each node's driver index received. The time before the partition is divided into ten
-   * intervals, with one row each.
+   * The requests per second that each node's driver index received before the partition. That time is divided into ten
+   * intervals, and each interval has one row.
    */
   readonly loads: readonly number[][]
   readonly counts: Readonly<Record<'split-cells' | 'moved-cells' | 'keys-handed-over' | 'failed-splits', number>>
@@ -33,8 +33,8 @@ export interface Outcome {
 }
 
 /**
- * The ground truth for one version of a place. `maybe` is the time range in which a search may return the place.
- * `surely` is the range in which it must.
+ * The ground truth for one version of a place. A search may return the place during the time range `maybe`, and must
+ * return it during `surely`.
  */
 type Listing = { place: Place; maybe: [number, number]; surely: [number, number]; isAssigned?: true }
 
@@ -179,8 +179,8 @@ function sketch({ drivers }: Dispatcher): Pick<Dispatcher, 'match'> {
 }
 
 /**
- * Returns whether a search result equals a brute-force search over all places. A driver that was added or assigned
- * during the search may be either present or absent.
+ * Returns whether a search found the same result as a brute-force search over all places. A driver that was added or
+ * assigned during the search may be either present or absent.
  */
 function equalsBruteForce(
   { near, nearby, start, end }: Search & { near: Point; nearby: Place[] },

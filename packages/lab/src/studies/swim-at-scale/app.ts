@@ -5,16 +5,16 @@ export interface Failure {
   readonly member: string
   /** The time of the report, in milliseconds on the log's clock. */
   readonly at: number
-  /** Whether the reported process has since returned to the cluster, which proves that it had not crashed. */
+  /** Whether the same process later returned to the cluster. If so, it never crashed. */
   isFalsePositive: boolean
 }
 
 const MAX_FAILURES = 10_000
 
 /**
- * Records a node's failure reports, and detects false positives. A report was false if the member returns with the same
- * `instance`, because a restart changes `instance`. Run this log in production to see whether the `swim` settings are
- * too aggressive.
+ * Records the member failures that a node reports, and detects false positives. A restart changes a member's
+ * `instance`, so a report was false if the member returns with the same `instance`. Use this class in production to see
+ * whether the `swim` settings are too aggressive.
  */
 export class FailureLog {
   /** The latest failures, oldest first. */

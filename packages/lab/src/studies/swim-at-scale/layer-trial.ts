@@ -4,7 +4,7 @@ import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { preformedNodes } from '../../layers/preformed-node.ts'
 import type { Settings } from './settings.ts'
 
-/** The mean one-way latency, as in one data center. */
+/** The mean one-way latency. The value is typical within a data center. */
 export const LATENCY_MS = 1
 const IDLE_MS = 2000
 const DETECTION_TIMEOUT_MS = 120_000
@@ -20,7 +20,7 @@ export interface TrialSetup {
   readonly loss: number
   /** The number of hosts that lose power. */
   readonly crashes: number
-  /** The pause durations. Each one freezes one node, as a garbage collection or a migration would. */
+  /** The duration of each pause. A pause freezes one node, like a garbage collection or a migration. */
   readonly pausesMs: readonly number[]
   readonly checkpoint: () => Promise<void>
 }
@@ -28,8 +28,8 @@ export interface TrialSetup {
 /** The measurements of one trial. Traffic rates are per node, and are measured before any fault. */
 export interface TrialResult {
   /**
-   * For each crash, the milliseconds that each survivor took to detect it. If a survivor missed the crash, its value is
-   * the timeout.
+   * For each crash, how long each survivor took to detect it, in milliseconds. If a survivor never detected the crash,
+   * the timeout is recorded instead.
    */
   readonly detectionsMs: readonly (readonly number[])[]
   /** The number of cases in which a survivor did not detect a crash before the timeout. */
@@ -42,7 +42,7 @@ export interface TrialResult {
   readonly durationMs: number
 }
 
-/** Runs the real SWIM layer on every node: without faults, then with crashes, and then with pauses. */
+/** Runs the production SWIM layer on every node in three phases: no faults, crashes, and pauses. */
 export async function runTrial(settings: Settings, setup: TrialSetup): Promise<TrialResult> {
   const { seed, nodes, loss, crashes, pausesMs } = setup
   const network = { loss, latency: { kind: 'uniform', minMs: LATENCY_MS / 2, maxMs: 1.5 * LATENCY_MS } } as const
@@ -51,7 +51,7 @@ export async function runTrial(settings: Settings, setup: TrialSetup): Promise<T
   const { counters } = sim
   const { probeIntervalMs, pushPullIntervalMs: basePushPullMs } = swimOptions('lan', settings)
   const falselyDead = new Set<number>()
-  /** For each node that crashes, when each survivor declared it dead. */
+  /** The times at which the survivors declared a crashed node dead. There is one map per crashed node. */
   const declaredAt = Array.from({ length: crashes }, () => new Map<number, number>())
   sim.onEvent(({ index }, layerEvent) => {
     const event = layerEvent as MembershipEvent

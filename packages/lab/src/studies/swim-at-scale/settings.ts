@@ -1,12 +1,12 @@
 import { PLAIN_SWIM, type SwimOptions } from 'hearsay'
 import { retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstable'
 
-/** Overrides of the `lan` profile, for the `swim` option of a node. */
+/** A value for a node's `swim` option. It overrides settings of the `lan` profile. */
 export type Settings = Partial<SwimOptions>
 
 /**
- * The research notes' YAML configuration, without its suspicion settings. Its compression threshold and 4,096-byte
- * message size are left out, because hearsay does not support them.
+ * The YAML configuration from the research notes, without the suspicion settings. The compression threshold and the
+ * 4,096-byte message size are also left out, because hearsay does not support them.
  */
 const YAML = {
   probeIntervalMs: 500,
@@ -17,9 +17,9 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the research notes' settings for a cluster size. The notes' YAML gives two suspicion timeouts (3 periods and
- * 60 s), so each `yaml-` entry is one interpretation. `sketch` matches the notes' `ProductionSWIM` class, which has no
- * Lifeguard or push/pull.
+ * Returns the settings that the research notes give for a cluster size. The YAML in the notes has two suspicion
+ * timeouts (3 periods and 60 s), so there is one `yaml-` entry per interpretation. `sketch` matches the
+ * `ProductionSWIM` class in the notes, which has no Lifeguard or push/pull.
  */
 export function settingsOfTheNotes(
   nodes: number,
@@ -45,8 +45,8 @@ export function settingsOfTheNotes(
 }
 
 /**
- * Returns settings that fix the suspicion timeout at `timeoutMs`. The timeout cannot go below hearsay's minimum of
- * log10(nodes) periods, which is 1.7 s at 2,500 nodes.
+ * Returns settings that fix the suspicion timeout at `timeoutMs`. hearsay enforces a minimum timeout of log10(nodes)
+ * periods: 1.7 s at 2,500 nodes.
  */
 function fixedSuspicion(timeoutMs: number, probeIntervalMs: number, nodes: number): Settings {
   const suspicionMult = Math.max(1, timeoutMs / suspicionTimeoutMs(1, nodes, probeIntervalMs))

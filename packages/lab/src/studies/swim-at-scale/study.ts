@@ -123,8 +123,8 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
 }
 
 /**
- * Searches for the recommended settings, as `hearsay-lab plan` does. The search simulates no pauses, and does not reuse
- * the random seeds of the study's final comparison.
+ * Searches for the recommended settings, as `hearsay-lab plan` does. The search does not simulate pauses. Its random
+ * seeds differ from those of the study's final comparison.
  */
 function recommend(
   { parameters, random }: StudyContext<Parameter>,

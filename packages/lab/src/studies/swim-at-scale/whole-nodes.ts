@@ -10,9 +10,7 @@ const TIMEOUT_MS = 120_000
 export interface WholeNodeSetup {
   readonly nodes: number
   readonly isolationMs: number
-  /**
-   * The factor by which all durations are shortened, so that a run in real time is quick. Results are scaled back up.
-   */
+  /** All durations are divided by this factor, so that a real-time run finishes quickly. Results are scaled back up. */
   readonly speedUp: number
 }
 
@@ -23,11 +21,11 @@ export interface WholeNodeResult {
   readonly undetected: number
   /** The number of members that reported the isolated node as failed and later saw it return. */
   readonly falseReports: number
-  /** The number of survivors that do not list all other survivors as alive at the end of the run. */
+  /** How many survivors, at the end of the run, fail to see every other survivor as alive. */
   readonly notReturned: number
 }
 
-/** Isolates one node for a few seconds, and then cuts the power of another. */
+/** Isolates one node for a few seconds, and then simulates a power failure on another node. */
 export async function runWholeNodes(
   net: StudyNetwork,
   settings: Settings,

@@ -1,10 +1,10 @@
 import { trimFloatNoise } from 'hearsay-common'
 import { isMap, isScalar, isSeq, type YAMLMap } from 'yaml'
 
-/** An invalid value. The caller adds the file and line. */
+/** Thrown for an invalid value. The caller adds the file name and line number to the message. */
 export class InvalidValueError extends Error {}
 
-/** A lazily generated list of values whose size is known in advance. */
+/** A lazily generated list of values. Its length is known in advance. */
 export interface ValueSource {
   readonly size: number
   /** Generates the values. @throws InvalidValueError */
@@ -23,7 +23,7 @@ export function readAxis(node: unknown): ValueSource {
   return listed(node.items, readNumber)
 }
 
-/** Parses the seeds: either a list, or a count N for the seeds 1 to N. @throws InvalidValueError */
+/** Parses a list of seeds. A single number N means the seeds 1 to N. @throws InvalidValueError */
 export function readSeeds(node: unknown): ValueSource {
   if (isSeq(node)) return listed(node.items, (item) => readCount(item, 0, 'must be whole numbers from 0'))
   const size = readCount(node, 1, 'must be a number of seeds or a list of seeds')

@@ -36,8 +36,7 @@ export function parseSweep(text: string, path: string): SweepPlan {
 }
 
 /**
- * The parts of the error message for a YAML value that should be a map. `label` is the value's key followed by a space.
- * `example` shows a valid map.
+ * The parts of the "must be a map" error message. `label` is the YAML key plus a space. `example` shows a valid map.
  */
 interface ErrorContext {
   readonly where: string
@@ -71,13 +70,13 @@ class Entries {
     return this.#pairs.get(name)?.value
   }
 
-  /** Returns the map under a key, if present. `example` is shown if the value is not a map. */
+  /** Returns the map under the key `name`, if present. If the value is not a map, the error message shows `example`. */
   child(name: string, example: string): Entries | undefined {
     if (!this.#pairs.has(name)) return undefined
     return new Entries(this.get(name), this.#lineAt, { where: this.locationOf(name), label: `${name} `, example })
   }
 
-  /** Runs a parser for a key's value, and adds the key's location to its errors. */
+  /** Parses a key's value with `read`. Adds the key's location to any error. */
   read<T>(name: string, read: () => T): T {
     try {
       return read()
@@ -142,7 +141,7 @@ function readFixed(entries: Entries, task: SweepTask, grid: Grid): Record<string
   )
 }
 
-/** Generates the axis values and seeds. It first checks that the sweep does not have too many points. */
+/** Generates the axis values and seeds. Throws if the sweep would have too many points. */
 function expand(
   entries: Entries,
   { entries: grid, task, axes }: Grid,

@@ -12,22 +12,22 @@ export interface QueueOptions {
   readonly url: string
   /** Distinguishes queues on the same Redis server. */
   readonly name: string
-  /** The hearsay version. Workers of another version reject the jobs. */
+  /** The hearsay version. A worker that runs a different version rejects the jobs. */
   readonly version: string
 }
 
 /**
- * The target duration of a batch. It is long enough to hide a job's overhead: about 0.2 ms in Redis and 1.5 ms in
- * transit.
+ * The target duration of a batch. It makes the overhead per job negligible (about 0.2 ms in Redis and 1.5 ms in
+ * transit).
  */
 const BATCH_MS = 100
-/** The number of jobs in flight until the first batch has been timed. */
+/** The limit on jobs in flight while the duration of a batch is still unknown. */
 const FIRST_JOBS = 8
 const MAX_JOBS = 1024
 /** How often overdue jobs are polled. Each poll checks at most `MAX_POLLED_JOBS` jobs, oldest first. */
 const POLL_MS = 1000
 const MAX_POLLED_JOBS = 64
-/** If a poll takes longer, Redis is considered unreachable. */
+/** Redis is considered unreachable if a poll takes longer than this. */
 const POLL_TIMEOUT_MS = 15_000
 /** How long finished jobs stay in Redis. Redis keeps at most `count` jobs, each for at most `age` seconds. */
 const RETENTION = { age: 3600, count: 10_000 }

@@ -7,7 +7,7 @@ export class QueueUnreachableError extends Error {
   override readonly name = 'QueueUnreachableError'
 }
 
-/** A broken connection is retried this many times with growing delays, for about six seconds in total. */
+/** A broken connection is retried this many times. The delays grow, and add up to about six seconds. */
 const MAX_RETRIES = 10
 const MAX_PAUSE_MS = 1000
 const OPTIONS = {

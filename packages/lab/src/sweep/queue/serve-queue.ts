@@ -9,7 +9,7 @@ import { importOptional, RedisConnections } from './redis-connections.ts'
 export interface ServeOptions extends QueueOptions {
   /** Defaults to one per CPU core. */
   readonly threads?: number
-  /** Stops the worker once its running jobs have finished. */
+  /** When this signal is aborted, the worker finishes its running jobs and stops. */
   readonly signal: AbortSignal
   /** Stops the worker after this many milliseconds without a job. */
   readonly idleMs?: number
@@ -24,15 +24,15 @@ export interface QueueWorkerEvent {
   readonly points: number
 }
 
-/** The totals of the jobs that a worker completed. */
+/** Totals over all jobs that a worker has completed. */
 export interface WorkerTotals {
   readonly jobs: number
   readonly points: number
 }
 
 /**
- * The duration of a job's lock. A killed worker's jobs are reassigned only when their locks expire, so it is short.
- * Measurements run on other threads, so a slow one cannot delay the lock's renewal.
+ * How long a job's lock lasts. It is short because a killed worker's jobs are reassigned only when their locks expire.
+ * Slow measurements cannot delay lock renewal, because they run on other threads.
  */
 const LOCK_MS = 3000
 const STALLED_CHECK_MS = 1000

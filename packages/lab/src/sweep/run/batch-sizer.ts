@@ -1,6 +1,6 @@
 /** The maximum number of points per batch. It keeps messages small, and limits the work wasted if a batch is lost. */
 export const MAX_BATCH_POINTS = 100
-/** The weight of the latest batch in the moving average. It is low to smooth out differences between points. */
+/** The weight of the latest batch in the moving average. A low weight smooths out differences between sweep points. */
 const WEIGHT = 0.2
 
 /** Chooses batch sizes so that a batch takes about the target duration. */

@@ -3,27 +3,30 @@ import type { Backend, BatchResult } from './backend.ts'
 import { BatchSizer } from './batch-sizer.ts'
 import { resultLine } from './result-line.ts'
 
-/** How far the run may get ahead of the result file, in points. This keeps buffered results below about 30 MB. */
+/**
+ * The maximum number of points by which the run may be ahead of the result file. This keeps buffered results below
+ * about 30 MB.
+ */
 const MAX_AHEAD = 50_000
 
 /** Options of an {@link OrderedRun}. */
 export interface OrderedRunOptions {
   readonly backend: Backend
   readonly signal: AbortSignal
-  /** Receives the result lines of the next points, in order. */
+  /** Receives the result lines for the sweep's points, in order. `points` is the number of points in this call. */
   write(lines: string, points: number): void
 }
 
 /**
- * Measures a range of points on a backend, and writes their results in order even if batches complete out of order.
- * Dispatch pauses when too many results are buffered behind a slow point.
+ * Measures a range of points on a backend. Writes the results in order, even if batches complete out of order. Stops
+ * dispatching batches while too many results are waiting for a slow point.
  */
 export class OrderedRun {
   readonly #plan: SweepPlan
   readonly #range: PointRange
   readonly #options: OrderedRunOptions
   readonly #sizer: BatchSizer
-  /** Buffered lines, keyed by the index of their batch's first point. */
+  /** Buffered lines, one entry per batch. The key is the index of the batch's first point. */
   readonly #waiting = new Map<number, { readonly lines: string; readonly points: number }>()
   #next: number
   #written: number

@@ -37,8 +37,8 @@ export class ResultFile {
    *
    * @param options - `fresh` discards the existing contents. `signal` cancels the wait for the lock.
    * @throws The signal's reason if it aborts before the file is locked. The file is then left unchanged.
-   * @throws SweepError if another process is writing the file, or if it contains anything but the first points of
-   * `range`. The file is then left unchanged.
+   * @throws SweepError if another process is writing the file, or if its contents are not a prefix of the points in
+   *   `range`. The file is then left unchanged.
    */
   static async open(
     path: string,
@@ -108,7 +108,9 @@ function openFile(path: string): number {
   }
 }
 
-/** Checks the existing lines against the plan. Returns the number of complete lines and their length in bytes. */
+/**
+ * Checks the existing lines against the plan. Returns the number of complete lines, and their total length in bytes.
+ */
 function verifyExistingLines(
   fd: number,
   path: string,

@@ -1,13 +1,13 @@
 import type { SweepPoint } from '../plan/sweep-plan.ts'
 import type { Results, SweepTask } from '../tasks/task.ts'
 
-/** Formats a point's result line, which includes everything needed to reproduce it. */
+/** Formats the result line of a sweep point. The line includes everything needed to reproduce the result. */
 export function resultLine(task: SweepTask, point: SweepPoint, results: Results): string {
   return `${linePrefix(task, point)}${JSON.stringify(results)}}\n`
 }
 
 /**
- * Returns the part of a point's result line that precedes the results. This prefix shows which sweep a file belongs to.
+ * Returns the start of a point's result line, up to the results. This prefix identifies the sweep that wrote a file.
  */
 export function linePrefix({ name }: SweepTask, { index, seed, parameters }: SweepPoint): string {
   const known = JSON.stringify({ point: index, task: name, seed, parameters })

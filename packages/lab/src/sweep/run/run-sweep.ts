@@ -25,19 +25,19 @@ export interface RunSweepOptions {
   readonly range?: PointRange
   /** Whether to discard existing results. */
   readonly fresh?: boolean
-  /** Stops the run early. It can be resumed later. */
+  /** Stops the run early. The run can be resumed later. */
   readonly signal?: AbortSignal
   /** Called at the start and after every write. */
   readonly onProgress?: (progress: SweepProgress) => void
 }
 
 /**
- * Measures every point of a plan. The result file is byte-identical regardless of the number of workers and
- * interruptions.
+ * Measures every point of a plan. Neither the number of workers nor interruptions change a single byte of the result
+ * file.
  *
- * @returns The final progress, which is incomplete if the signal aborted.
- * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails; the signal's reason
- * if it aborts before the file is locked, which leaves the file unchanged.
+ * @returns The final progress. If the signal aborted, some points may be unfinished.
+ * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails. If the signal aborts
+ *   before this call locks the file, throws the signal's reason and leaves the file unchanged.
  */
 export async function runSweep(plan: SweepPlan, options: RunSweepOptions): Promise<SweepProgress> {
   const range = options.range ?? { from: 0, to: pointCount(plan) }

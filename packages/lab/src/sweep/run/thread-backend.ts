@@ -4,12 +4,9 @@ import type { Backend, BatchResult } from './backend.ts'
 import type { PointBatch } from './point-worker.ts'
 import { WorkerPool } from '../../workers/worker-pool.ts'
 
-/** The number of batches in flight per thread. The second batch is queued so that the thread never idles. */
+/** The number of batches in flight per thread. One batch runs while another is queued, so the thread never idles. */
 const BATCHES_PER_THREAD = 2
-/**
- * The target duration of a batch. It is about a hundred times the round trip to a thread, which takes tens of
- * microseconds.
- */
+/** The target duration of a batch. A round trip to a thread takes tens of microseconds, so it adds only about 1%. */
 const BATCH_MS = 2
 
 /** Measures points on worker threads of this process. */

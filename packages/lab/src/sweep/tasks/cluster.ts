@@ -15,14 +15,15 @@ export interface ClusterOptions {
   readonly swim: Partial<SwimOptions>
 }
 
-/** Every node retries joining the first node until it succeeds. */
+/** Every node joins through the first node, and retries until the join succeeds. */
 const JOINING: SeedJoinOptions = { seeds: [0 as PeerId], alone: [1000, 2000] }
 
 /** The time limit for forming the cluster, in virtual milliseconds. */
 const FORMATION_TIMEOUT_MS = 120_000
 
 /**
- * Starts nodes with the production SWIM and Serf layers, waits until all know each other, then runs idle for `restMs`.
+ * Starts nodes with the production SWIM and Serf layers, and waits until they all know each other. The cluster then
+ * idles for `restMs`.
  *
  * @throws Error if the cluster does not form in time.
  */

@@ -4,7 +4,7 @@ import { studyTask } from './study.ts'
 import { swimDetectionTask } from './swim-detection.ts'
 import type { SweepTask } from './task.ts'
 
-/** All tasks, in the order in which they are listed. */
+/** All tasks, in display order. */
 export const tasks: readonly SweepTask[] = [swimDetectionTask, spreadTask, ...studies.map(studyTask)]
 
 /** Returns the task with the given name. */

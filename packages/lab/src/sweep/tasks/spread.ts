@@ -5,7 +5,7 @@ import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './sha
 import type { ParameterSpec, Results, SweepTask } from './task.ts'
 import { countTraffic } from './traffic.ts'
 
-/** The largest payload, in bytes. It leaves room for the event's name and framing within Serf's limit of 512. */
+/** The largest payload, in bytes. It leaves room for the event's name and framing within Serf's 512-byte limit. */
 const MAX_PAYLOAD = 400
 
 type Name = ClusterParameter | 'payloadBytes' | 'restMs' | 'watchMs'

@@ -36,7 +36,7 @@ export function validateValue(value: number, { min, max, integer }: ParameterSpe
   return fits ? undefined : `must be a ${integer === true ? 'whole ' : ''}number from ${min} to ${max}`
 }
 
-/** Returns all of a task's parameters, with defaults for those not overridden. */
+/** Returns all of a task's parameters: the defaults, with `overrides` applied. */
 export function withDefaults(task: SweepTask, overrides: Parameters): Parameters {
   return Object.fromEntries(
     Object.entries(task.parameters).map(([name, spec]) => [name, overrides[name] ?? spec.default]),

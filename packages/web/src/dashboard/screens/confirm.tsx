@@ -5,7 +5,7 @@ import { Problem } from './loaded.tsx'
 import { WriteButton } from '../write-button.tsx'
 
 interface ConfirmProps {
-  /** The label of the button that opens the dialog, and of the confirm button in the dialog. */
+  /** The label for two buttons: the one that opens the dialog, and the one that confirms. */
   readonly label: string
   readonly question: string
   /** The dialog's explanation of what the action will do. */

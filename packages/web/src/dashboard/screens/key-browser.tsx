@@ -10,7 +10,7 @@ import { Loaded } from './loaded.tsx'
 import { Lookup } from './lookup.tsx'
 import { previewText } from './value.tsx'
 
-/** Returns the request parameters for the page of keys that the current URL selects. */
+/** Returns the request parameters for a page of keys. The current URL selects the page. */
 export function pageQuery(): { prefix: string; after?: string } {
   const { prefix = '', after } = Object.fromEntries(route.value.query)
   return after === undefined ? { prefix } : { prefix, after }

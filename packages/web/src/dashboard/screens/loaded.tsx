@@ -3,7 +3,7 @@ import { duration } from '../../views/format.ts'
 import { Banner, Boundary, Empty } from '../../views/parts.tsx'
 import type { ApiError, Poll } from '../api.ts'
 
-/** Renders the data of a poll. If the last request failed, it also shows why, and how old the data is. */
+/** Renders a poll's data. If the last request failed, also shows the error and the age of the data. */
 export function Loaded<T>({ poll, children }: { poll: Poll<T>; children?: (data: T) => ComponentChildren }) {
   const { data, error } = poll
   return (

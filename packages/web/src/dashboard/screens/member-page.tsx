@@ -31,7 +31,7 @@ const ENTRY_TONES: Readonly<Record<TimelineEntry['type'], Tone>> = {
   fail: 'bad',
 }
 
-/** One member: what `hearsay why` says about it, and its services. */
+/** The page for one member. It shows the member's services and its `hearsay why` report. */
 export function MemberPage({ name }: { readonly name: string }) {
   const { members, name: observer } = cluster.value as Cluster
   const member = members.find((other) => other.name === name)

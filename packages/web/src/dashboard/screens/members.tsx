@@ -9,7 +9,7 @@ import { type Cluster, cluster, usePoll } from '../api.ts'
 import { MemberPage } from './member-page.tsx'
 import { MEMBER_COLUMNS, Tags, tagsOf } from './member-parts.tsx'
 
-/** The list of members at `#/members`, and one member at `#/members/NAME`. */
+/** Shows the member list at `#/members`, or a single member at `#/members/NAME`. */
 export function Members() {
   const [, name = ''] = route.value.path
   return name === '' ? <MemberList /> : <MemberPage key={name} name={name} />

@@ -14,10 +14,10 @@ import { Lookup } from './lookup.tsx'
 type Owner = RingResponse['members'][number]
 
 const TONES: readonly Tone[] = ['info', 'teal', 'violet', 'warn', 'ok', 'muted']
-/** A ring counts as unbalanced if a member's share exceeds its target by more than this factor. */
+/** A ring is unbalanced if a member's share is more than this multiple of its target share. */
 const UNBALANCED = 1.25
 
-/** The rings of the cluster, or one of them. */
+/** Shows all rings of the cluster, or a single ring. */
 export function Rings() {
   const [, name] = route.value.path
   return name ? <Ring key={name} name={name} /> : <RingList />

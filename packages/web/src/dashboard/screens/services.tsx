@@ -15,7 +15,7 @@ const STATUSES = ['passing', 'warning', 'critical'] as const
 const LABELS = { passing: 'Passing', warning: 'Warning', critical: 'Critical' } as const
 const MAX_TAGS = 6
 
-/** The services of the catalog, or one of them. */
+/** The screen that shows all services in the catalog, or a single service. */
 export function Services() {
   const [, name] = route.value.path
   return name ? <Service key={name} name={name} /> : <ServiceList />
@@ -121,7 +121,7 @@ function Service({ name }: { readonly name: string }) {
 }
 
 /**
- * Returns the instances' checks, listing nodes with problems first. A node's check appears once, even if several
+ * Returns the checks of the instances. Nodes with problems come first. A node's check appears once, even if several
  * instances share it.
  */
 function checksOf(instances: ServiceResponse['instances']): CheckSummary[] {

@@ -10,12 +10,12 @@ import { Loaded } from './loaded.tsx'
 import { WriteButton } from '../write-button.tsx'
 
 /**
- * How many times, and after what delay, to trace a test message again. The first trace request can reach a member
+ * The retry count and delay for tracing a test message. Retries are needed because the trace request can reach a member
  * before the message does.
  */
 const RETRACE = { times: 3, afterMs: 700 }
 
-/** Sends a test message, or traces the message in `#/spread?id=ID`. */
+/** Sends a test message, or traces the message whose id is in the URL (`#/spread?id=ID`). */
 export function Spread() {
   const id = route.value.query.get('id') ?? ''
   const poll = usePoll<TraceResponse>(id === '' ? undefined : api('trace', { id }), Infinity)

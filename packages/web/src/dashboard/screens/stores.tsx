@@ -12,10 +12,13 @@ import { KeyEditor, previewText, Value } from './value.tsx'
 
 type Divergence = StoreLine['divergent'][number]
 
-/** The store behind the Consul KV API. Its values start with a header that only the KV screen reads and writes. */
+/**
+ * The store behind the Consul KV API. Each value starts with a header. Of the dashboard's screens, only the KV screen
+ * reads and writes that header.
+ */
 const KV_STORE = 'consul-kv'
 
-/** The replicated stores of the agent, or one of them. */
+/** Shows the agent's replicated stores, or the details of one store. */
 export function Stores() {
   const [, name] = route.value.path
   const poll = usePoll<StoresResponse>(api('stores'), 2000)

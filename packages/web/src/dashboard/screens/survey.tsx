@@ -12,7 +12,7 @@ export function Silent({ names }: { readonly names: readonly string[] }) {
   )
 }
 
-/** Returns the polling interval for routes that query every member. It grows with the cluster size. */
+/** Returns the polling interval for routes that query every member. Larger clusters get a longer interval. */
 export function surveyMs(): number {
   return 2000 * Math.ceil((cluster.value?.members.length ?? 1) / 50)
 }

@@ -10,7 +10,7 @@ import { previewText } from './value.tsx'
 import { WriteButton } from '../write-button.tsx'
 
 const MAX_ENTRIES = 100
-/** After this much silence, the agent counts as unresponsive. It normally sends a line every second. */
+/** The agent counts as unresponsive if it sends nothing for this long. It normally sends a line every second. */
 const SILENCE_MS = 5000
 const RETRY_MS = 1000
 /**

@@ -14,15 +14,15 @@ import { TopicTail } from './topic-tail.tsx'
 import { useRates } from './use-rates.ts'
 import { WriteButton } from '../write-button.tsx'
 
-/** The topics of the cluster, or one of them. */
+/** Shows the list of topics, or a single topic if the route names one. */
 export function Topics() {
   const [, name] = route.value.path
   return name ? <Topic key={name} name={name} /> : <TopicList />
 }
 
 /**
- * Polls the topics and computes their message rates from consecutive polls. There is no rate if different members
- * answered the two polls.
+ * Polls the topics, and computes message rates from each two consecutive polls. Rates are available only if the same
+ * members answered both polls.
  */
 function useTopics(name: string | undefined, maxSamples: number) {
   const poll = usePoll<TopicsResponse>(api('topics', { name }), surveyMs())

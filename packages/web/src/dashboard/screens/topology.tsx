@@ -14,13 +14,11 @@ import { locationOf, MEMBER_COLUMNS, MemberLink, StatusBadge } from './member-pa
 import { Loaded } from './loaded.tsx'
 
 const POLL_MS = 1000
-/**
- * How long after a probe its animation starts. The delay gives the agent's report of the probe time to reach the page.
- */
+/** The delay between a probe and its animation. It leaves enough time for the agent's report to reach the page. */
 const DELAY_MS = 2000
 const FLIGHT_MS = 600
 
-/** The members by zone, with the probes between them. `#/topology?member=NAME` selects one. */
+/** Shows the members by zone, and the probes between members. `#/topology?member=NAME` selects a member. */
 export function Topology() {
   const { members } = cluster.value as Cluster
   const poll = usePoll<TopologyResponse>('/v1/hearsay/topology', POLL_MS)
@@ -149,8 +147,8 @@ function LivePicture({ members, probes, selected, isAnimated }: PictureProps) {
 }
 
 /**
- * Animates each reported probe once, and returns the probes in flight. It requests animation frames only while probes
- * remain to be shown.
+ * Animates each reported probe once, and returns the probes in flight. Requests animation frames only while there are
+ * probes to show.
  */
 function useReplay(probes: readonly RecentProbe[] = []): { from: string; to: string; progress: number }[] {
   const flights = useRef(new Map<string, { from: string; to: string; startsAt: number }>())

@@ -32,7 +32,7 @@ export function Value({ label, value }: { readonly label: string; readonly value
   )
 }
 
-/** The actions that change a key. They apply to the version of the key that the page shows. */
+/** The actions that change a key. They apply to the displayed version of the key. */
 export interface KeyActions {
   /** The warning in the confirmation dialog. It describes the consequences of a write or a deletion. */
   readonly warning: string

@@ -11,7 +11,7 @@ export function reach(frame: Frame, run: Run): string {
   return `${share(frame, holders)} had the ${nounOf(run)} ${isAll ? `after ${time}` : 'at the end'}.`
 }
 
-/** Reports when the latest rumor had reached half of the nodes in its publisher's zone. */
+/** Reports how soon the latest rumor reached half of the nodes in its publisher's zone. */
 export function reachInZone(frame: Frame, run: Run): string {
   const { arrivals, zones } = frame
   const home = zones[arrivals?.node[0] ?? 0]
@@ -33,7 +33,7 @@ export function copies(frame: Frame, run: Run): string {
   return `That took ${count(counter(frame, 'Copies of it sent'), 'copy', 'copies')}.`
 }
 
-/** Reports how many nodes have every message or write. */
+/** Reports how many nodes have received all messages or writes. */
 export function completeness(frame: Frame, run: Run): string {
   return `${share(frame, counter(frame, `Have every ${nounOf(run)}`))} had every ${nounOf(run)} at the end.`
 }
@@ -51,7 +51,7 @@ export function detection(frame: Frame): string {
   return `The crashed node was suspected within ${first} s, ${verdict}.`
 }
 
-/** Reports the running nodes that were declared failed. */
+/** Describes how often a running node was wrongly declared failed. */
 export function falseFailures(frame: Frame): string {
   return mistakes(counter(frame, 'False failures'), 'declared failed')
 }
@@ -61,7 +61,7 @@ export function falseSuspicions(frame: Frame): string {
   return mistakes(counter(frame, 'False suspicions'), 'suspected')
 }
 
-/** Reports the nodes that other nodes have stopped listening to. */
+/** Reports how many liars and honest nodes have been quarantined by their peers. */
 export function exclusions({ opinions, liars }: Frame): string {
   const excluded = [...opinions.keys()].filter((node) => OPINIONS[opinions[node] ?? 0] === 'quarantined')
   const honest = excluded.filter((node) => liars[node] === 0).length
@@ -69,7 +69,7 @@ export function exclusions({ opinions, liars }: Frame): string {
   return `Peers shut out ${excluded.length - honest} of ${all}, and ${count(honest, 'honest node')}.`
 }
 
-/** Reports how many keys of a ring have a new owner. */
+/** Reports how many of a ring's keys have changed owner. */
 export function movedKeys({ curves }: Frame): string {
   const [moved, , modulo] =
     curves.find(({ id }) => id === 'ownership')?.series.map(({ values }) => percent((values.at(-1) ?? 0) / 100)) ?? []
@@ -77,7 +77,7 @@ export function movedKeys({ curves }: Frame): string {
   return `${moved} of the keys moved. With “hash modulo nodes”, ${modulo} would have moved.`
 }
 
-/** Reports the invalid messages that nodes had to check. */
+/** Reports how many invalid messages the nodes checked and rejected. */
 export function rejections(frame: Frame): string {
   return `Nodes checked and rejected ${count(counter(frame, 'Invalid copies rejected'), 'invalid copy', 'invalid copies')}.`
 }

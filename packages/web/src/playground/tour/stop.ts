@@ -6,29 +6,29 @@ export interface Stop {
   readonly id: string
   readonly title: string
   readonly text: string
-  /** The name of the case study that this stop models on a small scale. */
+  /** The name of the case study that this tour stop demonstrates on a small scale. */
   readonly study?: string
   readonly setup: RunInput & { readonly durationMs: number }
-  /** The action for the user to try. This text is also the label of the button that performs the action. */
+  /** The action that the user should try. The button that performs it uses this text as its label. */
   readonly task: string
   readonly button: string
   /** The change that the user tries. Its settings and actions are added to those of `setup`. */
   readonly change: Partial<Pick<Run, 'nodes' | 'settings' | 'actions'>>
   /**
-   * Functions that turn a run's last frame into a description of its results. They must also handle runs that the user
+   * Each function describes a run's results, based on its last frame. The functions must also handle runs that the user
    * has edited.
    */
   readonly observers: readonly ((frame: Frame, run: Run) => string)[]
 }
 
-/** Returns a stop's run before and after its change is applied. */
+/** Returns two runs for a tour stop: one without the stop's change, and one with it. */
 export function runsOf({ setup, change }: Stop): { readonly before: Run; readonly after: Run } {
   const settings = { ...setup.settings, ...change.settings }
   const actions = [...(setup.actions ?? []), ...(change.actions ?? [])]
   return { before: checkRun(setup), after: checkRun({ ...setup, ...change, settings, actions }) }
 }
 
-/** Describes the result of a run from its last frame. */
+/** Describes the result of a run, based on the run's last frame. */
 export function resultOf({ observers }: Stop, frame: Frame, run: Run): string {
   return observers.map((observe) => observe(frame, run)).join(' ')
 }
@@ -38,7 +38,7 @@ export function range(first: number, last: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i)
 }
 
-/** Returns an action in which the first node publishes a message. */
+/** Returns an action that makes the first node publish a message. */
 export const publish = (at: number): Action => ({ at, kind: 'publish', node: 0 })
 /** Returns an action in which the first node writes a key. */
 export const write = (at: number): Action => ({ at, kind: 'write', node: 0 })
@@ -49,7 +49,7 @@ export const partition = (at: number, ...groups: number[][]): Action => ({ at, k
 /** Returns an action that ends the partition. */
 export const heal = (at: number): Action => ({ at, kind: 'heal' })
 
-/** Returns the setup of a run of the rumor protocol, with rounds short enough to watch. */
+/** Returns the setup for a tour stop that runs the rumor protocol. The rounds are short enough to watch. */
 export function rumor(rounds: number, settings: Run['settings'], rest: Partial<RunInput> = {}): Stop['setup'] {
   return {
     protocol: 'rumor',

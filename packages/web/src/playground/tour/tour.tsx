@@ -8,16 +8,16 @@ import { frame, load, run, seek, snapshot } from '../state.ts'
 import { PARTS, STOPS } from './parts.ts'
 import { resultOf, runsOf, type Stop } from './stop.ts'
 
-/** The label for each variant of a tour stop's run. */
+/** The labels for the variants of a tour stop. */
 const LABELS = { before: 'Before', after: 'After', own: 'With your own changes' }
 type Variant = keyof typeof LABELS
 
-/** Returns the stop with this id, by default the first. */
+/** Returns the tour stop with this id, or else the first stop. */
 function stopOf(id: string | undefined): Stop {
   return STOPS.find((stop) => stop.id === id) ?? (STOPS[0] as Stop)
 }
 
-/** Returns the page's heading for a stop, with the links to the other stops. */
+/** Returns the page heading for a tour stop, with links to the other stops. */
 export function tourHeading(id: string | undefined) {
   const stop = stopOf(id)
   const index = STOPS.indexOf(stop)
@@ -43,7 +43,7 @@ export function tourHeading(id: string | undefined) {
   }
 }
 
-/** The panel of the guided tour. It loads the runs of a stop. */
+/** The panel of the guided tour. It loads the runs for the tour's current stop. */
 export function Tour({ stop: id }: { readonly stop: string | undefined }) {
   const stop = stopOf(id)
   useLayoutEffect(() => continueFreely, [])
@@ -120,7 +120,7 @@ function Experiment({ stop }: { readonly stop: Stop }) {
   )
 }
 
-/** Loads a run. If the user prefers reduced motion, the run opens at its end. */
+/** Loads a run. If the user prefers reduced motion, skips to the end of the run. */
 function start(target: Run): void {
   void load(target, { atMs: reducedMotion.matches ? target.durationMs : 0 })
 }

@@ -4,17 +4,17 @@ import { BoundedMap } from 'hearsay-common'
 export class AnnounceLink {
   readonly #limit: number
   /**
-   * The state of each item id: `KNOWN` (the neighbor has the item), `QUEUED` (to be announced), or a count of how often
-   * the item was sent to the neighbor.
+   * The state of each item id. It is `KNOWN` if the neighbor has the item, and `QUEUED` if the item is waiting to be
+   * announced. Any other value counts how often the item was sent to the neighbor.
    */
   readonly #states: BoundedMap<number, number>
   #queue: number[] = []
-  /** Ids that the neighbor may lack, held for the next reconciliation round. */
+  /** The ids for the next reconciliation round. The neighbor may not have these messages. */
   readonly #toReconcile = new Set<number>()
   /** Whether a timer is running to flush the queue. */
   isFlushScheduled = false
 
-  /** @param limit - Maximum number of tracked ids and of queued announcements. */
+  /** @param limit - Limits both the number of tracked ids and the length of the announcement queue. */
   constructor(limit: number) {
     this.#limit = limit
     this.#states = new BoundedMap(limit)
@@ -64,7 +64,7 @@ export class AnnounceLink {
     this.#queue.push(id)
   }
 
-  /** Empties the announcement queue and returns its ids, marking them as announced. */
+  /** Empties the announcement queue. Marks the queued ids as announced, and returns them. */
   takeQueue(): number[] {
     const ids = this.#queue.filter((id) => this.#states.get(id) === QUEUED)
     for (const id of ids) this.markAnnounced(id)
@@ -78,8 +78,8 @@ export class AnnounceLink {
   }
 
   /**
-   * Counts a request for `id`, and returns whether to answer it. Only announced ids are served, and only a few times
-   * each.
+   * Counts a request for `id`, and returns whether to answer it. The id must have been announced. Each id is served
+   * only a few times.
    */
   serve(id: number): boolean {
     const served = this.#states.get(id)

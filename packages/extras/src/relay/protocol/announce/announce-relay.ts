@@ -43,18 +43,21 @@ export interface AnnounceCounters {
   duplicates: number
   /** Announcements ignored because they came from a non-neighbor or exceeded a limit. */
   ignored: number
-  /** Requests denied because the message was not announced to the peer, was sent too often, or was evicted. */
+  /**
+   * The number of denied requests. A request is denied if the message was not announced to the peer, was sent too
+   * often, or was evicted.
+   */
   denied: number
   /**
-   * The number of rejected payloads. A payload is rejected if it is too large or fails `accepts`. Unrequested payloads
-   * from non-neighbors are also rejected.
+   * The number of rejected payloads. A payload is rejected if it is too large, if it fails `accepts`, or if a
+   * non-neighbor sent it without being asked.
    */
   rejected: number
 }
 
 /**
- * Relays messages by announcement and request, like Bitcoin's inv, getdata and tx. A node announces message ids to its
- * neighbors, and each neighbor requests the messages that it lacks. See the relay README for deviations from Bitcoin.
+ * Relays messages like Bitcoin's `inv`, `getdata` and `tx`: a node announces message ids to its neighbors, and each
+ * neighbor requests the messages that it lacks. See the relay README for deviations from Bitcoin.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
@@ -84,7 +87,7 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   }
 
   /**
-   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param sampler - Its neighbor links must be symmetric, and it must emit an event when they change.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(

@@ -1,6 +1,6 @@
 import type { Message } from 'hearsay/core'
 
-/** The tags of the announce and reconciliation messages. */
+/** The tags of announcement messages and reconciliation messages. */
 export const ANNOUNCE_TAGS = {
   announce: 0,
   request: 1,
@@ -15,7 +15,7 @@ export const ANNOUNCE_TAGS = {
 /** Maximum ids per message (about 1000 bytes). */
 export const MAX_IDS = 128
 
-/** Announces messages that the sender has (Bitcoin's inv). */
+/** Tells a peer which messages the sender has. It corresponds to Bitcoin's `inv`. */
 export interface Announce extends Message {
   readonly tag: typeof ANNOUNCE_TAGS.announce
   readonly ids: readonly number[]

@@ -6,35 +6,41 @@ import { COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hea
  */
 export interface AnnounceOptions {
   /**
-   * How long announcements to a neighbor are batched on average, in milliseconds. Default: 2000 (Bitcoin, outbound
-   * peers).
+   * The average interval between batches of announcements to a neighbor, in milliseconds. Default: 2000, which Bitcoin
+   * uses for outbound peers.
    */
   readonly trickleMs: number
   /**
-   * Request timeout, in milliseconds. Default: 2000. Bitcoin's timeout is 60000; hearsay's can be shorter because
-   * hearsay detects failed neighbors itself.
+   * Request timeout, in milliseconds. Default: 2000. Bitcoin uses 60000, but hearsay can use a shorter timeout because
+   * it detects failed neighbors separately.
    */
   readonly requestTimeoutMs: number
-  /** Maximum missing messages tracked at once. Default: 20000. */
+  /** The maximum number of missing messages that are tracked at once. Default: 20000. */
   readonly maxMissing: number
-  /** The maximum number of announced messages waiting to be requested, per neighbor. Default: 5000 (Bitcoin). */
+  /**
+   * The maximum number of messages that one neighbor has announced and this node has yet to request. Default: 5000
+   * (Bitcoin).
+   */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 100 (Bitcoin). */
   readonly maxInFlight: number
-  /** Maximum queued announcements, and maximum tracked ids, per neighbor. Default: 20000. */
+  /**
+   * The limit on queued announcements for each neighbor. The same limit applies to the neighbor's tracked ids. Default:
+   * 20000.
+   */
   readonly maxQueued: number
   /**
-   * How often this node re-announces its retained messages, in milliseconds. It announces them to a different neighbor
-   * each time, in rotation. Default: 30000.
+   * How often this node re-announces its retained messages, in milliseconds. The neighbors take turns to receive these
+   * announcements. Default: 30000.
    */
   readonly catchUpMs: number
   /**
    * The interval between set reconciliations (Erlay), in milliseconds. The node reconciles with one neighbor at a time,
-   * in rotation. 500 is a good value for 16 neighbors. Default: 0, which disables reconciliation and announces every
+   * in rotation. With 16 neighbors, 500 is a good value. Default: 0, which disables reconciliation and announces every
    * message to all neighbors.
    */
   readonly reconcileMs: number
-  /** How many neighbors still get direct announcements when set reconciliation is on. Default: 1 (Bitcoin). */
+  /** How many neighbors still get direct announcements when set reconciliation is on. Default: 1, as in Bitcoin. */
   readonly floodFanout: number
   /**
    * How long message ids are kept for deduplication, in milliseconds. A duplicate that arrives after this time is

@@ -5,7 +5,7 @@ import type { AnnounceLink } from './announce-link.ts'
 import type { AnnounceMessage, Compare, ReconciliationMessage, ReconcileDiff, Sketch } from './messages.ts'
 import { ShortSet } from './short-set.ts'
 
-/** The parts of the relay that reconciliation uses. */
+/** What reconciliation needs from the relay. */
 export interface ReconciliationPorts {
   readonly env: Env<AnnounceMessage>
   readonly links: ReadonlyMap<PeerId, AnnounceLink>
@@ -37,8 +37,8 @@ interface Rounds {
 }
 
 /**
- * Finds the messages that a neighbor lacks by set reconciliation, as specified in BIP330. Source: Naumenko et al.,
- * "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019.
+ * Uses set reconciliation (BIP330) to find the messages that a neighbor lacks. Source: Naumenko et al., "Erlay:
+ * Efficient Transaction Relay for Bitcoin", CCS 2019.
  */
 export class Reconciliation {
   readonly #ports: ReconciliationPorts
@@ -48,7 +48,7 @@ export class Reconciliation {
     this.#ports = ports
   }
 
-  /** Starts a reconciliation round with `peer`. Ids from an unanswered previous round are carried over. */
+  /** Starts a reconciliation round with `peer`. If the previous round got no answer, its ids are carried over. */
   begin(peer: PeerId): void {
     const link = this.#ports.links.get(peer)
     if (link === undefined) return
@@ -152,15 +152,15 @@ export class Reconciliation {
 }
 
 /**
- * The maximum capacity of the first sketch in a reconciliation round. If more ids than this differ, announcing them is
- * faster than decoding a larger sketch.
+ * The maximum capacity of the first sketch in a reconciliation round. If the sets differ in more ids, it is faster to
+ * announce the ids than to decode a larger sketch.
  */
 const MAX_SUMS = 64
 /** The fraction of items assumed to differ in the first round. The value is from the example in BIP330. */
 const FIRST_SHARE = 0.1
 /**
- * Extra capacity added to each sketch. One unit keeps the sketch from being empty (BIP330), and one is used to verify
- * the decoded result.
+ * Extra capacity added to each sketch. One extra sum keeps the sketch from being empty (BIP330). The other verifies the
+ * decoded result.
  */
 const SPARE_SUMS = 2
 

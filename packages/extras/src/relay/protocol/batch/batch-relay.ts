@@ -49,8 +49,8 @@ export interface BatchSetup {
   /**
    * How batches are pushed. Default: `'compact'`.
    *
-   * - `'compact'`: a compact batch to high-bandwidth peers and a header to the others (BIP152).
-   * - `'root'`: the full batch to the square root of the neighbor count and a header to the others (devp2p, eth/68).
+   * - `'compact'`: high-bandwidth peers get a compact batch, and the others get a header (BIP152).
+   * - `'root'`: √n of the n neighbors get the full batch, and the others get a header (devp2p, eth/68).
    */
   readonly push?: 'compact' | 'root'
   /** Validates a header (for example, its proof of work) before any item is fetched. Default: accept all. */
@@ -63,7 +63,7 @@ export interface BatchSetup {
 export interface BatchCounters {
   /** Compact batches reconstructed without a further request. */
   reconstructed: number
-  /** Compact batches for which items had to be requested. */
+  /** The number of compact batches that required a request for missing items. */
   withMissing: number
   /** Compact batches that were reconstructed incorrectly and had to be requested in full. */
   fallbacks: number
@@ -154,7 +154,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     return this.#pool.size
   }
 
-  /** The neighbors that were asked to send unsolicited compact batches. */
+  /** The neighbors that this node has asked to push compact batches without waiting for a request. */
   get highBandwidthPeers(): readonly PeerId[] {
     return this.#highBandwidth.peers
   }
@@ -280,8 +280,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * Returns whether to try reconstructing a compact batch from this peer. Attempts are limited, because each attempt
-   * scans the whole item pool.
+   * Returns whether to try to reconstruct a compact batch that this peer sent. Attempts are limited, because each
+   * attempt scans the whole item pool.
    */
   #mayReconstruct(from: PeerId, id: number): boolean {
     const isAsked = this.#requests.requestedFrom(id) === from
@@ -328,7 +328,10 @@ export class BatchRelay implements Layer<BatchMessage> {
     this.#deliver(from, id, batch, this.#notPooled(batch.items))
   }
 
-  /** Counts a peer's message as rejected. If the batch was requested from that peer, requests it from another peer. */
+  /**
+   * Counts a message as rejected. If this node was waiting for the sender to supply the batch, it asks another peer
+   * instead.
+   */
   #reject(from: PeerId, id: number): void {
     this.#counters.rejected++
     this.#requests.fail(from, id)
@@ -354,7 +357,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   /**
    * Asks `peer` to push future batches without waiting for a request (high-bandwidth mode).
    *
-   * @param wasAsked - Whether the last batch had to be requested. If so, even an already promoted peer is asked.
+   * @param wasAsked - Whether this node had to request the last batch. If so, the mode message is resent even if the
+   *   peer is already promoted.
    */
   #promote(peer: PeerId, wasAsked: boolean): void {
     if (this.#setup.push === 'root' || this.#options.maxHighBandwidthPeers === 0 || !this.#links.has(peer)) return
@@ -363,7 +367,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     if (evicted !== undefined) this.#send(evicted, { tag: RELAY_TAGS.mode, isHigh: false })
   }
 
-  /** Relays a verified batch to the neighbors that are not known to have it. */
+  /** Relays a verified batch to the neighbors, except those that are known to have it. */
   #relay(from: PeerId, id: number, { header, items }: Batch): void {
     const isRoot = this.#setup.push === 'root'
     const others = [...this.#links].filter(([peer, link]) => peer !== from && !link.has(id))
@@ -433,7 +437,7 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 }
 
-/** Tracks the neighbors that were recently the first to deliver a batch. They are asked to push future batches. */
+/** Tracks which neighbors delivered recent batches first. This node asks them to push future batches. */
 class HighBandwidthPeers {
   readonly #limit: number
   #peers: PeerId[] = []
@@ -442,7 +446,7 @@ class HighBandwidthPeers {
     this.#limit = limit
   }
 
-  /** The high-bandwidth peers. The one that delivered a batch most recently comes first. */
+  /** The high-bandwidth peers, ordered by when they last delivered a batch, most recent first. */
   get peers(): readonly PeerId[] {
     return this.#peers
   }

@@ -12,13 +12,16 @@ export const BATCH_TAGS = {
   batch: 14,
 } as const
 
-/** Announces a batch by its header. The receiver may then request the batch. */
+/** Announces a batch by sending its header. The receiver may then request the batch. */
 export interface HeaderAnnounce extends Message {
   readonly tag: typeof BATCH_TAGS.header
   readonly header: Uint8Array
 }
 
-/** Turns unsolicited compact batches (high-bandwidth mode) on or off: BIP152's sendcmpct. */
+/**
+ * Turns high-bandwidth mode on or off, like BIP152's sendcmpct. In that mode, compact batches are sent without a
+ * request.
+ */
 export interface Mode extends Message {
   readonly tag: typeof BATCH_TAGS.mode
   readonly isHigh: boolean

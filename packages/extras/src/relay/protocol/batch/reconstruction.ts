@@ -3,7 +3,7 @@ import type { Batch, CompactForm } from './batch.ts'
 import type { ItemPool } from './item-pool.ts'
 import { ShortIds } from './short-ids.ts'
 
-/** A compact batch, reconstructed as far as possible from the pool. */
+/** Rebuilds a compact batch from the items in the pool. Some items may still be missing. */
 export class Reconstruction {
   readonly header: Uint8Array
   /** Indexes of the unknown items, ascending. */
@@ -36,7 +36,7 @@ export class Reconstruction {
   /**
    * Returns the complete batch.
    *
-   * @param sent - The missing items, in order.
+   * @param sent - The items that were missing and have now arrived, in the order of `missing`.
    */
   batch(sent: readonly Uint8Array[]): Batch {
     const items = this.#items.slice()

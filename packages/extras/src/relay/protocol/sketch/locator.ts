@@ -5,7 +5,7 @@ import type { Polynomial } from './polynomial.ts'
  * Returns the monic locator polynomial for a set's odd power sums. The polynomial's roots are the set's elements. Uses
  * Berlekamp-Massey (Massey, "Shift-Register Synthesis and BCH Decoding", 1969).
  *
- * @param odd - The sums of the powers 1, 3, 5, …
+ * @param odd - The power sums for the exponents 1, 3, 5, …
  * @returns `undefined` if no polynomial of the expected degree exists.
  */
 export function findLocator(odd: Int32Array): Polynomial | undefined {
@@ -28,7 +28,7 @@ export function findLocator(odd: Int32Array): Polynomial | undefined {
   return current.length === degree + 1 ? current.reverse() : undefined
 }
 
-/** Derives the even power sums, each of which is the square of an earlier sum. */
+/** Derives the even power sums from the odd ones. Each even sum is the square of a lower one. */
 function allPowerSums(odd: Int32Array): Int32Array {
   const sums = new Int32Array(2 * odd.length)
   for (let power = 1; power <= sums.length; power++) {

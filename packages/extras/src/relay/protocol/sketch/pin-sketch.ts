@@ -50,7 +50,7 @@ export class PinSketch {
     this.#sums = Int32Array.of(...this.#sums, ...more)
   }
 
-  /** Encodes the sums from index `from` on, little-endian. */
+  /** Encodes the sums in little-endian order, starting at index `from`. */
   bytes(from = 0): Uint8Array {
     const sums = this.#sums.subarray(from)
     const bytes = new Uint8Array(SUM_BYTES * sums.length)

@@ -86,7 +86,7 @@ function quotient(polynomial: Polynomial, divisor: Polynomial): Polynomial {
   return divided(polynomial, divisor).slice(divisor.length - 1)
 }
 
-/** Divides by a monic polynomial. Returns one array: the remainder, padded with zeros, and then the quotient. */
+/** Divides by a monic polynomial. Returns one array that holds the zero-padded remainder followed by the quotient. */
 function divided(polynomial: Polynomial, divisor: Polynomial): number[] {
   const left = polynomial.slice()
   const last = divisor.length - 1

@@ -5,8 +5,8 @@ import { COUNT, DELAY, DURATION, integers, numbers, resolveOptions } from 'hears
  */
 export interface StemOptions {
   /**
-   * The length of an epoch, in milliseconds. In each epoch, a node picks new stem peers. It also decides anew whether
-   * to forward or broadcast stem messages. Default: 600000, as in the Dandelion++ paper.
+   * The length of an epoch, in milliseconds. In each epoch, a node picks new stem peers. It also chooses whether to
+   * forward or broadcast stem messages during that epoch. Default: 600000, as in the Dandelion++ paper.
    */
   readonly epochMs: number
   /**
@@ -20,13 +20,14 @@ export interface StemOptions {
    */
   readonly stemPeers: number
   /**
-   * The minimum time that a node waits for a broadcast after forwarding a stem message, in milliseconds. If no other
-   * node broadcasts the message during this wait (the embargo), the node broadcasts it. Default: 10000.
+   * The minimum embargo, in milliseconds. After forwarding a stem message, a node waits for another node to broadcast
+   * it. This wait is the embargo. If no broadcast arrives in time, the node broadcasts the message itself. Default:
+   * 10000.
    */
   readonly embargoMinMs: number
   /**
-   * The mean of a random (exponential) delay that is added to `embargoMinMs`, in milliseconds. The delay keeps nodes
-   * from all broadcasting at once. Default: 20000.
+   * The mean of an exponentially distributed delay, in milliseconds. This delay is added to `embargoMinMs`, so that
+   * nodes do not all broadcast at once. Default: 20000.
    */
   readonly embargoMeanMs: number
   /**

@@ -18,7 +18,7 @@ import type { Stem } from './messages.ts'
 import { type StemOptions, stemOptions } from './options.ts'
 import { StemRoutes } from './stem-routes.ts'
 
-/** The stem relay's timer kinds. They are high so that they do not collide with the wrapped layer's timer kinds. */
+/** The stem relay's timer kinds. The numbers are high to avoid colliding with those of the wrapped layer. */
 const TIMER = { embargo: 254, epoch: 255 } as const
 /** The maximum total size of the forwarded stem messages that have not been broadcast yet. */
 const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
@@ -32,13 +32,13 @@ interface EmbargoedMessage {
 
 /** Counters of the stem relay, for metrics. */
 export interface StemCounters {
-  /** Messages forwarded along a stem, including local ones. */
+  /** Messages forwarded along a stem, including this node's own messages. */
   forwarded: number
   /** Messages that this node broadcast (fluffed), for any reason. */
   fluffed: number
-  /** The number of stem messages that this node broadcast because no other node did so in time. */
+  /** The number of stem messages that this node broadcast after waiting in vain for another node to do so. */
   embargoes: number
-  /** Messages that this node broadcast because their stem path looped. */
+  /** The number of messages that this node broadcast because their stem path formed a loop. */
   loops: number
   /** Messages that were malformed, too large, not accepted or already delivered. */
   rejected: number
@@ -67,11 +67,10 @@ export class StemRelay implements Layer, Dissemination {
   readonly #counters: StemCounters = { forwarded: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
 
   /**
-   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param sampler - Provides the neighbors. Its links must be symmetric, and it must report changes as events.
    * @param createInner - Creates the inner broadcast layer, which may use timer kinds below 254. Route the inner
    *   layer's messages to the `StemRelay`.
-   * @param accepts - Validates a payload that arrives on a stem. It is not called for broadcast payloads, which the
-   *   inner layer validates.
+   * @param accepts - Validates a payload that arrives on a stem. The inner layer validates broadcast payloads itself.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
@@ -107,7 +106,7 @@ export class StemRelay implements Layer, Dissemination {
   }
 
   /**
-   * @param hasStem - `false` fluffs the message at once, which is faster but does not hide its origin.
+   * @param hasStem - Pass `false` to skip the stem phase. This is faster, but does not hide the message's origin.
    * @throws {RangeError} If the payload is too large.
    */
   broadcast(payload: Uint8Array, hasStem = true): number {
@@ -226,7 +225,7 @@ export class StemRelay implements Layer, Dissemination {
   }
 }
 
-/** The inner layer's environment, which routes its events to the stem relay. */
+/** The inner layer's environment. It routes that layer's events to the stem relay. */
 class InnerEnv extends WrappedEnv {
   readonly #onEmit: (event: LayerEvent) => void
 

@@ -40,8 +40,8 @@ export class StemRoutes {
   }
 
   /**
-   * Returns the next hop for stem messages received from `from`, or `undefined` if there is none. If this node created
-   * the message, pass this node's id as `from`.
+   * Returns the next hop for stem messages received from `from`, or `undefined` if there is none. For a locally created
+   * message, pass this node's own id.
    */
   next(from: PeerId): PeerId | undefined {
     const known = this.#routes.get(from)
@@ -71,5 +71,5 @@ export class StemRoutes {
   }
 }
 
-/** The maximum number of stored routes. No node has this many neighbors. */
+/** The maximum number of stored routes. It is higher than any node's neighbor count. */
 const MAX_ROUTES = 1000

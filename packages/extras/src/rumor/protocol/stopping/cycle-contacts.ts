@@ -1,4 +1,4 @@
-/** Records whether the peers contacted in one cycle needed a rumor. */
+/** Records whether a rumor was new to the peers that were contacted in one cycle. */
 export class CycleContacts {
   #seen: 'none' | 'redundant' | 'needed' = 'none'
 
@@ -8,8 +8,8 @@ export class CycleContacts {
   }
 
   /**
-   * Returns what was recorded in this cycle, and clears the record. The result is `'needed'` if any contacted peer
-   * needed the rumor.
+   * Returns and resets the result of this cycle's contacts. The result is `'needed'` if any contacted peer needed the
+   * rumor.
    */
   take(): 'none' | 'redundant' | 'needed' {
     const seen = this.#seen

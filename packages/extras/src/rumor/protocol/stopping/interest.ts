@@ -25,7 +25,7 @@ export abstract class Interest {
 export interface StoppingRule {
   /** Whether a receiver must tell the sender which rumors were new. */
   readonly needsFeedback: boolean
-  /** Whether peers must exchange rumor counters even for rumors that both already know. */
+  /** Whether two peers must exchange a rumor's counters even if both already know the rumor. */
   readonly needsStates: boolean
   begin(): Interest
 }

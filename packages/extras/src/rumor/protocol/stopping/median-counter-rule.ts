@@ -5,10 +5,10 @@ import { Interest, type StoppingRule } from './interest.ts'
  * 2000, section 3). A node that knows the rumor moves through the states B-1, B-2, …, C and D. In state D, the node no
  * longer spreads the rumor.
  *
- * - B-m becomes B-(m+1) after a cycle in which the majority of contacted peers were in C or in B-m' with m' ≥ m. Peers
- *   that are in D or do not know the rumor count against that majority. B-ctrMax is followed by C.
+ * - A node advances from B-m to B-(m+1) after a cycle in which most contacted peers were in B-m, a later B state, or C.
+ *   Peers that are in D or do not know the rumor count against that majority. After B-ctrMax, the node advances to C.
  * - C lasts ctrMax + 1 cycles. The paper specifies O(ln ln n).
- * - A node starts in B-1 if it receives the rumor from a node in B, and in C if it receives it only from nodes in C.
+ * - A node starts in B-1 if it receives the rumor from a node in B. It starts in C if all senders were in C.
  */
 export function medianCounterRule(ctrMax: number): StoppingRule {
   return { needsFeedback: false, needsStates: true, begin: () => new MedianInterest(ctrMax) }
@@ -17,14 +17,15 @@ export function medianCounterRule(ctrMax: number): StoppingRule {
 class MedianInterest extends Interest {
   readonly #ctrMax: number
   /**
-   * The rumor's state in the median-counter rule. Values up to ctrMax mean B-1 to B-ctrMax, and higher values mean C.
+   * The rumor's state in the median-counter rule. A value m up to `ctrMax` means state B-m. A higher value means state
+   * C.
    */
   #state = 1
   #sawStateB = false
   #heardC = false
   /**
-   * Sums up the peers contacted in this cycle. A peer adds 1 if its counter is at least `#state`, and subtracts 1
-   * otherwise.
+   * A tally of the peers contacted in this cycle: +1 for each peer whose counter is at least `#state`, and -1 for each
+   * of the others.
    */
   #ahead = 0
   #hasBegun = false

@@ -4,7 +4,7 @@ import { CycleContacts } from './cycle-contacts.ts'
 import { Interest, type StoppingRule } from './interest.ts'
 import { medianCounterRule } from './median-counter-rule.ts'
 
-/** A rule that spreads each rumor until it reaches the age limit, like anti-entropy. */
+/** Like anti-entropy, this rule spreads each rumor until the rumor reaches the age limit. */
 export const NO_END_RULE: StoppingRule = {
   needsFeedback: false,
   needsStates: false,

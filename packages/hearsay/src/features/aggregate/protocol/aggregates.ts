@@ -67,7 +67,7 @@ export class Aggregate {
   }
 }
 
-/** The results of one epoch for all quantities. */
+/** One epoch's results for all aggregated quantities. */
 export interface Aggregates {
   readonly epoch: number
   /** The number of nodes in the epoch. */
@@ -75,12 +75,15 @@ export interface Aggregates {
   readonly quantities: ReadonlyMap<string, Aggregate>
 }
 
-/** Emitted with the results when an epoch finishes. */
+/** Emitted when an epoch finishes. Carries the epoch's results. */
 export interface AggregatedEvent extends LayerEvent {
   readonly type: 'aggregated'
   readonly aggregates: Aggregates
   /** The names of this node's quantities that were dropped because of the `maxQuantities` limit. */
   readonly omitted: readonly string[]
-  /** The grouping attribute. Set only if the results cover this node's group rather than the whole cluster. */
+  /**
+   * The attribute by which nodes are grouped. If set, the results cover only this node's group. Otherwise they cover
+   * the whole cluster.
+   */
   readonly by?: string
 }

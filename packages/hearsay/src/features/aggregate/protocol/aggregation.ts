@@ -20,13 +20,13 @@ const TIMER = { cycle: 0, retry: 1 } as const
 /** How many times per period an unanswered push is retransmitted. */
 const RETRIES_PER_PERIOD = 4
 /**
- * How many times a push is sent before the sender may give up on the peer. The number is not from the published
- * algorithm.
+ * The number of attempts to send a push. After that, the sender may give up on the peer. This limit is not from the
+ * published algorithm.
  */
 const MAX_ATTEMPTS = 8
 /** How many peers a leaving node may ask to take over its partial sums and weights. */
 const HANDOVER_PEERS = 3
-/** The maximum number of responses that are cached per epoch to answer retransmitted pushes. */
+/** How many responses are cached per epoch, at most. The cache answers retransmitted pushes. */
 const MAX_CACHED_RESPONSES = 1024
 
 /**
@@ -46,9 +46,10 @@ interface PendingPush {
 /**
  * Gossip-based aggregation: estimates the cluster size and each quantity's mean, sum, extremes and quantiles.
  *
- * Each node contributes its values, then random pairs exchange half of their mass until all estimates converge. Every
- * epoch restarts from fresh values, so errors from crashes and lost messages do not accumulate. The layer sends nothing
- * while no node has registered a quantity. See README.md for deviations from the papers.
+ * Each node starts with a mass, which holds its values and their weights. Random pairs of nodes then exchange half of
+ * their mass until all estimates converge. Every epoch restarts from fresh values, so errors from crashes and lost
+ * messages do not accumulate. The layer sends messages only if some node has registered a quantity. See README.md for
+ * deviations from the papers.
  *
  * Sources: Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005
  * (push-pull); Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003 (push-sum).
@@ -99,8 +100,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Whether this node is waiting for a peer's response. After {@link leave}, it turns `false` once the node has
-   * finished handing its {@link Mass} to a peer.
+   * Whether this node is waiting for a peer's response. After {@link leave}, this stays `true` until the node has
+   * handed its {@link Mass} to a peer.
    */
   get isExchanging(): boolean {
     return this.#pendingPushes.size > 0
@@ -116,8 +117,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Sets this node's value for a quantity. A changed value takes effect in the next epoch. A quantity's first value
-   * takes effect at once if it is set in the first third of an epoch.
+   * Sets this node's value for a quantity. A changed value takes effect in the next epoch. A new quantity takes effect
+   * at once if it is set during the first third of an epoch.
    * @throws {RangeError} If the value is not finite, the name exceeds 128 bytes, or `maxQuantities` is reached.
    */
   set(name: string, source: QuantitySource): void {
@@ -174,15 +175,15 @@ export class Aggregation implements Layer<AggregationMessage> {
     return this.#successors === undefined && this.#ageMs < this.#epochMs / 3
   }
 
-  /** Starts a new epoch, which also wakes idle peers. */
+  /** Starts a new epoch. This also wakes idle peers. */
   #wake(): void {
     this.#startEpoch(this.#epoch + 1, 0)
     this.#run()
   }
 
   /**
-   * Joins an epoch that a peer began. Gossips at once, so that other nodes hear of the epoch in time to add their
-   * values.
+   * Joins an epoch that a peer began. Gossips immediately, so that other nodes learn of the epoch early enough to add
+   * their values.
    */
   #follow(): void {
     this.#run()
@@ -248,8 +249,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Sends this node's whole {@link Mass} to a peer when leaving. It waits for pending exchanges first, because their
-   * responses would add to the mass.
+   * Sends this node's whole {@link Mass} to a peer when this node leaves. Waits for pending exchanges first, because
+   * their responses would add to the mass.
    */
   #handOver(): void {
     const to = this.isExchanging || this.#mass.weight === 0 ? undefined : this.#successors?.pop()
@@ -276,8 +277,9 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Retransmits an unanswered push, or gives up and takes the pushed share back. It never gives up on a live peer,
-   * unless this node is leaving. A live peer may already have merged the share, which would then be counted twice.
+   * Retransmits an unanswered push, or gives up and reclaims the share that it carried. A live peer may already have
+   * merged the share, so reclaiming it could count it twice. This node therefore keeps retrying a live peer, unless
+   * this node is leaving.
    */
   #retryPush(id: number): void {
     const pending = this.#pendingPushes.get(id)

@@ -12,7 +12,7 @@ import type { AggregationOptions } from './options.ts'
 const GROUP_TIMER = 255
 
 /**
- * Returns the name of a member's group under the attribute `by`, such as the member's zone. `peer` may be this node.
+ * Returns the name of a member's group. `by` is the attribute to group by, such as the zone. `peer` may be this node.
  */
 export type GroupOf = (peer: PeerId, by: string) => string | undefined
 
@@ -86,7 +86,7 @@ export class GroupedAggregation implements Layer<AggregationMessage> {
       this.#groupings.delete(by)
   }
 
-  /** Re-reads this node's groups from `groupOf`, and switches groups where they have changed. */
+  /** Re-reads this node's groups from `groupOf`, and applies any changes. */
   regroup(): void {
     for (const [by, grouping] of this.#groupings) {
       const { sources, current } = grouping
@@ -95,7 +95,7 @@ export class GroupedAggregation implements Layer<AggregationMessage> {
     }
   }
 
-  /** Hands this node's mass over in every group. */
+  /** Hands this node's partial sums and weights over to its peers, in every group. */
   leave(): void {
     this.#isLeaving = true
     for (const layer of this.#layers) layer.leave()

@@ -3,18 +3,18 @@ import type { QuantityShare, Share, Token } from './messages.ts'
 import { Quantity } from './quantity.ts'
 
 /**
- * How many independent estimates of the cluster size are made, one per {@link Token}. Their median is used, so the
- * number must be odd. This is an addition to the published algorithm.
+ * The number of independent estimates of the cluster size, one per {@link Token}. The result is their median, so the
+ * number must be odd. hearsay adds this scheme to the published algorithm.
  */
 export const TOKENS = 9
 /**
- * The rank of a placeholder token. It is above every uint32, so any real token wins a merge against the placeholder.
+ * The rank of a placeholder token. It is above every uint32, so a placeholder loses a merge against any other token.
  */
 const NO_RANK = 0x100000000
 
 /**
- * This node's part of the sums and weights that are being aggregated in an epoch. Nodes pass parts to each other, but
- * the total across the cluster stays constant.
+ * This node's share of an epoch's sums and weights. Nodes pass shares to each other, but the cluster-wide totals stay
+ * constant.
  */
 export class Mass {
   #weight = 0
@@ -31,7 +31,7 @@ export class Mass {
     return this.#weight
   }
 
-  /** Whether no quantity has been seen in this epoch. */
+  /** Whether this node has seen no quantities in this epoch. */
   get isEmpty(): boolean {
     return this.#quantities.size === 0
   }
@@ -86,8 +86,8 @@ export class Mass {
   }
 
   /**
-   * Returns the named quantity, creating it if necessary. If that exceeds `maxQuantities`, the quantity whose name
-   * sorts last is dropped. All nodes therefore keep the same quantities.
+   * Returns the named quantity, creating it if necessary. Above `maxQuantities`, drops the quantity whose name sorts
+   * last, so that all nodes keep the same quantities.
    */
   #quantity(name: string): Quantity | undefined {
     if (!this.#quantities.has(name)) this.#quantities.set(name, new Quantity(name))

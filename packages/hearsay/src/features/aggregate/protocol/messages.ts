@@ -8,8 +8,8 @@ export const AGGREGATION_TAGS = {
 } as const
 
 /**
- * A token for counting nodes. It starts with weight 1, which gossip spreads evenly, so each of n nodes ends up with
- * 1/n. Every node creates tokens, but a merge keeps only the token with the lower rank.
+ * A token for counting nodes. Its weight starts at 1. Gossip spreads the weight evenly, so each of n nodes ends up with
+ * 1/n. Every node creates tokens. When two tokens meet, only the one with the lower rank is kept.
  */
 export interface Token {
   /** A random uint32 chosen by the node that created the token. */
@@ -19,7 +19,7 @@ export interface Token {
 
 /** One histogram bucket. */
 export interface Bucket {
-  /** See `buckets.ts` for the range of values that an index covers. */
+  /** The bucket's index. `buckets.ts` defines the range of values in each bucket. */
   readonly index: number
   readonly weight: number
 }
@@ -36,9 +36,7 @@ export interface QuantityShare {
 
 /** The partial sums and weights that a message transfers to a peer. */
 export interface Share {
-  /**
-   * The part of the cluster's total weight that this share carries. The total equals the number of contributing nodes.
-   */
+  /** The weight of this share. All weights in the cluster add up to the number of contributing nodes. */
   readonly weight: number
   readonly tokens: readonly Token[]
   readonly quantities: readonly QuantityShare[]
@@ -56,7 +54,7 @@ export interface GroupId {
 interface Transfer extends Message {
   /** The epoch number, starting at 1. */
   readonly epoch: number
-  /** Time since the epoch started according to the sender, in milliseconds. */
+  /** The age of the epoch in milliseconds, as measured by the sender. */
   readonly ageMs: number
   /** A random 48-bit exchange id, used to detect duplicates. */
   readonly id: number
@@ -76,7 +74,7 @@ export interface Push extends Transfer {
 }
 
 /**
- * The response to a push. `share` is undefined if the push was refused. A node refuses a push if the node is leaving,
+ * The response to a push. `share` is undefined if the receiver refused the push. The receiver refuses if it is leaving,
  * or if the push is from an earlier epoch.
  */
 export interface PushResponse extends Transfer {

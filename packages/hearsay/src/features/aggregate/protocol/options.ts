@@ -2,7 +2,7 @@ import { choices, integers, numbers, type Overrides, resolveOptions } from 'hear
 
 /** Aggregation options. If nodes disagree on the epoch length, the shortest one applies. */
 export interface AggregationOptions {
-  /** The interval between the exchanges that a node starts, in milliseconds. Default: 1000. */
+  /** How often a node starts an exchange, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
    * The number of exchanges that a node starts per epoch. Each exchange at least halves the error of the results.
@@ -10,14 +10,14 @@ export interface AggregationOptions {
    */
   readonly cycles: number
   /**
-   * The maximum number of quantities in an epoch, which bounds memory use. If there are more, those whose names sort
-   * last are dropped. Default: 64.
+   * The maximum number of quantities in an epoch. This limit bounds memory use. Excess quantities are dropped, starting
+   * with the name that sorts last. Default: 64.
    */
   readonly maxQuantities: number
   /**
    * How nodes exchange their partial sums. With `push-pull` (the default), two nodes swap half of their sums, and lost
    * messages are retransmitted. With `push-sum`, a node sends half of its sums and gets no acknowledgment, so a lost
-   * message loses that half. `push-sum` needs half the messages but nearly twice the cycles.
+   * message loses that half. `push-sum` sends half as many messages, but needs nearly twice as many cycles.
    */
   readonly method: 'push-pull' | 'push-sum'
 }

@@ -2,7 +2,7 @@ import { Aggregate, type Estimate } from './aggregates.ts'
 import { bucketIndex } from './buckets.ts'
 import type { QuantityShare } from './messages.ts'
 
-/** This node's part of the sum and weight of one quantity. */
+/** This node's share of one quantity: a partial sum and a partial weight. */
 export class Quantity {
   readonly #name: string
   #weight = 0
@@ -27,7 +27,7 @@ export class Quantity {
     })
   }
 
-  /** Removes and returns half of the sum and weights. `min` and `max` are copied unchanged. */
+  /** Splits off half of the sum and half of each weight, and returns them. `min` and `max` are copied unchanged. */
   split(): QuantityShare {
     this.#weight /= 2
     this.#sum /= 2

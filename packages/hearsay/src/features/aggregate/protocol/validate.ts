@@ -3,9 +3,9 @@ import { MAX_INDEX } from './buckets.ts'
 import { TOKENS } from './mass.ts'
 import type { AggregationMessage, Bucket, QuantityShare, Share } from './messages.ts'
 
-/** The exclusive upper limit for received epoch numbers. It ensures that `epoch + 1` is always a safe integer. */
+/** Received epoch numbers must be below this limit, so that `epoch + 1` is always a safe integer. */
 const MAX_EPOCH = 0x10000000000000
-/** The largest weight that a message may carry. A real weight never exceeds the cluster size. */
+/** The largest weight that a message may carry. A valid weight never exceeds the cluster size. */
 const MAX_WEIGHT = 0x100000000
 
 /** The maximum length of a quantity's name, in bytes. */

@@ -12,10 +12,7 @@ import { OpaqueParts } from './opaque-parts.ts'
  * each member over a stream.
  */
 const MAX_GOSSIPED_BYTES = 700
-/**
- * The size limit for the stored state, in bytes. It keeps the state below the 20 MiB that peers accept in a push-pull
- * exchange.
- */
+/** The size limit for the stored state, in bytes. Peers accept at most 20 MiB in a push-pull exchange. */
 const MAX_BYTES = 15 * 1024 * 1024
 /**
  * How far an update's timestamp may be ahead of this node's wall clock. Without this limit, an update dated far in the
@@ -106,8 +103,7 @@ export class AlertmanagerState implements Layer {
   }
 
   /**
-   * Merges a part into the state. Returns the portion of `part` that changed the state, or `undefined` if nothing
-   * changed.
+   * Merges `part` into the state. Returns only the content that changed the state, or `undefined` if nothing changed.
    */
   #merge(part: StatePart, from: PeerId): StatePart | undefined {
     if ('data' in part) return this.#opaque.add(part) ? part : undefined

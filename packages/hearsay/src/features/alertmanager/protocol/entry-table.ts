@@ -1,8 +1,8 @@
 import { isAfter, type StateEntry, toMs } from './state-entry.ts'
 
 /**
- * Holds either the silences or the notification log entries. As in Alertmanager, the last writer wins and expired
- * entries are ignored.
+ * A table of Alertmanager entries. One table holds silences, and another holds the notification log. As in
+ * Alertmanager, the last writer wins and expired entries are ignored.
  */
 export class EntryTable {
   readonly #entries = new Map<string, StateEntry>()
@@ -15,7 +15,7 @@ export class EntryTable {
   }
 
   /**
-   * Stores an entry unless the table already has a version of it that is at least as new.
+   * Stores an entry, unless the table already has an equally new or newer version.
    * @param freeBytes - How much the table may grow.
    * @returns Whether the entry was stored, or `undefined` if the entry is newer but does not fit.
    */

@@ -16,9 +16,9 @@ export interface InvalidationNode {
    */
   readonly isStrict?: boolean
   readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined; locationOf(peer: PeerId): MemberLocation }
-  /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
+  /** Returns a monotonic time in milliseconds. Unlike `Env.now`, this clock keeps running while the node is paused. */
   readonly clock: () => number
-  /** Returns whether the node has joined its cluster, and no member runs an incompatible version of this protocol. */
+  /** Returns true if this node has joined its cluster and no member runs an incompatible version of this protocol. */
   readonly isReady: () => boolean
   /**
    * How long to wait for a failed member to return, in milliseconds. The timeout applies only on the majority side of a

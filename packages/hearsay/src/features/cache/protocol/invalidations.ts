@@ -19,20 +19,20 @@ import { Watermark } from './watermark.ts'
 const BATCH_INTERVAL_MS = 20
 /** A batch is full at this many UTF-16 code units. */
 const BATCH_LENGTH = 16_384
-/** The maximum number of batches that a new node saves for members it discovers later. */
+/** A new node saves up to this many batches for members that it has not discovered yet. */
 const MAX_EARLY_BATCHES = 256
 /**
  * The interval between a member's reports to the coordinator. It grows with the cluster, so that the coordinator gets
  * about 250 reports a second.
  */
 const REPORT_MS = { min: 1000, perMember: 4 }
-/** The interval at which the coordinator probes one failed member. */
+/** How often the coordinator sends a probe. Each probe goes to one failed member. */
 const PROBE_INTERVAL_MS = 2000
-/** An upper bound on the time that a node takes to leave after its final batch. */
+/** The longest time that a member may stay in the cluster after it has sent its final batch. */
 const MAX_LEAVE_MS = 30_000
 /**
- * Two time limits for a new node that waits for a lost member, in milliseconds. After `gap` ms, the node assumes that
- * it has missed invalidations. After `max` ms, it stops waiting.
+ * Time limits in milliseconds for a new node that is waiting for a lost member. After `gap`, the node assumes that it
+ * has missed invalidations. After `max`, it stops waiting.
  */
 const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
@@ -40,8 +40,8 @@ const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 interface FailedMember extends ViewMember {
   readonly since: number
   /**
-   * If a probe shows before this time that the member has stopped, this node stops waiting for the member. A later
-   * probe is not enough: by then, the member may have admitted unknown nodes behind a partition.
+   * The deadline for a probe to show that the member has stopped. If a probe does so in time, this node stops waiting
+   * for the member. After the deadline, the member may have admitted unknown nodes behind a partition.
    */
   readonly silentAt: number
   probedAt: number
@@ -50,7 +50,8 @@ interface FailedMember extends ViewMember {
 }
 
 /**
- * Broadcasts invalidations, and tracks the watermark: the time up to which this node has received every invalidation.
+ * Broadcasts invalidations and tracks the watermark. This node has received every invalidation that was made before the
+ * watermark.
  */
 export class Invalidations implements Layer<InvalidationMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -65,7 +66,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   #flushedAt = Number.NEGATIVE_INFINITY
   #sequence = 0
   /**
-   * The batches that this node published before all members knew it. They are resent to each newly discovered member.
+   * The batches that this node published before every member had learned of this node. They are resent to each newly
+   * discovered member.
    */
   #early: { readonly batch: Batch; readonly since: number }[] = []
   readonly #newcomers = new Set<PeerId>()
@@ -90,7 +92,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return [...this.#failed].map(({ name }) => name)
   }
 
-  /** The names of the unreachable members that this new node is waiting for. */
+  /** The names of the unreachable members that this node is waiting for after it starts. */
   get lost(): string[] {
     const { isInDoubt, lost, searching = [] } = this.watermark
     return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
@@ -101,7 +103,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return this.#pendingSince() !== undefined
   }
 
-  /** The names of the caches that have queued or unacknowledged invalidations. */
+  /** The names of the caches whose invalidations are still queued or unacknowledged. */
   get unconfirmed(): Set<string> {
     const batches = [...this.multicast.pending].map(({ batch }) => batch)
     return new Set([...batches, this.#queue].flatMap((batch) => batch?.items.map(({ cache }) => cache) ?? []))
@@ -127,7 +129,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   /**
    * Stops reporting to the coordinator. If `isComplete` is true and no invalidation is pending, also sends a final
-   * batch. That batch tells the members that they need not clear their caches.
+   * batch. That batch lets the members keep their caches.
    */
   leave(isComplete: boolean): void {
     this.#hasLeft = true
@@ -140,7 +142,10 @@ export class Invalidations implements Layer<InvalidationMessage> {
     this.#release((member) => member.name === name && !member.isReplaced)
   }
 
-  /** Handles a refused connection, which shows that a failed member's process has stopped. Tells all members. */
+  /**
+   * Handles a connection refused by a failed member. The refusal shows that the member's process has stopped, so this
+   * node tells all members.
+   */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
       if (member.peer !== peer || member.isStopped) continue
@@ -273,8 +278,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops waiting for the failed members that `matches` selects. If there are any, makes all members clear their
-   * caches, because invalidations may have been lost.
+   * Stops waiting for each failed member for which `matches` returns true. If any member matches, all members are told
+   * to clear their caches, because invalidations may have been lost.
    */
   #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
@@ -282,7 +287,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     if (this.#failed.size < before) this.watermark.declareGap()
   }
 
-  /** Treats a leaving member as a normal member again if it is still in the cluster after `MAX_LEAVE_MS`. */
+  /** Clears a member's leaving state if the member is still in the cluster after `MAX_LEAVE_MS`. */
   #checkLeaving(): void {
     for (const [member, since] of this.#leaving) {
       if (this.#env.now() - since < MAX_LEAVE_MS) return
@@ -295,8 +300,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Starts a new epoch if this new node has waited too long for a lost member. The new epoch makes members clear their
-   * caches, even if this node only discovers them later.
+   * Starts a new epoch if this node has waited too long for a lost member. A new epoch makes members clear their
+   * caches. This includes members that this node discovers later.
    */
   #checkLost(): void {
     const { watermark } = this

@@ -29,8 +29,8 @@ export interface Batch {
   /** The publisher's epoch. Set only in the final batch that the publisher sends before it leaves. */
   readonly finalEpoch?: number | undefined
   /**
-   * The digest of the publisher's member list. Set only in a final batch, and only if the publisher is sure that the
-   * list is complete.
+   * The digest of the publisher's member list. Only a final batch has it, and only if the publisher is sure that it
+   * knows all members.
    */
   readonly finalView?: number | undefined
   /** The instance id of a member that is known to have stopped, because its address refused a connection. */
@@ -57,21 +57,24 @@ export interface Push {
   readonly forward: readonly PeerId[]
 }
 
-/** Confirms that the sender and the members in `reached` have applied the batch of the push `id`. */
+/** Acknowledges the push with this `id`. The sender and the members in `reached` have applied its batch. */
 export interface Ack {
   readonly tag: typeof INVALIDATION_TAGS.ack
   readonly id: number
   readonly reached: readonly PeerId[]
 }
 
-/** Describes whether a node can be sure that it knows all running members. */
+/** How certain a node is that its member list includes all running members. */
 export interface Knowledge {
   /**
-   * Whether every member has learned of this node. Once true, it stays true, and the node hears of every member
-   * failure.
+   * Whether every member has learned of this node. Once true, it stays true. From then on, the node hears of every
+   * member failure.
    */
   readonly isEstablished: boolean
-  /** Whether the node may be unaware of some members, because a member disappeared while the node was new. */
+  /**
+   * Whether the node may be unaware of some members. This happens if a member disappears before `isEstablished` becomes
+   * true.
+   */
   readonly isInDoubt: boolean
 }
 
@@ -81,8 +84,9 @@ export interface Report {
   readonly id: number
   readonly epoch: number
   /**
-   * The sender's progress: every member that it knows has applied its invalidations up to the time `at`. That time is
-   * on the coordinator's clock. `coordinator` is an instance id, and `view` is the digest of the sender's member list.
+   * The sender's progress. All members known to the sender have applied the sender's invalidations up to time `at`,
+   * measured on the coordinator's clock. `coordinator` is an instance id. `view` is the digest of the sender's member
+   * list.
    */
   readonly settled?:
     | ({ readonly coordinator: number; readonly view: number; readonly at: number } & Knowledge)
@@ -97,8 +101,8 @@ export interface Reply {
   readonly coordinator: number
   readonly clock: number
   /**
-   * States that the recipient has applied every invalidation older than `ageMs`. This holds only if the recipient's
-   * epoch equals `epoch`.
+   * Tells the recipient that it has applied every invalidation older than `ageMs`. The watermark is valid only if the
+   * recipient's epoch equals `epoch`.
    */
   readonly watermark?: { readonly epoch: number; readonly ageMs: number } | undefined
   readonly detour?: Detour | undefined
@@ -140,8 +144,8 @@ const WATERMARK = optional(record({ epoch: UINT, ageMs: UINT }))
 const DETOUR = optional(record<Detour>({ peer: PEER, isSecondHop: FLAG }))
 
 /**
- * The cache invalidation protocol. It sends acknowledged broadcasts, and computes a watermark: the time up to which
- * every member has received all invalidations.
+ * The cache invalidation protocol. It broadcasts invalidations, collects acknowledgments and computes a watermark.
+ * Every member has received all invalidations up to the watermark time.
  */
 export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEvent> = {
   name: 'invalidation',

@@ -4,13 +4,14 @@ import { type Ack, type Batch, INVALIDATION_TAGS, type Push } from './messages.t
 
 const FANOUT = 24
 /**
- * The parts of the ack timeout, in milliseconds. Each level of the relay tree adds `level`. A destination in another
- * region adds `remote`. A batch too large for a datagram adds `connection`. `max` caps the total.
+ * The components of the ack timeout, in milliseconds. The timeout is the sum of `level` for each level of the relay
+ * tree, `remote` if the destination is in another region, and `connection` if the batch is too large for a datagram.
+ * The sum is capped at `max`.
  */
 const WAIT_MS = { level: 100, remote: 500, connection: 1000, max: 2000 }
 /** The number of delivery attempts that a relay makes. The publisher itself retries without a limit. */
 const RELAY_ATTEMPTS = 2
-/** The limit on deliveries in progress. It applies separately to this node's batches and to relayed batches. */
+/** The maximum number of deliveries in progress. This node's own batches and relayed batches are counted separately. */
 const MAX_DELIVERIES = 1024
 
 /** One batch on its way to a set of members. */
@@ -20,7 +21,7 @@ interface Delivery {
   readonly missing: Set<PeerId>
   /** Whether the members are in another region. If so, one of them forwards the batch to the rest. */
   readonly isRemote: boolean
-  /** For a batch that this node published: the time of its first invalidation. */
+  /** The time of the batch's first invalidation. Applies only to batches that this node published. */
   readonly since: number
   /**
    * Set if this node relays the batch. `peer` sent the batch and expects an ack for `id`. `reached` lists the members
@@ -38,9 +39,9 @@ export class Multicast {
   readonly #isDirect: boolean
   readonly #own = new Map<number, Delivery>()
   readonly #relayed = new Map<number, Delivery>()
-  /** The last delivery id used. It starts at a random value, so that ids from before a restart are not reused. */
+  /** The most recent delivery id. Ids start at a random value, so that they are not reused after a restart. */
   #lastId: number
-  /** The number of batch copies sent, and how many of them went to another region. */
+  /** How many copies of batches were sent, and how many of those copies went to another region. */
   readonly counters = { sent: 0, sentToOtherRegions: 0 }
 
   constructor(env: InvalidationEnv, { peers, isStrict = false }: InvalidationNode) {
@@ -50,14 +51,14 @@ export class Multicast {
     this.#lastId = env.random() >>> 2
   }
 
-  /** This node's batches that a member has not acknowledged. */
+  /** This node's batches that are still waiting for an acknowledgment from some member. */
   get pending(): Iterable<Pick<Delivery, 'batch' | 'since'>> {
     return this.#own.values()
   }
 
   /**
-   * Starts delivering one of this node's batches. If too many deliveries are in progress, sends the batch once without
-   * retries, and returns false.
+   * Starts delivering one of this node's batches. Returns false if too many deliveries are in progress. The batch is
+   * then sent once, without retries.
    */
   publish(batch: Batch, since: number, members: Iterable<PeerId>): boolean {
     const regions = new Map<string, Set<PeerId>>()

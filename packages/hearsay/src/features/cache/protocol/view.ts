@@ -4,12 +4,12 @@ import type { Knowledge } from './messages.ts'
 
 const DIGEST_MODULUS = 0x1_0000_0000_0000
 
-/** Another member, as the invalidation layer knows it. */
+/** The invalidation layer's record of another member. */
 export interface ViewMember {
   readonly peer: PeerId
   readonly name: string
   readonly instance: number
-  /** The view's revision at the time when the member was added. */
+  /** The view revision that added the member. */
   readonly revision: number
   /** Whether the member's address has refused a connection. */
   isStopped: boolean
@@ -17,7 +17,7 @@ export interface ViewMember {
   settled?: { readonly at: number; readonly revision: number } & Knowledge
 }
 
-/** The members that must acknowledge this node's invalidations. Nodes compare their views by digest. */
+/** The set of members that must acknowledge this node's invalidations. Nodes compare these sets by digest. */
 export class View {
   readonly members: Map<PeerId, ViewMember> = new Map()
   readonly #revisions = new BoundedMap<number, number>(64)

@@ -8,10 +8,9 @@ import type { View, ViewMember } from './view.ts'
 const DETOUR_AFTER_MS = 400
 
 /**
- * Computes the watermark: the time up to which this node has received every invalidation. Each member sends the
- * coordinator a time up to which that member's invalidations have been delivered. The coordinator replies with the
- * earliest of these times. The member with the lowest instance id is the coordinator. See the README for why this is
- * safe.
+ * Computes the watermark: the time up to which this node has received every invalidation. The member with the lowest
+ * instance id acts as coordinator. Each member reports to it: "my invalidations have been delivered up to this time".
+ * The coordinator replies with the earliest reported time. See the README for why this is safe.
  */
 export class Watermark {
   readonly #env: InvalidationEnv
@@ -29,23 +28,23 @@ export class Watermark {
    * coordinator's clock.
    */
   #clock: { readonly coordinator: number; readonly offset: number } | undefined
-  /** The time up to which this node has received every invalidation, measured by `InvalidationNode.clock`. */
+  /** This node has received every invalidation up to this time. The time is on `InvalidationNode.clock`. */
   time: number = Number.NEGATIVE_INFINITY
   /** A random number that changes whenever invalidations may have been missed. It starts at 0. */
   epoch = 0
   /** Whether every member has learned of this node. Once true, it stays true. */
   isEstablished = false
   /**
-   * The members that disappeared while this node was new, by instance id. They may have known members that this node
-   * has not discovered.
+   * The members that disappeared before `isEstablished` became true, by instance id. They may have known other members
+   * that this node has not discovered.
    */
   readonly lost: BoundedMap<number, ViewMember & { readonly since: number }> = new BoundedMap(64)
   /** The names of the unreachable members that `searchForMembers` has found. Undefined if no search is running. */
   searching: readonly string[] | undefined
 
   /**
-   * @param settledAt - Returns the time up to which all known members have applied this node's invalidations, or
-   * undefined if that time is unknown.
+   * @param settledAt - Returns a time, or undefined if it is unknown. All known members have applied the invalidations
+   *   that this node made up to that time.
    */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
     this.#env = env
@@ -153,8 +152,8 @@ export class Watermark {
   }
 
   /**
-   * Computes a member's watermark from the latest reports of all members. `revision` is the view revision that added
-   * the member. Returns undefined if a report is missing or older than that revision.
+   * Computes a member's watermark from the latest reports of all members. The member was added to the view at
+   * `revision`. Returns undefined if a report is missing or older than that revision.
    */
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()

@@ -21,29 +21,31 @@ import {
 import { announcement, deltaBytes, retain, signDelta, verifyDelta } from './signed-deltas.ts'
 
 const TIMERS = { push: 0, antiEntropy: 1, catchUp: 2 } as const
-/** The shortest interval between two pushes. Changes in between are sent together. */
+/** The minimum interval between pushes. Changes made during the interval are sent together. */
 const PUSH_INTERVAL_MS = 50
 const ANTI_ENTROPY_MS = 1000
-/** How long to wait for a pull response before requesting the same owner's state again. */
+/** How long to wait for a response before pulling the same owner's state again. */
 const PULL_TIMEOUT_MS = 250
 /**
- * How long a new node tries to get every member's state. After this time, it settles for a copy of the catalog from any
- * member that has finished its own first sync.
+ * How long a new node tries to get every member's state. After that, it accepts a copy of the catalog from any member
+ * that has already synced.
  */
 const FULL_SYNC_MS = 2000
 /**
- * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` for two reasons. A replica holds both old
- * and new entries during a transfer, and an owner may exceed `MAX_STATE_BYTES` by 50%.
+ * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` because a replica holds both old and new
+ * entries during a transfer. Also, an owner may exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
-/** An upper bound for the size of an entry without its value, in bytes. */
+/** An upper bound on an entry's size in bytes, not counting its value. */
 const MAX_KEY_BYTES = 1024
 /** The maximum number of replicas kept for owners that are not in the member list yet. */
 const MAX_UNKNOWN_OWNERS = 256
 const UNKNOWN_OWNER_TTL_MS = 30_000
-/** About how many members fetch a new member's state directly from it. The rest get the state through gossip. */
+/**
+ * The approximate number of members that fetch a new member's state directly. The rest get the state through gossip.
+ */
 const DIRECT_PULLS = 16
-/** An upper bound for an encoded message without its deltas. */
+/** An upper bound on the size of an encoded message, not counting its deltas. */
 const MESSAGE_OVERHEAD_BYTES = 32
 
 /** The other live members, with their instance ids. */
@@ -77,16 +79,16 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   readonly #signatures: Signatures | undefined
   readonly #replicas = new Map<number, Replica>()
   readonly #byName = new Map<string, Replica>()
-  /** The replicas of live members that are waiting for a transfer to start or finish. */
+  /** The replicas that are waiting for a transfer to start or finish. Only replicas of live members are included. */
   readonly #incomplete = new Set<Replica>()
-  /** Maps each state that has unpushed changes to its version before those changes. */
+  /** For each state with unpushed changes, the version that it had before those changes. */
   readonly #unpushed = new Map<OwnerState, number>()
   /**
-   * Rejects large version jumps. This node overrides a forged version with a higher one, so a forgery must not reach
-   * the maximum version.
+   * Rejects large version jumps. To override a forged version, this node needs a higher version. A forgery must
+   * therefore never reach the maximum version.
    */
   readonly #versions = new StepLimit()
-  /** The signature verification results that {@link prepare} has computed, by delta. */
+  /** Caches the result of each delta's signature check. Filled by {@link prepare}. */
   #prepared: WeakMap<Delta, Verification> | undefined
   #sums: number[] | undefined
   #pushedAt = Number.NEGATIVE_INFINITY
@@ -110,7 +112,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return this.#isReady
   }
 
-  /** Returns the state of a live member, if it is complete. */
+  /** Returns a live member's state. Returns undefined if the state is incomplete. */
   stateOf(member: string): OwnerState | undefined {
     const state = this.#byName.get(member)?.state
     return state?.isComplete === true ? state : undefined
@@ -125,7 +127,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
 
   /**
    * Sends this node's changes after version `since` over reliable connections, in addition to the normal push. Call it
-   * when there is no time to repair a lost datagram.
+   * when there is no time to recover from a lost datagram.
    */
   pushReliably(since: number): void {
     const deltas = this.#deltasFor(this.own, { version: since, floor: 0 }, CHUNK_BYTES)
@@ -134,7 +136,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
       this.#env.send(peer, { tag: CATALOG_TAGS.push, deltas }, 'connection')
   }
 
-  /** Call when the node has the whole member list. */
+  /** Call this method once the node has received the whole member list. */
   onJoined(): void {
     this.#joinedAt = this.#env.now()
     this.#checkReady()
@@ -221,8 +223,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Returns the deltas that a replica at `cursor` lacks. Strict mode can forward only signed deltas. If this node lacks
-   * them, the result only announces the latest version.
+   * Returns the deltas that a replica at `cursor` lacks. In strict mode, only signed deltas can be forwarded. If this
+   * node does not have the signed deltas, it just announces the latest version.
    */
   #deltasFor(state: OwnerState, cursor: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): readonly Delta[] {
     const signatures = this.#signatures
@@ -273,7 +275,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     else this.#pullFromOwners(deltas)
   }
 
-  /** Requests announced versions that this node lacks, directly from their owners. */
+  /** Fetches any announced version that this node lacks. Each request goes directly to the owner. */
   #pullFromOwners(announced: readonly Cursor[]): void {
     for (const { owner, latest } of announced) {
       const replica = this.#replicas.get(owner)
@@ -283,8 +285,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * If a peer holds a forged, higher version of this node's state, raises this node's version above it. Otherwise the
-   * peer would ignore this node's changes.
+   * Refutes a forged version of this node's state by raising the real version above it. Otherwise a peer with the
+   * forged version would ignore this node's changes.
    */
   #refute({ owner, latest }: Cursor): void {
     if (this.#signatures !== undefined) return // no replica has accepted it
@@ -385,7 +387,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     this.#catchUp(attempt)
   }
 
-  /** Requests all incomplete states from one member: either the owner of one of the states, or a random member. */
+  /** Asks one member for all incomplete states. That member is either random or the owner of one of those states. */
   #catchUp(attempt: number): void {
     const replicas = this.#notBeingPulled([...this.#incomplete])
     if (replicas.length === 0) return
@@ -404,8 +406,9 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Requests updates for `replicas` from the member `from`. Setting `pulledAt` briefly blocks further requests. Strict
-   * mode sets it only when asking the owner, so that asking other members never blocks a request to the owner.
+   * Requests updates for `replicas` from the member `from`. Also sets `pulledAt`, which briefly blocks further
+   * requests. In strict mode, `pulledAt` is set only if `from` is the owner. A request to another member thus never
+   * blocks a request to the owner.
    */
   #pull(from: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     for (const replica of replicas)

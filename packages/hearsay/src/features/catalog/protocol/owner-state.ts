@@ -1,9 +1,9 @@
 import { utf8Length } from 'hearsay-common'
 import type { Cursor, Delta, Entry } from './protocol.ts'
 
-/** Beyond this number of tombstones, the older half is discarded. */
+/** If there are more tombstones than this, the older half is discarded. */
 const MAX_TOMBSTONES = 512
-/** An upper bound for the version and the length prefixes of an encoded entry. */
+/** The maximum size of an encoded entry's version and length prefixes. */
 const ENTRY_OVERHEAD_BYTES = 16
 
 /** Returns an upper bound for the encoded size of an entry. */
@@ -11,7 +11,10 @@ export function entryBytes({ key, value }: Pick<Entry, 'key' | 'value'>): number
   return ENTRY_OVERHEAD_BYTES + utf8Length(key) + (value?.length ?? 0)
 }
 
-/** The entries that one member has written since it started. Both the owner and its replicas use this class. */
+/**
+ * The entries that a member has written since it started. This class holds both the member's own state and replicas of
+ * it.
+ */
 export class OwnerState implements Cursor {
   readonly owner: number
   /** The entries, in version order. */
@@ -27,13 +30,13 @@ export class OwnerState implements Cursor {
   }
 
   /**
-   * Whether the entries exactly match the owner's entries at `version`. Incomplete entries must not be read or sent.
+   * Whether this copy exactly matches the owner's entries at `version`. An incomplete copy must not be read or sent.
    */
   get isComplete(): boolean {
     return this.version > 0 && this.version >= this.latest
   }
 
-  /** Sets or deletes a key, at the owner. */
+  /** Sets or deletes a key. Only the owner calls this method. */
   write(key: string, value: Uint8Array | undefined): void {
     this.latest = ++this.version
     this.#put({ key, version: this.version, value })
@@ -67,7 +70,7 @@ export class OwnerState implements Cursor {
     return { owner: this.owner, since, version, floor: this.floor, latest: this.version, entries }
   }
 
-  /** Applies a delta at a replica, and returns whether it was new and applicable. */
+  /** Applies a delta to a replica. Returns false if the delta is not new or cannot be applied. */
   apply({ since, version, floor, latest, entries }: Delta): boolean {
     // A sender that is behind the source of the earlier chunks could restore entries that have since been deleted.
     if (latest < this.latest || since > this.version || Math.max(version, floor) > latest) return false

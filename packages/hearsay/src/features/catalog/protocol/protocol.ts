@@ -1,21 +1,21 @@
 import { BYTES, FLAG, list, optional, record, TEXT, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 
-/** The largest value of one entry, in bytes. */
+/** The maximum size of an entry's value, in bytes. */
 export const MAX_ENTRY_BYTES = 65_536
 /** The maximum number of bytes that one member may publish. */
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
-/** The target size of a response, in bytes. The last entry may take a response over this size. */
+/** The target size of a response, in bytes. A response may exceed it by part of one entry. */
 export const CHUNK_BYTES = 131_072
-/** The maximum number of owners that one message names. */
+/** The maximum number of owners in one message. */
 export const MAX_OWNERS = 4096
-/** The number of groups into which owners are divided for checksums. */
+/** Owners are divided into this many groups, each with its own checksum. */
 export const BUCKETS = 32
 
 /** A key and its value. An entry without a value is a tombstone. */
 export interface Entry {
   readonly key: string
-  /** Increases with each write by the owner, to any key. */
+  /** Increases whenever the owner writes any of its keys. */
   readonly version: number
   readonly value?: Uint8Array | undefined
 }
@@ -25,9 +25,9 @@ export interface Cursor {
   /** The instance id of the member that writes the state. */
   readonly owner: number
   readonly version: number
-  /** The version up to which all deletions have been applied. Their tombstones may have been discarded. */
+  /** All deletions up to this version have been applied. Their tombstones may have been discarded. */
   readonly floor: number
-  /** The version at which a multi-chunk transfer ends. For a single chunk, it equals `version`. */
+  /** The version that the transfer's last chunk reaches. Equals `version` if there is only one chunk. */
   readonly latest: number
 }
 
@@ -37,7 +37,7 @@ export interface Cursor {
 export interface Delta extends Cursor {
   readonly since: number
   readonly entries: readonly Entry[]
-  /** The owner's signature, in strict mode. A delta without a signature only announces its version. */
+  /** The owner's signature, in strict mode. An unsigned delta only announces that a version exists. */
   readonly signature?: Uint8Array | undefined
 }
 
@@ -74,7 +74,7 @@ const CURSOR = { owner: UINT, version: UINT, floor: UINT, latest: UINT }
 const ENTRIES = list(record<Entry>({ key: TEXT, version: UINT, value: optional(BYTES) }), CHUNK_BYTES)
 const DELTAS = list(record<Delta>({ ...CURSOR, since: UINT, entries: ENTRIES, signature: optional(BYTES) }), MAX_OWNERS)
 
-/** Replicates the entries that each member owns to all other members. */
+/** Replicates each member's own entries to all other members. */
 export const CATALOG_PROTOCOL: Protocol<CatalogMessage, CatalogEvent> = {
   name: 'catalog',
   id: 39,

@@ -4,7 +4,7 @@ import { entryBytes } from './owner-state.ts'
 import { CHUNK_BYTES, type Cursor, type Delta } from './protocol.ts'
 
 const PURPOSE = 'catalog delta'
-/** An upper bound for an encoded delta without its entries and signature. */
+/** An upper bound on the size of an encoded delta, not counting its entries and signature. */
 const DELTA_OVERHEAD_BYTES = 40
 /** The number of signed deltas that a replica keeps per owner, so that it can forward them to other members. */
 const MAX_RETAINED = 8
@@ -14,7 +14,7 @@ export function deltaBytes({ entries, signature }: Delta): number {
   return entries.reduce((bytes, entry) => bytes + entryBytes(entry), DELTA_OVERHEAD_BYTES + (signature?.length ?? 0))
 }
 
-/** Returns a delta without entries that only announces the owner's latest version. */
+/** Returns an empty delta that announces the owner's latest version. */
 export function announcement({ owner, floor, latest }: Cursor): Delta {
   return { owner, since: latest, version: latest, floor, latest, entries: [] }
 }

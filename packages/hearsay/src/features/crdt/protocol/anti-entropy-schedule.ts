@@ -2,15 +2,15 @@ import { randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { ValueSync } from './value-sync.ts'
 
-/** Bounds of the anti-entropy interval, which resets after a change and doubles while the value is idle. */
+/** The bounds of the anti-entropy interval. The interval doubles while the value is idle, and resets after a change. */
 const MIN_INTERVAL_MS = 1000
 const MAX_INTERVAL_MS = 64_000
-/** Limits the summary traffic of a constantly changing value, in bytes per millisecond. */
+/** The maximum rate of summary traffic for a value that changes constantly, in bytes per millisecond. */
 const MAX_RATE = 256
 /** One in this many anti-entropy rounds prefers a peer in another region. */
 const ROUNDS_PER_REMOTE_ROUND = 4
 
-/** Decides when a value is compared with a peer, and with which peer. */
+/** Schedules the comparisons of a value with its peers, and picks the peer for each one. */
 export class AntiEntropySchedule {
   readonly #value: ValueSync
   readonly #random: () => number
@@ -22,7 +22,9 @@ export class AntiEntropySchedule {
     this.#random = random
   }
 
-  /** Returns the time until the next round. Half of the interval is random, to desynchronize the nodes. */
+  /**
+   * Returns the time until the next round. It includes jitter of up to half the interval, to desynchronize the nodes.
+   */
   nextDelayMs(): number {
     return this.#intervalMs * (0.5 + randomFloat(this.#random) / 2)
   }

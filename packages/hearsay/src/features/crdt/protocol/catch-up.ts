@@ -4,9 +4,9 @@ import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * Brings a replica up to date by fetching the state of one synced peer. If it has never seen a synced peer, it fetches
- * from all peers instead. If it has seen one, it waits for a synced peer: unsynced peers could make the value wrongly
- * look empty.
+ * Brings a replica up to date by fetching the state of one synced peer. If the replica has never seen a synced peer, it
+ * fetches from all peers instead. Once it has seen one, it waits until a synced peer is available. Fetching from
+ * unsynced peers could make the value look empty when it is not.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -24,7 +24,7 @@ export class CatchUp {
     this.#departures = value.peers.departures
   }
 
-  /** The names of the members that the first sync is waiting for. Empty if the replica has synced before. */
+  /** The names of the members that this replica is waiting for in its first sync. Empty once it has synced. */
   get missing(): readonly string[] {
     return this.#value.isSynced || this.#hasSynced ? [] : this.#search.missing
   }
@@ -41,9 +41,9 @@ export class CatchUp {
   }
 
   /**
-   * Sends the next requests, and returns whether the replica has caught up. Catching up includes fetching the peers'
-   * drafts (updates that have no writer id yet). A replica must therefore be able to publish its own draft before it
-   * has caught up. Otherwise two replicas could wait for each other's drafts.
+   * Sends the next requests, and returns whether the replica has caught up. To catch up, a replica must also fetch its
+   * peers' drafts (updates that have no writer id yet). Publishing a draft must therefore never wait for catch-up, or
+   * two replicas could deadlock.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean): boolean {

@@ -46,7 +46,10 @@ export function decodeChanges(payload: Uint8Array): Change[] | undefined {
   }
 }
 
-/** Returns whether a broadcast's signatures are valid and trusted, so that it may be forwarded. Reports a forgery. */
+/**
+ * Returns whether a broadcast's signatures are valid and trusted, so that it may be forwarded. If a signature is
+ * forged, reports the forgery.
+ */
 export function verifyChanges(signatures: Signatures, sender: string | undefined, payload: Uint8Array): boolean {
   try {
     let room = MAX_CHANGE_BYTES / (OVERHEAD + MIN_PIECE_BYTES)

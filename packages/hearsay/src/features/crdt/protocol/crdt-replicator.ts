@@ -25,9 +25,9 @@ type StackEvent =
   | UndeliverableEvent
 
 /**
- * The protocol layer that replicates named CRDTs. It broadcasts deltas, and repairs missed deltas by anti-entropy: two
- * peers compare hashes, and exchange summaries and deltas if the hashes differ. Comparisons become less frequent while
- * a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
+ * The protocol layer that replicates named CRDTs. It broadcasts deltas, and uses anti-entropy to recover lost ones. Two
+ * peers compare hashes. If the hashes differ, the peers exchange summaries and deltas. Comparisons become less frequent
+ * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   readonly eventTypes: readonly string[] = [
@@ -95,19 +95,20 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     return this.#open.get(name)?.sync.isSynced ?? false
   }
 
-  /** Returns the unreachable members that the first sync of a value waits for. */
+  /** Returns the unreachable members that are holding up a value's first sync. */
   missing(name: string): readonly string[] {
     return this.#open.get(name)?.missing ?? []
   }
 
-  /** Syncs an open value again. Emits `value-ready` when done, or `value-unavailable`. */
+  /** Syncs an open value again. Emits `value-ready` on success, and `value-unavailable` on failure. */
   catchUp(name: string): void {
     this.#open.get(name)?.catchUp()
   }
 
   /**
-   * Hands a value over to a peer, and then closes it and emits `value-closed`. Call {@link abort} to stop waiting.
-   * @param waitsForSuccessor - Whether to keep waiting if no member has the value open yet.
+   * Hands a value over to a peer. Then closes the value and emits `value-closed`. Call {@link abort} to stop waiting
+   * for the handover.
+   * @param waitsForSuccessor - Whether to keep waiting if no member has opened the value yet.
    */
   close(name: string, waitsForSuccessor = false): void {
     this.#open.get(name)?.handOver(waitsForSuccessor)
@@ -136,7 +137,7 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     )
   }
 
-  /** Broadcasts the local deltas that are being batched, and appends them to their journals. */
+  /** Broadcasts the batched local deltas, and appends them to their journals. */
   flush(): void {
     const changes: Change[] = []
     for (const [name, value] of this.#open)

@@ -11,7 +11,7 @@ export interface ValueProblem {
 /** The reason that a handover ended without a confirmation. */
 export interface HandoverFailure {
   readonly reason: 'no-peer' | 'timeout'
-  /** What has not been handed over, as described by the CRDT type's `unconfirmed` hook. */
+  /** Describes the data that was not handed over. The text comes from the CRDT type's `unconfirmed` hook. */
   readonly detail: string | undefined
   /** True if the closing replica is stored on disk, but has handed its state only to in-memory peers. */
   readonly isInMemoryOnly?: boolean
@@ -29,7 +29,7 @@ interface ValuePublishedEvent extends LayerEvent {
   readonly name: string
 }
 
-/** Emitted when a value has synced with a peer, or no peer has it open. */
+/** Emitted when a CRDT is ready: either it has synced with a peer, or no peer has it open. */
 interface ValueReadyEvent extends LayerEvent {
   readonly type: 'value-ready'
   readonly name: string
@@ -39,17 +39,17 @@ interface ValueReadyEvent extends LayerEvent {
 interface ValueUnavailableEvent extends LayerEvent {
   readonly type: 'value-unavailable'
   readonly name: string
-  /** `'source-lost'` if the peers that had the state have gone without sending it. */
+  /** Why the value cannot sync. `'source-lost'` means that the peers with the state disappeared before they sent it. */
   readonly problem: ValueProblem | 'source-lost'
 }
 
-/** Emitted when a peer's state cannot be merged, so the local replica and the peer's replica do not converge. */
+/** Emitted when a peer's state cannot be merged. As a result, the two replicas do not converge. */
 interface ValueRejectedEvent extends LayerEvent, ValueProblem {
   readonly type: 'value-rejected'
   readonly name: string
 }
 
-/** Emitted when a value has merged a write whose timestamp is far ahead of this node's clock. */
+/** Emitted when a CRDT merges a write with a timestamp far ahead of this node's clock. */
 interface ValueSkewEvent extends LayerEvent {
   readonly type: 'value-clock-skew'
   readonly name: string

@@ -9,25 +9,26 @@ import { WriterIdRelease } from './writer-id-release.ts'
  * earlier state.
  */
 type State =
-  /** The CRDT type's own protocol, such as escrow, still has state to transfer. */
+  /** The CRDT type has its own protocol (as escrow does), and that protocol still has state to transfer. */
   | 'settling'
   /** Local updates are waiting to be assigned a writer id. */
   | 'publishing'
   /** No successor has confirmed the last local change. */
   | 'copying'
-  /** The replica is durable, and a durable successor has yet to confirm. */
+  /** The replica is durable. It is waiting for a durable successor to confirm. */
   | 'copying-to-disk'
   /**
-   * The replica is durable, and is still looking for a durable successor. An in-memory successor has already confirmed.
+   * The replica is durable. An in-memory successor has confirmed the handover, but the replica is still looking for a
+   * durable successor.
    */
   | 'seeking-disk'
   /** The data is safe, and the replica is transferring its writer ids to a successor. */
   | 'releasing'
 
 /**
- * Hands the state of a closing replica to a peer that is not closing. The peer must confirm the state after the closing
- * has begun. With older confirmations, two replicas could close together, each relying on the other. A durable replica
- * prefers a durable peer.
+ * Hands the state of a closing replica to a peer that is not closing. Only confirmations from after the start of the
+ * close count. Otherwise, two replicas could close together, each relying on the other. A durable replica prefers a
+ * durable peer.
  */
 export class Handover {
   readonly #value: ValueSync
@@ -38,7 +39,7 @@ export class Handover {
   #changedAt: number
   #announced: string | undefined
 
-  /** @param unconfirmed - Describes what the type's own protocol has not handed over yet. */
+  /** @param unconfirmed - Describes any state that the CRDT type's own protocol still has to hand over. */
   constructor(value: ValueSync, search: ReplicaSurvey, unconfirmed: () => string | undefined) {
     this.#unconfirmed = unconfirmed
     this.#value = value
@@ -121,8 +122,7 @@ export class Handover {
   }
 
   /**
-   * Pushes the state to all peers. Used for CRDT types that have their own handover protocol, which may involve any
-   * peer.
+   * Pushes the state to all peers. Some CRDT types need this, because their own handover protocol may involve any peer.
    */
   #pushToAll(isPeriodic: boolean): false {
     this.#search.poll()

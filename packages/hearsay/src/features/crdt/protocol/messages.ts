@@ -18,7 +18,8 @@ export interface ValueHeader {
   /** Whether the replica has finished its first sync, so that a newcomer can rely on its state. */
   readonly isSynced: boolean
   /**
-   * Whether the replica can take over a closing replica's state. False if it is closing too, or its disk has failed.
+   * Whether this replica can take over the state of a replica that is closing. False if this replica is also closing,
+   * or its disk has failed.
    */
   readonly canTakeOver: boolean
   /** Whether the replica keeps its state on disk. */
@@ -34,7 +35,7 @@ export interface ValueHeader {
 export interface ValueDigest extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.digest
   readonly hash: number
-  /** A sequence number to echo in a {@link ValueStatus}, or 0 if the sender needs none. */
+  /** A sequence number that the receiver echoes in a {@link ValueStatus}. 0 means that no response is needed. */
   readonly request: number
   /** If true, the receiver only reports whether the states differ, and does not start a sync. */
   readonly isQuery: boolean
@@ -42,13 +43,13 @@ export interface ValueDigest extends Message, ValueHeader {
   readonly isReply: boolean
 }
 
-/** The response to a digest or delta message whose `request` is not 0. */
+/** The response to a digest or delta message. It is sent only if that message's `request` is not 0. */
 export interface ValueStatus extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /**
-   * Whether the responder has merged all the state that the requester had when it sent `request`. A durable responder
-   * must also have saved the result to disk.
+   * Whether the responder has merged all the state that the requester had when it sent `request`. For a durable
+   * responder, this is true only once the result is on disk.
    */
   readonly hasMerged: boolean
   /** Whether the requester already had all of the responder's state. */
@@ -59,7 +60,7 @@ export interface ValueStatus extends Message, ValueHeader {
 export interface ValueSummary extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.summary
   readonly hash: number
-  /** A sequence number to echo in the delta. */
+  /** A sequence number. The receiver echoes it in the delta that it sends back. */
   readonly request: number
   readonly isReply: boolean
   readonly bytes: Uint8Array
@@ -71,7 +72,10 @@ export interface ValueDelta extends Message, ValueHeader {
   readonly hash: number
   /** The `request` of the summary. */
   readonly respondsTo: number
-  /** A sequence number to echo in a {@link ValueStatus} once the delta is merged, or 0. */
+  /**
+   * A sequence number that the receiver echoes in a {@link ValueStatus} after merging the delta. 0 if no response is
+   * needed.
+   */
   readonly request: number
   readonly isReply: boolean
   /** The encoded delta. Empty if the receiver lacks nothing. */
@@ -85,5 +89,5 @@ export interface ValueNotOpen extends Message {
   readonly request: number
 }
 
-/** Any point-to-point message of the CRDT replicator. Local deltas are broadcast instead. */
+/** Any point-to-point message of the CRDT replicator. Broadcasts of local deltas are not included. */
 export type CrdtReplicatorMessage = ValueDigest | ValueStatus | ValueSummary | ValueDelta | ValueNotOpen

@@ -19,12 +19,12 @@ import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
 import { WriterIdSearch } from './writer-id-search.ts'
 
-/** The maximum number of state exchanges per step between a closing replica and its local replacement. */
+/** In one step, a closing replica exchanges state with its local replacement at most this many times. */
 const MAX_ROUND_TRIPS = 4
 
 /**
- * An old replica that is still closing after this node has reopened its value. The old replica hands its state directly
- * to the new one, without messages.
+ * A replica that is still closing when this node reopens the same CRDT. It hands its state directly to the new replica,
+ * without messages.
  */
 class Predecessor {
   readonly replica: UntypedReplica
@@ -57,16 +57,16 @@ class Predecessor {
 /** The timer kinds of the CRDT replicator. Except for `flush`, a timer's key is the id of a value. */
 export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 
-/** How often an unfinished catch-up, handover or verification checks for overdue responses. */
+/** The interval between checks for overdue responses during a catch-up, handover or verification. */
 const STEP_INTERVAL_MS = 250
 /**
- * How many additional members are asked about a value after a partition. The members known to have the value open are
- * asked anyway.
+ * After a partition, this node asks every member known to use the value. It also asks a sample of this many other
+ * members.
  */
 const VERIFICATION_SAMPLE = 32
 /**
- * How long a closing replica waits for a new member that could take over its state (ten gossip rounds). Applies only to
- * types with their own handover protocol, such as escrow counters.
+ * How long a closing replica waits for a new member that could take over its state. The value equals ten gossip rounds.
+ * Applies only to types with their own handover protocol, such as escrow counters.
  */
 const NEW_MEMBER_TIMEOUT_MS = 2000
 
@@ -95,7 +95,7 @@ export interface DurableValue<S extends CrdtState<S>> {
 /** An open value of any type. */
 export type UntypedValue = Omit<OpenValue<never, unknown>, 'replica'>
 
-/** Manages one replica and its timers, from the time it opens until its handover ends. */
+/** Manages one replica and its timers. It is used from when the replica opens until the replica's handover ends. */
 export class OpenValue<S extends CrdtState<S>, Api> {
   readonly replica: CrdtReplica<S, Api>
   readonly sync: ValueSync
@@ -107,15 +107,16 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   readonly #journal: ValueJournal | undefined
   readonly #deltas: DeltaBuffer<S>
   readonly #schedule: AntiEntropySchedule
-  /** The search for a writer id. Defined while the replica has updates that wait for one. */
+  /** The search for a writer id. It exists only while updates are waiting for an id. */
   #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
-  /** Whether this replica has yet to emit the outcome of its sync: `value-ready` or `value-unavailable`. */
+  /** Whether this replica still has to emit the outcome of its sync: `value-ready` or `value-unavailable`. */
   #isAwaited = false
   #handover: Handover | undefined
   #waitsForSuccessor = false
   /**
-   * The last time at which finding a successor still seemed possible. Undefined if this node has seen no other members.
+   * The last time that this node could still expect to find a successor. Undefined if this node has seen no other
+   * members.
    */
   #hopefulAt: number | undefined
   #predecessors: Predecessor[] = []
@@ -154,7 +155,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.#scheduleAntiEntropy()
   }
 
-  /** Returns the local updates since the last call as encoded deltas, and appends them to the journal. */
+  /** Returns the encoded deltas of all local updates since the last call. Also appends the deltas to the journal. */
   takeDeltas(): Uint8Array[] {
     const taken = this.replica instanceof SignedReplica ? this.replica.takePieces() : [this.#deltas.take()]
     const deltas = taken.filter((delta) => delta !== undefined)
@@ -162,7 +163,10 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return deltas
   }
 
-  /** Whether a new replica should sync with this one. True if this replica has synced or holds any updates. */
+  /**
+   * Whether a new replica should sync with this one. True if this replica has already synced, or if it contains any
+   * updates.
+   */
   get hasState(): boolean {
     return this.sync.isSynced || !this.replica.isEmpty || this.replica.writerIds.hasDraft
   }
@@ -172,12 +176,12 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return this.#catchUp?.missing ?? []
   }
 
-  /** This replica, and this node's earlier replicas that are still handing over their state. */
+  /** Lists the current replica, plus any earlier replicas on this node that are still handing over their state. */
   get replicas(): UntypedReplica[] {
     return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
   }
 
-  /** Takes over the unfinished handovers of `previous`, which this replica replaces. */
+  /** Makes this replica the successor of `previous`, and takes over its unfinished handovers. */
   succeed(previous: UntypedValue): void {
     const old = previous as OpenValue<S, Api>
     // another copy of the class cannot merge the draft
@@ -212,7 +216,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.step(true)
   }
 
-  /** Closes the value now, and reports its handover as failed. */
+  /** Closes the value at once. Its handover is reported as failed. */
   abort(): void {
     this.replica.publish()
     this.close(this.#handover === undefined ? { reason: 'timeout', detail: undefined } : this.#handover.failure)

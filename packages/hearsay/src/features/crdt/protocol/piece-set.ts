@@ -9,20 +9,20 @@ import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type Un
  */
 const MAX_MISMATCHES = 8
 /**
- * The size limit for one member's signed deltas (pieces), in bytes. It leaves space for the other members. Pieces
- * without an author count toward every member's limit.
+ * The size limit for one member's signed deltas (pieces), in bytes. The limit keeps one member from filling the whole
+ * state. Pieces without an author count toward every member's limit.
  */
 const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
 
 /**
  * The signed deltas (pieces) that make up a value's state in strict mode. A piece is dropped only if another piece
- * includes it, so replicas converge even if an author signs conflicting pieces.
+ * includes it. Replicas therefore converge even if an author signs conflicting pieces.
  */
 export class PieceSet<S extends CrdtState<S>> {
   readonly scope: PieceScope
   readonly #type: Crdt<S, unknown>
   readonly #byAuthor = new Map<string, readonly Piece[]>()
-  /** Maps each replica id or writer id to the highest update number that its owner has signed. */
+  /** Maps each replica id or writer id to the highest update number signed by the id's owner. */
   readonly #positions = new Map<string, number>()
   readonly #mismatches = new WeakMap<Piece, number>()
   #bytes = 0
@@ -40,7 +40,7 @@ export class PieceSet<S extends CrdtState<S>> {
     return this.#byAuthor.get(author) ?? []
   }
 
-  /** Signs and adds one of this node's pieces, replacing the pieces that it includes. */
+  /** Signs one of this node's pieces and adds it to the set. The new piece replaces the pieces that it includes. */
   sign(content: UnsignedPiece, replaced: readonly Piece[] = []): Piece {
     const piece = signPiece(this.scope, content)
     const kept = this.of(piece.author).filter((other) => !replaced.includes(other))
@@ -112,8 +112,8 @@ export class PieceSet<S extends CrdtState<S>> {
   }
 
   /**
-   * Returns whether `outer` can replace `inner`. `outer` must contain the content of `inner`. It must also contain the
-   * update numbers of `inner`, because other pieces may refer to those numbers.
+   * Returns whether `outer` can replace `inner`. For that, `outer` must include both the content and the update numbers
+   * of `inner`. The numbers matter because other pieces may refer to them.
    */
   #includes(outer: Piece, inner: Piece, decoded: Map<Piece, S>): boolean {
     if (outer.first > inner.first || outer.last < inner.last) return false
@@ -130,8 +130,8 @@ export class PieceSet<S extends CrdtState<S>> {
 }
 
 /**
- * Returns the size of `pieces` for the purpose of a value's size limit. Each piece counts as at least a minimum size,
- * so the limit also caps the number of pieces.
+ * Returns how much `pieces` count toward a value's size limit. Small pieces are rounded up to a minimum size, so the
+ * limit also caps the number of pieces.
  */
 export function sizeOf(pieces: readonly Piece[]): number {
   const minBytes = MAX_STATE_BYTES / MAX_PIECES

@@ -8,11 +8,14 @@ export const MAX_PIECES = 32_768
 /** A signed delta from one member, or a signed merge of several of that member's deltas. */
 export interface Piece {
   /**
-   * The name of the member that made the updates. Empty for state written before strict mode was enabled. Any member
-   * may sign that state.
+   * The name of the member that made the updates. Empty if the updates predate strict mode, in which case any member
+   * may sign the piece.
    */
   readonly author: string
-  /** An author numbers its pieces. This piece claims to replace the author's pieces from number `first` to `last`. */
+  /**
+   * The first piece that this piece claims to replace. Each author numbers its own pieces, and the replaced range runs
+   * from `first` to `last`.
+   */
   readonly first: number
   readonly last: number
   readonly delta: Uint8Array
@@ -26,14 +29,17 @@ export interface Piece {
 /** A piece before it is signed. */
 export type UnsignedPiece = Pick<Piece, 'author' | 'first' | 'last' | 'delta'>
 
-/** Identifies the CRDT that a piece is signed for, so that the signature cannot be reused for another CRDT. */
+/**
+ * Identifies the CRDT that a piece belongs to. The piece's signature covers this scope, so it cannot be reused for
+ * another CRDT.
+ */
 export interface PieceScope {
   readonly signatures: Signatures
   readonly name: string
   readonly kind: string
 }
 
-/** Thrown for a piece that must not be merged because of its signature or its signer. */
+/** Thrown when a piece cannot be merged because its signature or its signer is not accepted. */
 export class PieceError extends Error {
   readonly author: string
   /** Whether the piece is certainly forged. If false, the sender may be honest and just configured differently. */

@@ -14,10 +14,10 @@ export interface CrdtReplicatorPorts {
   readonly signatures?: Signatures | undefined
   /** Returns whether this node has joined its cluster. Until then, `members` is incomplete. Default: true. */
   hasJoined?(): boolean
-  /** Returns whether the node with this name is one of `members`. Default: unknown. */
+  /** Returns whether the named node is in `members`. If this method is omitted, the answer is unknown. */
   isMember?(node: string): boolean
   /**
-   * Returns the names of the live members that may have a replica but run an incompatible protocol version. Default:
+   * Returns the names of the live members that run an incompatible protocol version and might hold a replica. Default:
    * none.
    */
   incompatible?(): readonly string[]
@@ -31,6 +31,6 @@ export interface ValueJournal {
   readonly hasFailed: boolean
   /** Records an encoded delta that `replica` has merged. The journal may store a snapshot of `replica` instead. */
   append(delta: Uint8Array, replica: { encode(): Uint8Array }): void
-  /** Calls back once all deltas so far are on disk, or the storage has failed. */
+  /** Calls back once all deltas so far are on disk. Also calls back if the storage fails. */
   whenSaved(callback: () => void): void
 }

@@ -4,7 +4,7 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
-/** The maximum number of unanswered queries at a time. It keeps a survey from opening many connections. */
+/** The maximum number of unanswered queries at a time. The limit keeps a survey from opening many connections. */
 const MAX_OUTSTANDING = 4
 /** The query timeout, in milliseconds. An unanswered query is resent after twice this time. */
 const QUERY_TIMEOUT_MS = 500
@@ -46,7 +46,7 @@ export class ReplicaSurvey {
     return (this.#ports.hasJoined?.() ?? true) && this.search.isOver && this.#unanswered.length === 0
   }
 
-  /** Sends the next queries. Call it for as long as more peers are needed. */
+  /** Sends the next queries. Call it repeatedly while more peers are needed. */
   poll(): void {
     const now = this.#now()
     if (this.#ports.hasJoined?.() ?? true) this.search.poll()

@@ -6,14 +6,16 @@ import { encodePieces, MAX_PIECES, type Piece, verifyPieces } from './pieces.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
 import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
-/** A signed delta (piece) of up to this many bytes is merged into the next piece, which saves a signature. */
+/**
+ * A piece is a signed delta. A piece of up to this many bytes is merged into the next piece, which saves a signature.
+ */
 const MAX_REPEATED_BYTES = 256
 /** The maximum number of pieces per author. Above this limit, the author merges its newest pieces. */
 const MAX_OWN_PIECES = 16
-/** An author merges all of its pieces into one only if they total more than this many bytes. */
+/** An author's pieces are compacted into one only if their total size exceeds this many bytes. */
 const MIN_COMPACTION_BYTES = 65_536
 
-/** The options of a {@link SignedReplica}, besides those of any replica. */
+/** The options that only a {@link SignedReplica} needs. */
 export interface Signing<S extends CrdtState<S>> {
   readonly node: string
   /** The pieces of the initial state. */
@@ -99,7 +101,7 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Signs a delta as a new piece. Pieces are numbered by the current time, so that numbers rarely repeat after a
+   * Signs a delta as a new piece. The piece number is based on the current time, so numbers rarely repeat after a
    * restart.
    */
   #signDelta(delta: Uint8Array): void {
@@ -113,8 +115,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Merges this node's signed deltas (pieces) into fewer pieces. It merges pieces of similar size, so each update is
-   * signed again only a logarithmic number of times.
+   * Compacts this node's signed deltas (pieces). Pieces of similar size are merged, so each update is re-signed only
+   * O(log n) times.
    */
   #compact(): void {
     const { node: author, pieces } = this.#signing

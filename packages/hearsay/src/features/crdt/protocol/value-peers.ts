@@ -7,8 +7,8 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 /** The number of peers that are remembered for an idle value. */
 const MAX_PEERS = 32
 /**
- * The maximum number of peers tracked between calls to `trim`. If it were low, a search for replicas could evict the
- * peers that it had found, and never finish.
+ * The maximum number of peers tracked between calls to `trim`. Keep it high. Otherwise a search for replicas could
+ * evict peers that it has already found, and never finish.
  */
 const MAX_ACTIVE_PEERS = 1024
 
@@ -26,7 +26,7 @@ export class ValuePeer {
   hasDraft = false
   /** Whether the peer had unpublished updates when this replica last fetched the peer's state. */
   isDraftMissing = false
-  /** Whether this replica had unpublished updates when the peer last fetched this replica's state. */
+  /** Whether this replica had unpublished updates at the time of the peer's last fetch. */
   awaitsDraft = false
   /** The sequence number of the latest request that the peer has responded to. */
   responded = 0
@@ -34,7 +34,7 @@ export class ValuePeer {
   pulled = 0
   /** The sequence number of the latest state summary that the peer has answered with a delta. */
   fetched = 0
-  /** The peer has confirmed that it has this replica's state as of this local sequence number. */
+  /** The local sequence number up to which the peer has confirmed having this replica's state. */
   confirmed = 0
   /** The number of exchanges started with the peer since the last successful exchange. */
   tries = 0
@@ -42,7 +42,10 @@ export class ValuePeer {
   retryAt = 0
   /** The deadline for a delta that was requested from the peer. Until then, the delta is not requested again. */
   expectsDeltaUntil = 0
-  /** A digest from the peer. This replica postpones its answer until a pending delta from the peer arrives. */
+  /**
+   * A digest from the peer that this replica has not answered yet. The answer waits until a pending delta from the peer
+   * has arrived.
+   */
   deferredDigest: ValueDigest | undefined
   problem: ValueProblem | undefined
 
@@ -72,7 +75,7 @@ export class ValuePeers {
     return live.sort((a, b) => Number(this.isNearby(b)) - Number(this.isNearby(a)))
   }
 
-  /** How many times a peer has left the cluster or closed the value. */
+  /** A counter that increases whenever a peer leaves the cluster or closes the value. */
   get departures(): number {
     return this.#departures
   }
@@ -124,7 +127,9 @@ export class ValuePeers {
     }
   }
 
-  /** Forgets peers until at most {@link MAX_PEERS} remain: former members first, then the oldest. */
+  /**
+   * Removes peers until at most {@link MAX_PEERS} remain. Former members are removed first, and then the oldest peers.
+   */
   trim(): void {
     const ids = [...this.#peers.keys()]
     const gone = ids.filter((id) => !this.#ports.rendezvous.includes(id))
@@ -142,9 +147,7 @@ export class ValuePeers {
   }
 }
 
-/**
- * Returns the peer with the fewest unfinished exchanges, or the first such peer in a tie. `peers` must not be empty.
- */
+/** Returns the peer with the fewest unfinished exchanges. In a tie, the first peer wins. `peers` must not be empty. */
 export function withFewestTries(peers: readonly ValuePeer[]): ValuePeer {
   return peers.reduce((best, peer) => (peer.tries < best.tries ? peer : best))
 }

@@ -17,16 +17,16 @@ import type { UntypedReplica } from './types/replica.ts'
 import { type ValuePeer, ValuePeers } from './value-peers.ts'
 
 /**
- * How long to wait for an exchange before retrying it. The time doubles with each try, because a large state takes
- * longer.
+ * How long to wait for an exchange before retrying it. The wait doubles with each try, because a large state may need
+ * more time.
  */
 const RETRY_MS = 1000
 const MAX_RETRY_MS = 64_000
 /** How long to wait for a delta, unless the connection breaks: enough for 8 MiB at 5 Mbit/s. */
 const DELTA_TIMEOUT_MS = 15_000
 /**
- * In strict mode, one in this many anti-entropy rounds sends a full summary instead of a hash, because a malicious
- * member could craft a hash collision.
+ * In strict mode, every nth anti-entropy round sends a full summary instead of a hash. A malicious member could craft a
+ * hash collision.
  */
 const ROUNDS_PER_SUMMARY = 8
 const HASH = new SipHash(new Uint8Array(16))
@@ -41,13 +41,13 @@ export interface ValueSyncSetup {
   readonly journal: ValueJournal | undefined
   /** Called after a peer's delta has changed the state. */
   onRemoteChange(): void
-  /** Appends the local deltas that are still being batched to the journal. */
+  /** Appends the pending batch of local deltas to the journal. */
   flush(): void
 }
 
 /**
- * Syncs one replica with its peers. Responses echo each request's sequence number, which shows how far each peer is in
- * sync.
+ * Syncs one replica with its peers. Each response repeats the sequence number of its request. That number shows how up
+ * to date the peer is.
  */
 export class ValueSync {
   readonly name: string
@@ -56,26 +56,23 @@ export class ValueSync {
   /** The rendezvous key of the value. Nodes use it to find the value's other replicas. */
   readonly interest: Uint8Array
   isSynced = false
-  /** Whether the replica has synced far enough to know which replicas hold spare writer ids. */
+  /** Whether this replica has synced enough to know which other replicas have spare writer ids. */
   knowsLenders = false
   isClosing = false
   /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
   needsConfirmations = false
-  /**
-   * The highest sequence number that a possible successor has confirmed. A successor is a peer that can take over this
-   * replica's state.
-   */
+  /** The highest sequence number confirmed by any peer that can take over this replica's state. */
   handedOver = 0
   /** Like `handedOver`, but counts only durable peers. */
   handedOverToDisk = 0
-  /** The sequence number of the last request that fetched the full state of a synced peer. */
+  /** The sequence number of the last request that fetched a synced peer's full state. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
   summaryBytes = 0
   readonly #setup: ValueSyncSetup
   /**
-   * The first sequence number. It is random, so that a late response to this node's previous replica cannot match a new
-   * request.
+   * The first sequence number. It is random, so that a new request cannot match a late response meant for this node's
+   * previous replica.
    */
   readonly #firstSequence: number
   #sequence: number
@@ -94,12 +91,12 @@ export class ValueSync {
     this.#sequence = this.#firstSequence
   }
 
-  /** Whether the replica keeps its state on a disk that works. */
+  /** Whether the replica stores its state on disk, and the disk is working. */
   get isDurable(): boolean {
     return this.#setup.journal?.hasFailed === false
   }
 
-  /** Whether this replica has heard from a synced peer, but has not yet received the state of any synced peer. */
+  /** Whether this replica knows of a synced peer, but still has no state from one. */
   get lacksSyncedState(): boolean {
     return !this.isSynced && this.#hasSeenSyncedPeer && !this.#hasEqualedSyncedPeer && this.pulledFromSynced === 0
   }
@@ -130,7 +127,7 @@ export class ValueSync {
     else this.#sendDigest(peer, {})
   }
 
-  /** Asks a member whether it has the value open, and whether the states are equal. */
+  /** Asks a member whether it has opened the value, and whether its state equals this node's. */
   query(peer: PeerId): void {
     this.#sendDigest(peer, { request: this.nextSequence(), isQuery: true })
   }
@@ -146,8 +143,8 @@ export class ValueSync {
   }
 
   /**
-   * Tells peers to sync again if their last sync missed this replica's unpublished updates. Call it after publishing
-   * the updates.
+   * Tells a peer to sync again if this replica had unpublished updates during the peer's last sync. Call it after
+   * publishing the updates.
    */
   announceDraft(): void {
     for (const peer of this.peers.live) {
@@ -156,12 +153,14 @@ export class ValueSync {
     }
   }
 
-  /** Asks a peer to fetch and confirm this replica's state, unless an exchange with it is in progress. */
+  /**
+   * Asks a peer to fetch and confirm this replica's state. Does nothing if an exchange with that peer is in progress.
+   */
   push(peer: ValuePeer): void {
     if (this.#beginExchange(peer)) this.#sendDigest(peer.id, { request: this.nextSequence() })
   }
 
-  /** Returns whether an exchange with a peer has been started, and is not overdue yet. */
+  /** Returns whether an exchange with a peer is in progress and not overdue. */
   isExchanging(peer: ValuePeer): boolean {
     return this.#setup.env.now() < peer.retryAt
   }
@@ -181,7 +180,7 @@ export class ValueSync {
     if (problem !== undefined) this.#reject(peer, problem)
   }
 
-  /** The hash of the summary, which is equal for equal states. */
+  /** The hash of the summary. Equal states have equal hashes. */
   get #summaryHash(): number {
     if (this.#hash === undefined) this.#summarize()
     return this.#hash as number
@@ -220,9 +219,7 @@ export class ValueSync {
     return summary
   }
 
-  /**
-   * Validates a sequence number that a peer has echoed. Returns `sequence` if this replica issued it, and otherwise 0.
-   */
+  /** Returns an echoed sequence number if this replica issued it. Otherwise returns 0. */
   #own(sequence: number): number {
     return sequence > this.#firstSequence && sequence <= this.#sequence ? sequence : 0
   }
@@ -233,7 +230,10 @@ export class ValueSync {
     return true
   }
 
-  /** Handles a message from a peer with another CRDT type. Responds, so that both nodes report the mismatch. */
+  /**
+   * Handles a message from a peer whose value has a different CRDT type. Sends a response, so that both nodes report
+   * the mismatch.
+   */
   #onOtherKind(peer: ValuePeer, { tag, kind, request }: ValueDigest | ValueStatus | ValueSummary | ValueDelta): void {
     if (tag === CRDT_TAGS.status) peer.responded = Math.max(peer.responded, this.#own(request))
     else this.#sendDiffers(peer.id, request)
@@ -257,8 +257,8 @@ export class ValueSync {
   }
 
   /**
-   * Whether a peer is already sending this replica its initial state. Asking a second peer now would transfer the whole
-   * state twice.
+   * Whether this replica is already receiving its initial state from a peer. Asking a second peer now would transfer
+   * the whole state twice.
    */
   get #isReceivingFirstState(): boolean {
     return !this.isSynced && this.peers.live.some((peer) => this.#expectsDelta(peer))
@@ -318,7 +318,7 @@ export class ValueSync {
     peer.problem = undefined
   }
 
-  /** Sends a confirmation. A durable replica confirms only state that is on its disk. */
+  /** Sends a confirmation. A durable replica confirms state only after writing it to disk. */
   #confirm(to: PeerId, request: number, isEqual: boolean): void {
     if (request === 0) return
     const { journal } = this.#setup

@@ -6,7 +6,10 @@ import type { ValueSync } from './value-sync.ts'
  * merged state. Afterward, every replica has all updates from before the repair.
  */
 export class Verification {
-  /** The number of peers whose states remain to be fetched. An unfinished search for peers counts as one extra peer. */
+  /**
+   * The number of peers whose state has not been fetched yet. While the search for peers is running, the count is one
+   * higher.
+   */
   unrepaired = 1
   /** The number of peers that have not yet confirmed the merged state. */
   unverified = 1

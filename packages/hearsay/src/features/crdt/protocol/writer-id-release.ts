@@ -2,14 +2,14 @@ import type { ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * How long a closing replica waits to transfer its writer ids. If it gives up, the state grows by a few bytes, but no
- * data is lost.
+ * How long a closing replica waits to transfer its writer ids. If the wait times out, the state grows by a few bytes,
+ * but no data is lost.
  */
 const TIMEOUT_MS = 1000
 
 /**
- * Transfers the writer ids of a closing replica to a successor. This includes ids that other closing peers have sent to
- * this replica.
+ * Transfers a closing replica's writer ids to a successor. Ids that it received from other closing peers are
+ * transferred too.
  */
 export class WriterIdRelease {
   readonly #value: ValueSync
@@ -26,7 +26,7 @@ export class WriterIdRelease {
     this.#closingPeers = value.peers.live.filter(({ replica, canTakeOver }) => isEnabled && replica && !canTakeOver)
   }
 
-  /** Sends the next requests. Returns whether there is nothing left to wait for. */
+  /** Sends any requests that are still needed. Returns true once there is nothing left to wait for. */
   step(successors: readonly ValuePeer[], now: number): boolean {
     const value = this.#value
     const { writerIds } = value.replica

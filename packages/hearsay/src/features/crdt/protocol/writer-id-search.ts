@@ -3,21 +3,21 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * The total time that updates wait for a reusable writer id. It is enough to sync and borrow an id across a wide-area
- * network.
+ * How long updates may wait for a reusable writer id, in total. This is long enough to sync and borrow an id across a
+ * wide-area network.
  */
 const DRAFT_TIMEOUT_MS = 3000
 /** How long to wait for a peer, which may have crashed. */
 const PEER_TIMEOUT_MS = 1000
 /**
- * How many times one peer may be asked for a writer id. Retries help because the peer may itself be about to receive a
- * spare id.
+ * How many times one peer may be asked for a writer id. A retry can succeed because the peer may have received a spare
+ * id in the meantime.
  */
 const MAX_REQUESTS = 4
 
 /**
- * Borrows a spare writer id from another replica, for this replica's unsent updates. If that fails or times out, the
- * updates are published under a new id.
+ * Finds a writer id for this replica's unsent updates. It tries to borrow a spare id from another replica. If that
+ * fails or times out, the updates are published under a new id.
  */
 export class WriterIdSearch {
   readonly #value: ValueSync
@@ -29,7 +29,7 @@ export class WriterIdSearch {
   #startedAt: number | undefined
   #hasTimedOut = false
 
-  /** @param previous - The search that this replica's predecessor had started. The new search keeps its deadline. */
+  /** @param previous - The search of the previous replica. The new search keeps the same deadline. */
   constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => ReplicaSurvey, previous?: WriterIdSearch) {
     this.#value = value
     this.#ports = ports
@@ -37,7 +37,7 @@ export class WriterIdSearch {
     this.#startedAt = previous && previous.#startedAt
   }
 
-  /** Asks peers for a writer id, or gives up and publishes the updates under a new id. */
+  /** Asks peers for a writer id to reuse. If it gives up, it publishes the updates under a new id. */
   step(now: number, isDurable: boolean): void {
     const { replica, knowsLenders } = this.#value
     if (isDurable || this.#ports.members.neighbors.length > 0) this.#startedAt ??= now
@@ -59,7 +59,7 @@ export class WriterIdSearch {
   }
 
   /**
-   * Asks a replica for a writer id, and repeats the request after each response, up to `maxCount` times. Returns
+   * Asks a replica for a writer id. Each response allows another request, up to `maxCount` requests in total. Returns
    * whether a response is expected.
    */
   #ask(replica: string, now: number, maxCount: number): boolean {

@@ -6,7 +6,7 @@ import { LazyPush } from './lazy-push.ts'
 import { contradict, decodeStatements, describeSigner, encodeStatements, idOf, isWellFormed } from './proof.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/** Selects the members that audit a stream. Each number is an offset from the stream's position on the hash ring. */
+/** The ring positions of a stream's auditors, as offsets from the stream's own position on the hash ring. */
 const AUDITORS = [0, 1, 2, 3, 4]
 /**
  * How long statements are batched before they are reported to auditors. A batch of `REPORT_COUNT` statements is
@@ -31,21 +31,21 @@ interface Entry extends SignedStatement {
 }
 
 /**
- * Detects members that sign conflicting statements. Also sends each verified statement to a few members (auditors),
- * which compare the statements from all nodes.
+ * Detects members that sign conflicting statements. Also sends each verified statement to a few members, called
+ * auditors. The auditors compare the statements from all nodes.
  */
 export class Audit extends LazyPush {
   readonly #signatures: Signatures
   /** The entries by signer and stream, sorted by position. Positions do not overlap. */
   readonly #streams = new Map<string, Entry[]>()
-  /** The entries by signer's public key, oldest first. */
+  /** Each signer's entries, oldest first, keyed by the signer's public key. */
   readonly #signers = new Map<string, Entry[]>()
   readonly #byId = new Map<string, Entry>()
   #size = 0
   #unreported: Entry[] = []
   /**
-   * An extra auditor that receives all of this node's reports. It is chosen at random, so that an attacker cannot
-   * predict it.
+   * An auditor that receives all of this node's reports, in addition to the regular auditors. It is chosen at random,
+   * so that an attacker cannot predict it.
    */
   #ownAuditor: PeerId | undefined
   #isSecondHand = false

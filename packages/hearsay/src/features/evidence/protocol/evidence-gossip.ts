@@ -49,8 +49,8 @@ export class EvidenceGossip extends LazyPush {
   }
 
   /**
-   * Offers item ids to peers. A new member gets a second offer, because it may not have known this node when the first
-   * arrived.
+   * Offers item ids to peers. A new member gets the offer twice, because the first offer may arrive before the member
+   * knows this node.
    */
   onTimer(kind: number): void {
     const [all, fresh] = [[...this.#items.held.keys()], this.#fresh.splice(0)]

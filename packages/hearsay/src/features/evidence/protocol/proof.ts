@@ -8,7 +8,7 @@ export interface Proof {
   readonly statements: readonly [SignedStatement, SignedStatement]
 }
 
-/** The maximum length of a stream name. It exceeds any real name, and bounds the size of an item. */
+/** The maximum length of a stream name. Real names are shorter; the limit only bounds the size of an item. */
 const MAX_STREAM_LENGTH = 1024
 const STATEMENT = record<SignedStatement>({ stream: TEXT, first: FLOAT, last: FLOAT, digest: HASH, signature: BYTES })
 const NO_ADDRESSES = {} as Addresses
@@ -66,7 +66,7 @@ export function checkProof(
   return describeSigner(signer) === describeSigner(other) ? { signer, statements: [a, b] } : 'invalid'
 }
 
-/** Returns a text that is unique to a signer. */
+/** Returns a string that uniquely identifies a signer. */
 export function describeSigner({ publicKey, instance, name }: Signer): string {
   return `${publicKey} ${instance} ${name.length} ${name}`
 }

@@ -6,7 +6,7 @@ import type { Proof } from './proof.ts'
 export const LAZY_PUSH_TAGS = { offer: 0, request: 1, items: 2 } as const
 /** The maximum number of ids in one message. */
 export const MAX_IDS = 4096
-/** The maximum number of items in one message. An item has less than 8 KiB. */
+/** The maximum number of items in one message. Each item is smaller than 8 KiB. */
 export const MAX_ITEMS = 16
 
 /** A node offers ids, the peer requests the ids that it lacks, and the node sends those items. */
@@ -16,7 +16,7 @@ export type LazyPushMessage =
 
 /**
  * The events of a lazy push layer. `item` carries an unverified proof or revocation from a member. `proof` carries a
- * proof that this node has found itself.
+ * proof that this node discovered.
  */
 export type LazyPushEvent =
   | { readonly type: 'item'; readonly sender: string | undefined; readonly item: Uint8Array }

@@ -16,9 +16,9 @@ export const MAX_PROPOSED = 8
  * Agrees on the cluster's configuration by dynamic voting (Yeger Lotem, Keidar and Dolev, "Dynamic Voting for
  * Consistent Primary Components", PODC 1997).
  *
- * A configuration is the list of voting members. A new configuration needs the votes of all its members. It must also
- * contain a majority of the previous configuration, and a majority of each proposal that other nodes may have adopted.
- * As a result, two sides of a partition never both have a majority.
+ * A configuration is the list of voting members. Every member of a new configuration must vote for it. The new
+ * configuration must also include a majority of the previous configuration's members. The same applies to each proposal
+ * that other nodes may have adopted. As a result, two sides of a partition never both have a majority.
  */
 export class ConfigurationAgreement {
   /** Whether this node may form a new cluster. False while it might be cut off from an existing cluster. */
@@ -63,14 +63,14 @@ export class ConfigurationAgreement {
     return agreed <= number && (highest <= number || votes.every((id) => this.#proposed.has(id)))
   }
 
-  /** Returns whether `present` is a majority of the adopted configuration and of every open proposal. */
+  /** Returns whether `present` is a majority in the adopted configuration, and also in each open proposal. */
   isMajority(present: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every((proposal) => this.#isMajorityOf(proposal, present))
   }
 
   /**
-   * Like {@link isMajority}, but always requires more than half of the members, counting crashed ones. A crashed member
-   * may have granted a lease that is still valid.
+   * Like {@link isMajority}, but always requires more than half of all members. Crashed members count toward the total,
+   * because they may have granted a lease that is still valid.
    */
   isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
@@ -98,7 +98,7 @@ export class ConfigurationAgreement {
     this.#addProposal({ id: hashText(`${number}:${members.join()}`) >>> 0, number, members })
   }
 
-  /** Adopts the reachable instances as the configuration without a vote, on an operator's request. */
+  /** Makes the reachable instances the new configuration, without a vote. Used when an operator requests it. */
   force(id: number, present: ReadonlySet<InstanceId>): void {
     this.#agree({ id, number: this.#numberAfter(present), members: [...present] })
   }
@@ -113,7 +113,7 @@ export class ConfigurationAgreement {
     if (chosen !== undefined) this.#agree(chosen)
   }
 
-  /** Returns a configuration number higher than any that is known to be in use. */
+  /** Returns a configuration number that is higher than all known ones. */
   #numberAfter(present: ReadonlySet<InstanceId>): number {
     const voted = Array.from(present, (instanceId) => this.#instances.record(instanceId)?.highest ?? 0)
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
@@ -158,8 +158,8 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether a proposal has failed. A proposal needs the vote of every member, so it fails if one member skips
-   * it and votes for a different proposal.
+   * Returns whether a proposal has failed. It needs every member's vote, so it fails as soon as one member skips it in
+   * favor of another proposal.
    */
   #hasFailed({ id, number, members }: Configuration): boolean {
     return members.some((instanceId) => {
@@ -170,9 +170,9 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether `present` contains a majority of a configuration's members, or every member that is still running.
-   * Members that left gracefully do not count toward the total. Members that restarted do count, because they may have
-   * adopted a newer configuration before the restart.
+   * Returns whether `present` contains a majority of a configuration's members. It is also enough to contain every
+   * member that is still running. The majority is computed without the members that left gracefully. Members that
+   * restarted still count, because they may have adopted a newer configuration before the restart.
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))

@@ -5,14 +5,15 @@ import { LEASE_END_PERIODS } from './leases.ts'
 import { type Configurations, type InstanceId, PARTITION_TAGS } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 
-/** The number of periods that a leaving voter waits for peers to respond, or for replacement nodes to join. */
+/** How many periods a departing voter waits for peers to respond, or for replacement nodes to join. */
 const RESPONSE_PERIODS = 2
-/** The number of periods after which a voter leaves even if no new configuration has been adopted. */
+/** A leaving voter waits at most this many periods for a new configuration to be adopted. */
 const HANDOVER_PERIODS = 5
 
 /**
- * Runs a voter's graceful leave. First, the voter proposes a new configuration with only the running nodes, so that
- * those nodes keep a majority after it leaves. Then it announces its departure until a peer confirms.
+ * Runs a voter's graceful leave. First, the voter proposes a configuration that contains only the running nodes. This
+ * lets those nodes keep a majority after the voter leaves. Then the voter announces its departure until a peer confirms
+ * it.
  */
 export class Departure {
   readonly #self: InstanceId
@@ -65,7 +66,8 @@ export class Departure {
   }
 
   /**
-   * Advances a leaving voter's handover, and returns whether it is over. May propose a new configuration.
+   * Runs the next step of a leaving voter's handover, which may propose a new configuration. Returns whether the
+   * handover is over.
    * @param peers - The peers that are being polled.
    */
   handOver(peers: readonly PeerId[], now: number): boolean {

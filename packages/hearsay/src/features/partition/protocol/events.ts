@@ -2,8 +2,8 @@ import type { PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 
 /**
- * A node's quorum status: `forming` until the first configuration is agreed, `majority` while it reaches more than half
- * of the members, and `minority` otherwise.
+ * A node's quorum status. The status is `forming` until the first configuration is agreed. After that, it is `majority`
+ * while the node can reach more than half of the members, and `minority` otherwise.
  */
 export type QuorumStatus = 'forming' | 'majority' | 'minority'
 
@@ -15,15 +15,15 @@ export interface PartitionView<P = PeerId> {
   readonly quorumStatus: QuorumStatus
   /** The number of voting members: the size of the last agreed configuration, minus the members that have left. */
   readonly members: number
-  /** The unreachable members. A crash cannot be distinguished from a partition. */
+  /** The unreachable members. They may have crashed or be behind a partition; this node cannot tell which. */
   readonly missing: readonly P[]
-  /** Broken links between members that are both reachable. */
+  /** The broken links whose two members are both still reachable. */
   readonly brokenLinks: readonly BrokenLink<P>[]
 }
 
 /**
- * Two nodes that cannot reach each other directly, although other nodes reach both. If `isOneWay` is set, only traffic
- * from `from` to `to` is lost.
+ * Two nodes that cannot reach each other directly, although other nodes can reach both. If `isOneWay` is set, traffic
+ * is lost only in the direction `from` → `to`.
  */
 export interface BrokenLink<P = PeerId> {
   readonly from: P
@@ -46,8 +46,8 @@ export interface LinkBrokenEvent extends LayerEvent {
 
 /**
  * The phases of recovery from a partition, in order. In `membership`, all reachable nodes become members again. In
- * `data`, every replica fetches what it lacks from its peers. In `verification`, a second comparison confirms that no
- * differences remain from the partition.
+ * `data`, every replica fetches what it lacks from its peers. In `verification`, the replicas compare their data again
+ * to confirm that no differences remain from the partition.
  */
 export type HealingPhase = 'membership' | 'data' | 'verification'
 
@@ -59,7 +59,7 @@ export interface PhaseProgress {
   readonly total: number
 }
 
-/** Emitted as the cluster heals after missing members return. */
+/** Reports the progress of the cluster's recovery after missing members return. */
 export interface HealingEvent extends LayerEvent, PhaseProgress {
   readonly type: 'healing'
 }
@@ -68,7 +68,7 @@ export interface HealingEvent extends LayerEvent, PhaseProgress {
 export interface HealingReport<P = PeerId> {
   /** The members that were unreachable from this node and have returned. */
   readonly returned: readonly P[]
-  /** The longest time that a returned member was unreachable, in milliseconds. */
+  /** The longest time that any returning member had been unreachable, in milliseconds. */
   readonly missingMs: number
   /** For each healing phase that ran: its progress, and its duration in milliseconds. */
   readonly phases: readonly (PhaseProgress & { readonly ms: number })[]
@@ -82,7 +82,10 @@ export interface HealedEvent extends LayerEvent {
   readonly report: HealingReport
 }
 
-/** Asks the data layer to start or continue its repair after a partition. Repeats every period while work remains. */
+/**
+ * Asks the data layer to start or continue its repair after a partition. The event is emitted again in every period
+ * until the repair is done.
+ */
 export interface RepairEvent extends LayerEvent {
   readonly type: 'repair'
   readonly isNewRound: boolean
@@ -99,7 +102,8 @@ export interface LeaseEvent extends LayerEvent {
 }
 
 /**
- * Asks the runtime to connect to a missing voter, and to call `PartitionGuard.onRefused` if the connection is refused.
+ * Asks the runtime to connect to a missing voter. If the connection is refused, the runtime must call
+ * `PartitionGuard.onRefused`.
  */
 export interface VoterMissingEvent extends LayerEvent {
   readonly type: 'voter-missing'

@@ -27,8 +27,7 @@ export class Healing {
   /**
    * Advances healing as far as possible. Returns the progress of each phase that changed.
    * @param round - The current repair round. A node that reports an earlier round has not started its repair yet.
-   * @param missing - The instances that are unreachable. If an instance had returned and is unreachable again, healing
-   *   waits for it.
+   * @param missing - The unreachable instances. Healing waits for any that came back and then became unreachable again.
    */
   step(
     present: readonly InstanceRecord[],
@@ -79,8 +78,9 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node is done once it is in `members` and its record has reached
- * repair round `round`. An older record does not count, because it may omit a store that the node has opened since.
+ * Returns the progress of the membership phase. A node is done once it is in `members` and its record is from the given
+ * repair round or a later one. An older record does not count, because it may omit a store that the node has opened
+ * since.
  */
 function membership(
   present: readonly InstanceRecord[],

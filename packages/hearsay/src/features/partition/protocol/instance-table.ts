@@ -27,15 +27,18 @@ export interface ReturnedMember {
 }
 
 /**
- * Stores the latest record of every known instance. The table pins each record's peer id, so that the id is not
- * reassigned. If a record had this node's id, this node would conclude that it had replaced that instance.
+ * Stores the latest record of every known instance. The table pins each record's peer id. Otherwise the id could be
+ * reassigned to this node, which would wrongly conclude that it had replaced the instance.
  */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
   readonly #entries = new Map<InstanceId, Entry>()
-  /** Maps each ended instance to whether it left gracefully. Ended instances are not in `#entries`. */
+  /**
+   * The instances that have ended. The value is true if the instance left gracefully. These instances are not in
+   * `#entries`.
+   */
   readonly #ended: BoundedMap<InstanceId, boolean>
-  /** The recently ended instances, each with the last time that it was reported as running. */
+  /** Maps each recently ended instance to the last time that it was reported as running. */
   readonly #recentlyEnded: BoundedMap<InstanceId, number>
   readonly #pins: PeerPins | undefined
   #inClusterSince = Number.POSITIVE_INFINITY
@@ -48,8 +51,8 @@ export class InstanceTable {
   }
 
   /**
-   * Stores a record if it is newer than the stored one. If the table is full, a missing instance is evicted to make
-   * room for a reachable one.
+   * Stores a record if it is newer than the stored one. If the table is full, a reachable instance may replace a
+   * missing instance.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
@@ -73,7 +76,10 @@ export class InstanceTable {
     this.#remove(instanceId)
   }
 
-  /** Returns the ended instances to report to peers: those in `voters`, and those that ended recently. */
+  /**
+   * Returns the instances to report to peers as ended. An ended instance is reported if it is in `voters` or ended
+   * recently.
+   */
   ended(voters: ReadonlySet<InstanceId>, now: number): EndedInstance[] {
     const { maxMembers, forgetMs } = this.#limits
     const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])].filter((id) => this.hasEnded(id))
@@ -183,15 +189,15 @@ export class InstanceTable {
   }
 
   /**
-   * Estimates when a newly discovered instance was cut off from this node. Returns undefined if the two had not met
-   * simply because one of them is new to the cluster.
+   * Estimates when a newly discovered instance lost contact with this node. Returns undefined if there was no contact
+   * to lose, because either node is new to the cluster.
    */
   #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)
     return agreed > 0 && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
   }
 
-  /** Makes room by forgetting an instance that is missing. Returns whether an instance was evicted. */
+  /** Evicts a missing instance to make room. Returns whether an instance was evicted. */
   #evict(now: number): boolean {
     const instanceId = this.missing(now)[0]?.instanceId
     return instanceId !== undefined && this.#remove(instanceId)

@@ -30,15 +30,15 @@ export interface LeaseHolder {
 interface Round {
   readonly sentAt: number
   readonly wallSentAt: number
-  /** Whether this round is a census, in which each voter's grant also lists the other lease holders. */
+  /** Whether this round is a census. In a census, each voter's grant includes a list of the other lease holders. */
   readonly isCensus: boolean
   readonly voters: Set<InstanceId>
 }
 
 /**
  * Tracks the leases of all nodes (Gray and Cheriton, "Leases", SOSP 1989). Many members can hold a lease at once. Each
- * lease is granted by a majority of the voters. Any two majorities overlap, so the voters that grant a new lease can
- * name all earlier holders. See README.md.
+ * lease is granted by a majority of the voters. Any two majorities overlap, so the majority that grants a new lease
+ * knows about all earlier holders. See README.md.
  */
 export class Leases implements QuorumLease {
   readonly #holder: LeaseHolder
@@ -51,8 +51,8 @@ export class Leases implements QuorumLease {
   #round = 0
   #term = 0
   /**
-   * Set while this node needs a census: a lease request that also asks the voters for all lease holders. Only a request
-   * with this number or higher counts.
+   * The lowest request number that counts as a census, or undefined if this node needs no census. A census is a lease
+   * request that also asks the voters to list all lease holders.
    */
   #censusFrom: number | undefined = 0
 
@@ -98,13 +98,14 @@ export class Leases implements QuorumLease {
     return this.#announce(0)
   }
 
-  /** Makes this node ask the voters again for all lease holders. The member that is gone may still hold a lease. */
+  /** The departed member may still hold a lease, so this node asks the voters again who holds leases. */
   onMemberGone(): void {
     this.#censusFrom = this.#round + 1
   }
 
   /**
-   * Counts a voter's grant. Returns true if this node has just acquired the lease or just learned of all other holders.
+   * Records a grant from a voter. Returns true if the grant gives this node the lease, or completes its list of the
+   * other holders.
    */
   onGrant(voter: InstanceId, number: number, isMajority: (voters: ReadonlySet<InstanceId>) => boolean): boolean {
     const round = this.#pending.get(number)
@@ -122,8 +123,8 @@ export class Leases implements QuorumLease {
   }
 
   /**
-   * Merges received lease records. In strict mode, only the holder of a lease can shorten it. Returns false if a record
-   * was dropped for lack of room, or its duration was capped.
+   * Merges received lease records. In strict mode, only the holder of a lease can shorten it. Returns false if any
+   * record did not fit or had its duration capped.
    */
   merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
     const { maxMembers, missingAfterMs } = this.#options

@@ -23,7 +23,7 @@ export class LinkMonitor {
   readonly #unanswered = new Map<InstanceId, number>()
   #turn = 0
 
-  /** @param silenceTimeoutMs - How long without a direct message before the inbound direction counts as broken. */
+  /** @param silenceTimeoutMs - The inbound direction counts as broken if no direct message arrives for this long. */
   constructor(self: InstanceId, table: InstanceTable, silenceTimeoutMs: number) {
     this.#self = self
     this.#table = table
@@ -41,14 +41,14 @@ export class LinkMonitor {
     this.#unanswered.delete(instanceId)
   }
 
-  /** Returns the next peer to retry. Peers take turns if they have unanswered requests or a suspect link. */
+  /** Returns the next peer to retry. Rotates through the peers that have unanswered requests or a suspect link. */
   next(ends: readonly LinkEnd[]): PeerId | undefined {
     const instances = [...new Set([...this.#unanswered.keys(), ...ends.map(({ instanceId }) => instanceId)])]
     const instanceId = instances[this.#turn++ % Math.max(1, instances.length)]
     return instanceId === undefined ? undefined : this.#table.record(instanceId)?.peer
   }
 
-  /** Returns this node's report on each suspect link: whether it hears from the other end. */
+  /** Returns a report for each suspect link. The report says whether this node hears from the peer on that link. */
   ends(present: readonly InstanceRecord[], now: number): LinkEnd[] {
     const instances = new Set(present.map(({ instanceId }) => instanceId))
     for (const instanceId of this.#unanswered.keys())

@@ -24,7 +24,10 @@ export interface Configuration {
   readonly members: readonly InstanceId[]
 }
 
-/** A node's report on a possibly broken link: whether it has recently heard directly from the other end. */
+/**
+ * One node's report on a link that may be broken. It says whether the node has recently heard directly from the other
+ * end.
+ */
 export interface LinkEnd {
   readonly instanceId: InstanceId
   readonly isReachable: boolean
@@ -40,11 +43,11 @@ export interface RepairProgress {
   readonly unverified: number
 }
 
-/** A node's repair progress, and the round that it refers to. */
+/** A node's repair progress in a given round. */
 export interface DataState extends RepairProgress {
   /** The number of the repair round. A new round starts whenever a missing member returns. */
   readonly round: number
-  /** Whether every instance that the node can reach is back in its member list. */
+  /** Whether the node's member list again includes every instance that the node can reach. */
   readonly isConnected: boolean
 }
 
@@ -54,15 +57,18 @@ export interface InstanceRecord {
   readonly peer: PeerId
   /** A heartbeat counter that increases every period. The record with the higher value wins. */
   readonly beat: number
-  /** The number of the latest configuration that the instance knows to be adopted, or 0. */
+  /** The number of the latest adopted configuration, as far as the instance knows. 0 if there is none. */
   readonly agreed: number
-  /** The highest configuration number that the instance has voted for. An instance never votes for a number twice. */
+  /**
+   * The highest configuration number that the instance has voted for. An instance never votes twice for the same
+   * number.
+   */
   readonly highest: number
   /** The ids of the open proposals that the instance has voted for. */
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
-  /** Whether this instance has lost its majority, and its connections to all missing voters are refused. */
+  /** Whether this instance has lost its majority, and all missing voters refuse its connections. */
   readonly isRefused: boolean
 }
 
@@ -76,25 +82,28 @@ export interface AgedRecord {
 export interface LeaseRecord {
   /** The instance id of the node, as in its member metadata. */
   readonly instance: number
-  /** Increases with each request. The record with the higher value wins. */
+  /** Increases with each lease request. The record with the higher round wins. */
   readonly round: number
-  /** How much longer other nodes must respect the lease, in milliseconds. Negative once the lease has ended. */
+  /**
+   * The time left on the lease, in milliseconds. Other nodes must respect the lease for this long. Negative once the
+   * lease has ended.
+   */
   readonly remainingMs: number
 }
 
-/** Asks a voter for a lease, or gives the lease up. */
+/** Requests a lease from a voter, or releases the lease. */
 export interface Renewal extends Message {
   readonly tag: typeof PARTITION_TAGS.renew
   /** The number of the sender's configuration. */
   readonly agreed: number
   readonly lease: LeaseRecord
-  /** Whether the sender needs to know all other leases. */
+  /** Whether the sender asks to be told about the leases of all other nodes. */
   readonly isCensus: boolean
 }
 
 /**
- * A voter's grant of a lease. The voter sends {@link Configurations} instead if the requester asked for all leases, or
- * may have an outdated configuration.
+ * Sent by a voter to grant a lease. The voter sends {@link Configurations} instead if the requester asked for all
+ * leases, or if the requester's configuration may be outdated.
  */
 export interface Grant extends Message {
   readonly tag: typeof PARTITION_TAGS.grant
@@ -102,14 +111,14 @@ export interface Grant extends Message {
   readonly round: number
 }
 
-/** A message with the instance records that the sender knows. Records that do not fit follow in `more` messages. */
+/** Carries the sender's known instance records. Records that do not fit are sent in `more` messages. */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
   /**
-   * The leases that the sender knows. They are sent with every vote, so that the voters of a new configuration know
-   * which leases to respect.
+   * The leases that the sender knows of. Every vote carries them, so that the voters of a new configuration can respect
+   * them.
    */
   readonly leases?: readonly LeaseRecord[] | undefined
 }
@@ -124,22 +133,22 @@ export interface EndedInstance {
 }
 
 /**
- * A message with the adopted configuration, the open proposals and the ended instances. They must share one message.
- * Otherwise a node could learn that a voter has left, but not which configurations that voter agreed to.
+ * A message with the adopted configuration, the open proposals and the ended instances. All three must travel together.
+ * Otherwise a node could learn that a voter has left without learning which configurations that voter agreed to.
  */
 export interface Configurations extends Message {
   readonly tag: typeof PARTITION_TAGS.configurations | typeof PARTITION_TAGS.poll
   readonly from: InstanceId
   /**
-   * The records of the sender and of the proposed new members. Without them, the receiver would count those instances
-   * as missing.
+   * The instance records for the sender and the proposed new members. Without these records, the receiver would count
+   * those instances as missing.
    */
   readonly sightings: readonly AgedRecord[]
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
   readonly ended: readonly EndedInstance[]
   readonly leases?: readonly LeaseRecord[] | undefined
-  /** If set, the sender grants the receiver's lease request with this round number. */
+  /** If set, the sender grants the receiver's lease request. The value is the request's round number. */
   readonly granted?: number | undefined
 }
 

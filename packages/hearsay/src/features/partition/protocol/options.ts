@@ -12,29 +12,29 @@ import type { PeerId } from '../../../core/env.ts'
 import type { PartitionView } from './events.ts'
 
 /**
- * Decides whether a node accepts writes during a partition: `serve` always accepts them, `read-only-minority` requires
- * a majority, and a function decides from the node's view.
+ * Decides whether a node accepts writes during a partition. `serve` always accepts writes. `read-only-minority` accepts
+ * them only on the majority side. A custom function decides based on the node's view.
  */
 export type PartitionPolicy<P = PeerId> = 'serve' | 'read-only-minority' | ((view: PartitionView<P>) => boolean)
 
 /** Options for the partition guard. */
 export interface PartitionOptions<P = PeerId> {
   /**
-   * The initial cluster size. No configuration is agreed until this many nodes are present. If the value is lower than
-   * the real cluster size, two groups of nodes could each form a cluster.
+   * The initial cluster size. The nodes do not agree on a configuration until this many are present. If the value is
+   * lower than the real cluster size, two groups of nodes could each form a cluster.
    */
   readonly expected: number
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * How long a member may stay silent before it counts as missing, in milliseconds. A member is not silent while its
-   * heartbeats arrive, directly or through other members. Default: 12000 (twelve periods), which is enough for an
+   * How long a member may stay silent before it counts as missing, in milliseconds. Any heartbeat from the member ends
+   * the silence, even one that other members have forwarded. Default: 12000 (twelve periods), which is enough for an
    * update to reach a thousand nodes.
    */
   readonly missingAfterMs: number
   /**
-   * How long a regained majority or a membership change must be stable before it takes effect, in milliseconds. This
-   * delay does not apply to a graceful leave. Default: 5000.
+   * How long a change must be stable before it takes effect, in milliseconds. The delay applies to regaining a majority
+   * and to membership changes, except graceful leaves. Default: 5000.
    */
   readonly settleMs: number
   /** How long a missing member is remembered, in milliseconds. Default: one hour. */

@@ -29,23 +29,23 @@ import { RepairRound } from './repair-round.ts'
 import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
 
 /**
- * A link counts as broken after this many periods without a message. Heavy packet loss alone does not cause such a long
- * silence.
+ * A link counts as broken after this many periods without a message. The number is high enough to rule out heavy packet
+ * loss.
  */
 const LINK_SILENCE_PERIODS = 10
 /** How many times per period a leaving node polls its peers. A lease request is retried at the same rate. */
 const POLLS_PER_PERIOD = 4
-/** The number of members that a new node contacts as soon as it learns of them. */
+/** A new node immediately contacts the first members that it learns of, up to this many. */
 const FIRST_CONTACTS = 3
 const TIMER = { period: 0, poll: 1, lease: 2 } as const
 
 /**
  * Determines whether this node is in the majority of its cluster.
  *
- * Nodes relay each other's heartbeats, so a member is present if any path reaches it. The present members are compared
- * with the last agreed configuration, and the policy decides what a minority may do. The guard also reports broken
- * links between present members, and the progress of healing when missing members return. See README.md for sources and
- * limitations.
+ * Nodes relay each other's heartbeats, so a member is present if any path reaches it. The guard compares the present
+ * members with the last agreed configuration. The policy decides what a minority may do. The guard also reports broken
+ * links between present members. When missing members return, it reports the progress of healing. See README.md for
+ * sources and limitations.
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -62,7 +62,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #leases: Leases
   readonly #holder: LeaseHolder
   /**
-   * In strict mode, a quorum must have more than `#minSize / 2` members. The value starts at `expected`, and
+   * In strict mode, a quorum must have more than `#minSize / 2` members. `#minSize` starts at `expected`, and
    * `removeMissing` can lower it.
    */
   #minSize: number
@@ -86,7 +86,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * @param data - Returns the progress of this node's data repair. Without it, healing has only the membership phase.
-   * @param pins - Required if peer ids can be reassigned, as they are in a real node.
+   * @param pins - Required if peer ids can be reassigned, as they are in production.
    * @param holder - Needed for {@link setLeaseWanted}.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
@@ -143,8 +143,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Starts requesting and renewing a lease, or releases it. Release a lease only when all work that depends on it has
-   * ended.
+   * With `true`, requests a lease and keeps renewing it. With `false`, releases the lease. Release it only after all
+   * work that depends on it has ended.
    */
   setLeaseWanted(isWanted: boolean): void {
     if (isWanted === (this.#leaseTimer !== undefined)) return
@@ -156,8 +156,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Starts a graceful leave, and emits `departed` when it is complete. Unlike {@link leave}, it first proposes that
-   * only the running nodes remain voters.
+   * Starts a graceful leave, and emits `departed` when the leave is complete. Unlike {@link leave}, this method first
+   * proposes a new set of voters, which contains only the running nodes.
    */
   handOver(): void {
     this.#startDeparture()
@@ -165,7 +165,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Announces at once that this node has left, so that peers do not count it as missing. This node never votes again.
+   * Immediately announces that this node has left, so that peers do not count it as missing. This node never votes
+   * again.
    */
   leave(): void {
     if (this.#hasLeft) return
@@ -270,8 +271,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Adds the length of a process pause to the age of every record. This node must not trust its old view, because the
-   * other nodes may have removed it as a voter during the pause.
+   * Handles a process pause by aging every record by `ms`. The other nodes may have removed this node as a voter during
+   * the pause, so it must not trust its old view.
    */
   #onLag(ms: number): void {
     this.#table.age(ms)
@@ -322,8 +323,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether more than `#minSize / 2` of `instances` are live members. Always true outside strict mode. Liveness
-   * is read from the member list, because relayed heartbeats could be forged.
+   * Returns whether `instances` includes more than `#minSize / 2` live members. Always true outside strict mode.
+   * Liveness comes from the member list, because relayed heartbeats could be forged.
    */
   #hasMinSize(instances: ReadonlySet<InstanceId>): boolean {
     return !this.#holder.isStrict || 2 * this.#countLive(instances) > this.#minSize
@@ -363,8 +364,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Merges an instance's record. If the record has this node's address, this node has replaced that instance, so the
-   * instance is marked as ended.
+   * Merges an instance's record. If that instance had this node's address, it is marked as ended, because this node has
+   * replaced it.
    */
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
@@ -382,7 +383,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#setPollTimer()
   }
 
-  /** Sets the poll timer. Jitter keeps nodes that leave together from repeatedly sending competing proposals. */
+  /** Sets the poll timer. Without jitter, nodes that leave together would keep sending competing proposals. */
   #setPollTimer(): void {
     const delayMs = ((0.5 + randomFloat(this.#random)) * this.#options.periodMs) / POLLS_PER_PERIOD
     this.#env.setTimer(delayMs, TIMER.poll, 0)
@@ -415,8 +416,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Proposes the reachable instances as the configuration once they have been stable for `settleMs`. Only the instance
-   * with the lowest id proposes.
+   * Proposes a new configuration that consists of the reachable instances. That set must first be stable for
+   * `settleMs`. Only the instance with the lowest id proposes.
    */
   #agree(now: number): void {
     const instances = instanceIds(this.#present)
@@ -438,9 +439,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Restores a lost majority by removing crashed voters without a vote. This requires that new nodes have brought the
-   * cluster back to its full size. The missing voters must also refuse connections from every reachable node. One
-   * node's report is not enough, because the refusals could come from a firewall.
+   * Restores a lost majority by removing crashed voters without a vote. New nodes must first have brought the cluster
+   * back to its full size. Every reachable node must also report that the missing voters refuse connections. One node's
+   * report is not enough, because a firewall could cause the refusals.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -509,8 +510,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether this node may skip the `settleMs` delay. It may if it has never had a majority, and it knows every
-   * configuration that its peers know.
+   * Returns whether this node may skip the `settleMs` delay. The node must never have had a majority, and must know
+   * every configuration that its peers know.
    */
   #isNewAndInformed(): boolean {
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false
@@ -593,8 +594,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether a peer lacks the latest configuration, has not voted on a proposal, or may not know that an
-   * instance has ended.
+   * Returns whether a peer may be out of date. That is the case if it lacks the latest configuration, has not voted on
+   * a proposal, or may not know that an instance has ended.
    */
   #mayBeBehind(record: Pick<InstanceRecord, 'agreed' | 'votes'> | undefined): boolean {
     const { agreed, proposed, voters } = this.#agreement

@@ -6,7 +6,7 @@ import type { DataState, RepairProgress } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { MAX_COUNTER } from './validate.ts'
 
-/** The number of periods that the data layer gets to find its replicas after a partition heals. */
+/** How many periods the data layer has to find its replicas after a partition heals. */
 const DISCOVERY_PERIODS = 2
 
 /**
@@ -49,8 +49,8 @@ export class RepairRound {
   }
 
   /**
-   * Starts a repair round when a member returns, or joins a round that another node has started. Returns the event for
-   * the data layer, if any.
+   * Starts a repair round if a member has returned. Otherwise, joins any round that another node has started. Returns
+   * the event for the data layer, if there is one.
    */
   step(hasReturned: boolean, progress: RepairProgress, now: number): RepairEvent | undefined {
     const present = this.#table.present(now)

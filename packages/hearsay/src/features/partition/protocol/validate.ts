@@ -2,10 +2,10 @@ import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
 import { type AgedRecord, type InstanceRecord, PARTITION_TAGS, type PartitionMessage } from './messages.ts'
 
-/** The number of records per message, small enough to fit in a packet. */
+/** The maximum number of records per message. It keeps a message within one packet. */
 export const MAX_SIGHTINGS = 16
 
-/** The limit on the counters in a received message. It leaves room to increment them safely. */
+/** The maximum value of a counter in a received message. A counter at this value can still be incremented safely. */
 export const MAX_COUNTER = 0x10000000000000
 
 /** Returns whether a message is within the protocol's bounds. */

@@ -2,7 +2,7 @@ import { chunkCount, HASH_BYTES, type Manifest, PAGE_CHUNKS, pageCount, partSize
 
 /** The hashes that verify a payload's chunks. The hashes are downloaded in groups called pages. */
 export class ChunkHashes {
-  /** The concatenated chunk hashes. A hash is valid only after its page has been received. */
+  /** The concatenated chunk hashes. They arrive in pages, and a hash is valid only once its page has arrived. */
   readonly all: Uint8Array
   readonly #manifest: Manifest
   readonly #sha256: Sha256
@@ -37,7 +37,7 @@ export class ChunkHashes {
     this.#missingPages--
   }
 
-  /** Returns a page of chunk hashes that has already been received. */
+  /** Returns a page of chunk hashes. The page must already have been received. */
   page(part: number): Uint8Array {
     const start = this.#offset(part)
     return this.all.subarray(start, start + partSize(this.#manifest, part))

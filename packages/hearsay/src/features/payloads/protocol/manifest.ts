@@ -1,12 +1,13 @@
 import { toHex, varintLength, VarintReader, writeVarint } from 'hearsay-common'
 
 /**
- * Size of every chunk but the last, in bytes. Chosen so that a chunk and its headers fit in one packet on a connection.
+ * The size of each chunk, in bytes. Only the last chunk may be smaller. A chunk and its headers fit in one packet on a
+ * connection.
  */
 export const CHUNK_BYTES = 65_536
 /** Size of a SHA-256 hash, in bytes. */
 export const HASH_BYTES = 32
-/** Number of chunk hashes per page (32 KiB). */
+/** The number of chunk hashes in a page. A full page is 32 KiB. */
 export const PAGE_CHUNKS = 1024
 /** Maximum number of pages, chosen so that the manifest fits in one message. */
 export const MAX_PAGES = 1760

@@ -30,16 +30,16 @@ export interface ManifestMessage extends Message {
 /** A bitfield of the parts that the sender has, least significant bit first. */
 export interface PartsBitfield extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.have
-  /** The part number of the first bit, a multiple of 8. */
+  /** The number of the part that the first bit represents. Always a multiple of 8. */
   readonly first: number
   readonly bits: Uint8Array
   /**
-   * Starts a new exchange: the receiver discards its record of the sender's parts, and replies with its own bitfield.
+   * If true, starts a new exchange. The receiver forgets which parts the sender had, and replies with its own bitfield.
    */
   readonly wantsReply: boolean
 }
 
-/** Announces parts that the sender has received since its last announcement. */
+/** Announces the parts that the sender has received since its last announcement. */
 export interface PartsReceived extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.received
   readonly parts: readonly number[]
@@ -59,7 +59,7 @@ export interface Part extends PayloadMessage {
   readonly bytes: Uint8Array
 }
 
-/** Tells a peer to stop exchanging the parts of a payload with the sender. */
+/** Tells a peer to stop exchanging a payload's parts with this message's sender. */
 export interface EndExchange extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.end
 }

@@ -2,12 +2,12 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 
 /** Options for large payload transfers. The defaults are hearsay's own, not those of the BitTorrent paper. */
 export interface TransferOptions {
-  /** Maximum outstanding part requests per peer. Default: 4 (256 KiB in flight). */
+  /** The maximum number of unanswered requests for parts, per peer. Default: 4 (256 KiB in flight). */
   readonly window: number
   /** Maximum outstanding part requests per payload, across all peers. Default: 24 (1.5 MiB). */
   readonly maxInFlight: number
   /**
-   * The number of peers that a node contacts per payload. If these peers have no useful parts, the node contacts more.
+   * How many peers a node asks for each payload. It asks more peers if these have none of the parts that it needs.
    * Default: 12.
    */
   readonly targetPeers: number
@@ -20,7 +20,7 @@ export interface TransferOptions {
   readonly stallTimeoutMs: number
   /** The interval between peer lookups while no known peer can supply parts, in milliseconds. Default: 500. */
   readonly lookupIntervalMs: number
-  /** How long announcements of new parts are batched, in milliseconds. Default: 20. */
+  /** How long to collect new parts before announcing them together, in milliseconds. Default: 20. */
   readonly announceDelayMs: number
   /** Maximum number of payloads served or fetched at once. Default: 256. */
   readonly maxTransfers: number

@@ -19,7 +19,7 @@ const TIMER = { announce: 0, poll: 1 } as const
 export interface TransferCounters {
   partsSent: number
   partsReceived: number
-  /** Parts that were duplicates or were not needed. */
+  /** The number of received parts that were duplicates or were not needed. */
   unwanted: number
   /** Parts that failed verification. */
   bad: number
@@ -30,8 +30,8 @@ export interface TransferCounters {
 /**
  * BitTorrent-style transfer of large payloads (Cohen, "Incentives Build Robustness in BitTorrent", 2003).
  *
- * A payload is split into parts that are verified by hash and fetched from any peer that has them. A node serves the
- * parts it has while it is still fetching, and receives each part once. Peers find each other by the payload's id.
+ * A payload is split into parts. A node fetches each part once, from any peer that has it, and verifies its hash. The
+ * node serves finished parts while it is still fetching the rest. Peers find each other by the payload's id.
  */
 export class PayloadExchange implements Layer<PayloadsMessage> {
   readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']
@@ -75,7 +75,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     )
   }
 
-  /** Looks up the manifest of a payload until it is found or {@link close} is called. */
+  /** Searches for a payload's manifest. The search ends when the manifest is found or {@link close} is called. */
   lookUp(id: Uint8Array): void {
     this.#lookups.set(toHex(id), id)
     this.#tracker.lookup(id)
@@ -95,7 +95,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   }
 
   /**
-   * Fetches a payload and serves the parts received so far.
+   * Fetches a payload. Meanwhile, other members can fetch the parts that have already arrived.
    *
    * @throws {RangeError} If `maxTransfers` is exceeded.
    */
@@ -187,8 +187,8 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   }
 
   /**
-   * Returns what a transfer knows about the peer `from`. Adds the peer if `message` starts an exchange and the peer
-   * limit allows it.
+   * Returns a transfer's state for the peer `from`. Creates the state if `message` starts an exchange and the peer
+   * limit has not been reached.
    */
   #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
@@ -228,7 +228,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     this.#env.setTimer(this.#options.announceDelayMs, TIMER.announce, 0)
   }
 
-  /** Once all hashes are known, checks which chunks are stored locally and requests the missing chunks. */
+  /** Requests the chunks that are not yet stored locally. Runs once all hashes are known. */
   #resume(transfer: Transfer): void {
     transfer.resume(() => {
       if (!this.#isOpen(transfer)) return
@@ -238,7 +238,10 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     })
   }
 
-  /** Handles a completed transfer: disconnects from the peers that have the whole payload, and emits `payload-done`. */
+  /**
+   * Handles a completed transfer. Disconnects from the peers that also have the whole payload, and emits
+   * `payload-done`.
+   */
   #onDone(transfer: Transfer): void {
     for (const [peer, { has }] of transfer.peers) if (has.isComplete) this.#endExchange(transfer, peer)
     this.#emit({ type: 'payload-done', key: transfer.key })
@@ -289,7 +292,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     this.#env.setTimer(this.#options.lookupIntervalMs, TIMER.poll, 0)
   }
 
-  /** Reassigns stalled requests. If a transfer has no peer to request parts from, looks up more peers. */
+  /** Reassigns stalled requests. Looks up more peers for each transfer that has no peer to ask for parts. */
   #poll(): void {
     this.#isPollScheduled = false
     const fetching = [...this.#transfers.values()].filter((transfer) => !transfer.have.isComplete)

@@ -12,7 +12,7 @@ import { TransferPeer } from './transfer-peer.ts'
  */
 export type Verdict = 'good' | 'unwanted' | 'bad'
 
-/** The state of one payload on one node: local parts, the parts of peers, and outstanding requests. */
+/** The state of one payload on one node: the parts it has, the parts its peers have, and its outstanding requests. */
 export class Transfer {
   readonly id: Uint8Array
   readonly key: string
@@ -145,7 +145,7 @@ export class Transfer {
     return released
   }
 
-  /** Returns the peers, sorted by fewest stalls first. */
+  /** Returns the peers, sorted by their number of stalls, lowest first. */
   peersByStalls(): PeerId[] {
     return [...this.peers].sort(([, a], [, b]) => a.stalls - b.stalls).map(([peer]) => peer)
   }

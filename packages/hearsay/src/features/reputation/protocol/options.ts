@@ -2,7 +2,7 @@ import { DURATION, invalidOption, numbers, type Overrides, resolveOptions } from
 
 /** The settings of the statistical test that detects faulty members, and of their quarantines. */
 export interface ReputationOptions {
-  /** The share of rejected messages that an honest member may have. Default: 0.001. */
+  /** The share of an honest member's messages that may be rejected. Default: 0.001. */
   readonly toleratedRate: number
   /** The share of rejected messages that the test is tuned to detect. Default: 0.05. */
   readonly faultyRate: number
@@ -10,25 +10,28 @@ export interface ReputationOptions {
    * The score at which a member is quarantined. A score is the natural logarithm of a likelihood ratio. Default: 28.
    */
   readonly threshold: number
-  /** The time in which a score decays to half. Default: 3600000. */
+  /** The half-life of a score, in milliseconds. Default: 3600000. */
   readonly halfLifeMs: number
-  /** The length of a first quarantine. It doubles with each repeat. Default: 60000. */
+  /**
+   * The length of a member's first quarantine, in milliseconds. Each further quarantine lasts twice as long. Default:
+   * 60000.
+   */
   readonly durationMs: number
   /**
-   * The maximum length of a quarantine. A member that is proven to have misbehaved is quarantined for this long.
-   * Default: 3600000.
+   * The maximum duration of a quarantine, in milliseconds. Proven misbehavior always gets this duration. Default:
+   * 3600000.
    */
   readonly maxDurationMs: number
   /**
-   * The largest fraction of live members that may be in quarantine at once because of their scores. The limit does not
-   * apply to proven misbehavior. Default: 0.2.
+   * The largest fraction of live members that can be quarantined for their scores at one time. Quarantines for proven
+   * misbehavior are not limited. Default: 0.2.
    */
   readonly maxShare: number
 }
 
 const RATE = numbers(1e-9, 0.99)
 
-/** Validates the settings, and adds their defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
+/** Validates the settings and fills in defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function reputationOptions(overrides: Overrides<ReputationOptions> = {}): ReputationOptions {
   const options = resolveOptions<ReputationOptions>('reputation', overrides, {
     toleratedRate: [0.001, RATE],

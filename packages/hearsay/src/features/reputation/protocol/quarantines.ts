@@ -19,7 +19,7 @@ const NOTICE = { renewalTicks: 5, lifetimeMs: 15_000 }
 export class Quarantines implements Layer<QuarantineNotice> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
   readonly active: Map<string, QuarantineRecord> = new Map()
-  /** The members that have quarantined this node. Each value is the time at which the entry expires. */
+  /** The members that have quarantined this node, each mapped to the time at which its entry expires. */
   readonly notices: Map<string, number> = new Map()
   readonly #ended = new BoundedMap<string, QuarantineRecord>(MAX_RECORDS)
   readonly #env: Env<QuarantineNotice, QuarantineLayerEvent>
@@ -34,7 +34,7 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#options = options
   }
 
-  /** The maximum number of members that may be in quarantine because of their scores. */
+  /** The maximum number of members that can be quarantined automatically, based on their scores. */
   get limit(): number {
     const { liveCount } = this.#peers
     const { maxShare } = this.#options
@@ -68,7 +68,7 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#startTimer()
   }
 
-  /** Ends a quarantine. If it ends early, it does not count toward the length of the member's next quarantine. */
+  /** Ends a quarantine. Only a quarantine that has expired counts toward the length of the member's next one. */
   release(name: string, isExpired = false): boolean {
     const record = this.active.get(name)
     this.#ended.delete(name)
@@ -112,8 +112,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. Sends nothing if the cause is a proof: every node quarantines
-   * that member, so it would get a notice from each of them.
+   * Tells a member whether this node has quarantined it. Sends nothing if the quarantine is based on a proof, because
+   * the member would then get a notice from every node.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

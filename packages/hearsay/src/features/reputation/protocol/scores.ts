@@ -14,13 +14,14 @@ type Tally = { -readonly [K in keyof Score]: Score[K] } & { at: number }
 const MAX_MEMBERS = 1024
 const MAX_SCOPES = 32
 /**
- * The scope that totals all of a member's scopes. It catches a member that spreads invalid messages over many scopes.
+ * A special scope that sums a member's scores over all scopes. It catches a member that spreads invalid messages over
+ * many scopes.
  */
 const ALL_SCOPES = '*'
 const FORGERY_SCOPE = 'signatures'
 /**
- * How invalid signatures are scored. Each raises the score by `share` × the quarantine threshold. Only one signature
- * counts per `intervalMs`, because a single flipped bit can invalidate many signatures.
+ * How invalid signatures are scored. Each one raises the score by `share` × the quarantine threshold. At most one
+ * counts in each `intervalMs`, because a single flipped bit can invalidate many signatures.
  */
 const FORGERY = { share: 0.22, intervalMs: 1000 }
 const LN_2 = ln(2)
@@ -54,8 +55,8 @@ export class Scores {
   }
 
   /**
-   * Records that `count` messages were accepted or rejected. If one of the member's scores has reached the threshold,
-   * returns that score.
+   * Records that `count` messages were accepted or rejected. Returns the member's score if it has reached the
+   * threshold, in this scope or overall.
    */
   add(name: string, scope: string, isRejected: boolean, count: number, now: number): Score | undefined {
     const weight = isRejected ? this.#rejectWeight : this.#acceptWeight
@@ -65,8 +66,8 @@ export class Scores {
   }
 
   /**
-   * Records an invalid signature. Valid signatures do not offset it. If one of the member's scores has reached the
-   * threshold, returns that score.
+   * Records an invalid signature. Valid signatures do not cancel the penalty. If one of the member's scores has reached
+   * the threshold, returns that score.
    */
   addForgery(name: string, now: number): Score | undefined {
     const last = this.#members.get(name)?.get(FORGERY_SCOPE)

@@ -12,18 +12,20 @@ import {
   type RingStatus,
 } from './protocol.ts'
 
-/** The backoff between two requests for a peer's status. */
+/** The bounds of the backoff between requests for a peer's status. */
 const MIN_POLL_MS = 100
 const MAX_POLL_MS = 1000
 /**
- * After a peer's version changes, this node ignores the peer's lower-versioned statuses for this long. It then accepts
- * them again, in case the recorded version was wrong.
+ * After a peer's version changes, statuses from that peer with a lower version are ignored for this long. They are
+ * accepted again afterwards, in case the recorded version was wrong.
  */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
-/** Limits how many peer changes a {@link History} records. */
+/** A {@link History} is discarded once its `rivals` outnumber the peers by more than this. */
 const MAX_HISTORY = 1024
-/** With more peers than this, a status exchange starts with datagrams, and uses digests instead of member lists. */
+/**
+ * If there are more peers than this, a status exchange starts with datagrams and uses digests instead of member lists.
+ */
 const MAX_DIRECT_PEERS = 32
 /**
  * How long two nodes try to exchange statuses by datagram. After that, they send full member lists over a connection.
@@ -38,16 +40,16 @@ export interface RingPeers extends Peers {
   locationOf(peer: PeerId): MemberLocation
 }
 
-/** The services that the rings of one node share. */
+/** The services shared by all rings on a node. */
 export interface RingContext {
   readonly env: Env<RingMessage, RingEvent>
   readonly peers: RingPeers
   readonly self: string
-  /** Returns a number that is higher than any version that this node has sent. */
+  /** Returns a version number higher than any that this node has sent. */
   nextVersion(): number
   /** The instances known to be gone: this node saw them leave or fail, or a peer reported that they left. */
   readonly gone: BoundedMap<number, true>
-  /** The instances that this node has most recently seen leave. */
+  /** The instances that left most recently, as observed by this node. */
   readonly left: BoundedMap<number, true>
 }
 
@@ -55,13 +57,13 @@ export interface RingContext {
 class Peer {
   readonly id: PeerId
   readonly instance: number
-  /** The peer as a candidate for shards. Undefined unless the peer has the ring open. */
+  /** The peer's entry as a possible owner of shards. Undefined if the peer has not opened the ring or has closed it. */
   candidate: Candidate | undefined
   /** The version of the peer's last status, or 0 until the peer has answered. */
   version = 0
   versionAt = 0
   seen = 0
-  /** The member versions that the peer has reported and that this node has not seen yet. */
+  /** The member versions that the peer has reported but this node has not seen yet. */
   missing: readonly MemberVersion[] = []
   /** The shards that the peer has yet to hand over. */
   held: ReadonlySet<number> = new Set()
@@ -72,12 +74,13 @@ class Peer {
   pollAt = 0
   pollMs = MIN_POLL_MS
   isReplyDue = false
-  /** The number of shards in the `held` list of the last status sent to the peer. */
+  /** The length of the `held` list in the last status that this node sent to the peer. */
   sentHeld = 0
   /** The digest in the peer's last status. */
   digest = 0
   /**
-   * Whether this node is waiting to confirm the peer's status until both nodes have the same digest of the member list.
+   * Whether this node is withholding its confirmation of the peer's status. It waits until the two nodes' member list
+   * digests match.
    */
   isWithheld = false
   /** When this node began its latest status exchange with the peer. */
@@ -91,11 +94,11 @@ class Peer {
 }
 
 /**
- * The changes to the ring since all peers last confirmed this node's status. Until they confirm it again, the node
- * serves only the shards that it has owned throughout these changes.
+ * The changes to the ring since this node's status was last confirmed by all peers. Until the next such confirmation,
+ * this node serves only the shards that it has owned throughout these changes.
  */
 interface History {
-  /** Every version of this node's weight and claims in this history. `rivals` lists the peers' versions. */
+  /** Each version of this node's weight and claims since this history began. `rivals` holds the same for the peers. */
   readonly own: Candidate[]
   readonly rivals: Candidate[]
   /**
@@ -117,16 +120,19 @@ export class Ownership {
   readonly #lease: QuorumLease | undefined
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
-  /** For each departed peer, the members that may have received its keys and that this node has yet to hear from. */
+  /**
+   * For each departed peer, the members that may have received its keys. Lists only the members that this node has not
+   * heard from yet.
+   */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
   /**
-   * This node's version at the last reset. A peer's "ring is closed" reply is ignored if it answers a lower version,
-   * because the peer may have opened the ring since then.
+   * This node's version at the last reset. A "ring is closed" reply to an older version is ignored, because the peer
+   * may have opened the ring since then.
    */
   #firstVersion: number
-  /** The node's quorum lease term, as last recorded. Confirmations from peers are valid only within one term. */
+  /** The last recorded term of this node's quorum lease. Confirmations from peers are valid only within one term. */
   #term = 0
   #placement: Placement | undefined
   #isOpen = true
@@ -134,7 +140,9 @@ export class Ownership {
   #isConfirmed = false
   /** The peers that have yet to hand over shards that this node owns. */
   #holders: readonly Peer[] = []
-  /** The ownership history. If it is undefined, the node serves no shard until the peers confirm again. */
+  /**
+   * The ownership history. While it is undefined, the node serves no shard. It is rebuilt once the peers confirm again.
+   */
   #history: History | undefined
   #timer: TimerId = 0
   #timerAt = Number.POSITIVE_INFINITY
@@ -164,12 +172,12 @@ export class Ownership {
     return this.#self
   }
 
-  /** The current assignment of shards. It is a new object whenever owners may have changed. */
+  /** The current assignment of shards. The object is replaced whenever the owners may have changed. */
   get placement(): Placement {
     return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
   }
 
-  /** Whether this node knows all members of the ring, and all of them have confirmed its current weight and claims. */
+  /** True if this node knows all ring members and each of them has confirmed this node's current weight and claims. */
   get isConfirmed(): boolean {
     return this.#isConfirmed
   }
@@ -216,12 +224,12 @@ export class Ownership {
     return this.#isConfirmed && this.#holders.length === 0
   }
 
-  /** Returns whether this node owns a shard, whether or not it has been handed over. */
+  /** Returns whether this node owns a shard. The shard's handover to this node may still be pending. */
   isOwner(shard: number): boolean {
     return this.placement.owner(shard) === this.#self
   }
 
-  /** Returns the name of a peer that has yet to hand a shard over. */
+  /** Returns the name of a peer that still holds `shard` and has not handed it over yet. */
   holderOf(shard: number): string | undefined {
     return this.#holders.find(({ held }) => held.has(shard))?.candidate?.name
   }
@@ -237,8 +245,8 @@ export class Ownership {
   }
 
   /**
-   * Records that the node has joined its cluster. Until then, the node confirms no peer's status, because it may not
-   * know all members.
+   * Records that the node has joined its cluster. Until then, the node does not confirm any peer's status, because it
+   * may not know all members.
    */
   onJoined(): void {
     this.#hasJoined = true
@@ -257,7 +265,8 @@ export class Ownership {
   }
 
   /**
-   * Makes this node the owner of `shards`. Returns false if this node's weight is 0, or it would have too many claims.
+   * Makes this node the owner of `shards`. Returns false if this node has weight 0 or would end up with too many
+   * claims.
    */
   claim(shards: readonly number[]): boolean {
     const claims = new Map(this.#self.claims)
@@ -287,8 +296,7 @@ export class Ownership {
   }
 
   /**
-   * Handles a change of the lease. Returns true if a lease term has ended; work that started in that term must then
-   * stop.
+   * Handles a lease change. Returns true if a lease term has ended. Any work that started in that term must then stop.
    */
   onLease(): boolean {
     const previous = this.#term
@@ -310,7 +318,7 @@ export class Ownership {
 
   /**
    * Sends this node's status to each peer that needs it.
-   * @param held - The shards that this node no longer owns, but for which it still has work or state.
+   * @param held - The formerly owned shards that still have work or state on this node.
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
@@ -354,8 +362,8 @@ export class Ownership {
   }
 
   /**
-   * Tells the peers that this node has left the ring. Keep delivering messages and timers until {@link isFinished} is
-   * true.
+   * Tells the peers that this node has left the ring. The caller must keep delivering messages and timers until {@link
+   * isFinished} is true.
    */
   close(): void {
     this.#isOpen = false
@@ -535,7 +543,7 @@ function hashOf({ instance, version }: MemberVersion): number {
   return (high >>> 0) * 0x1_0000 + (low >>> 16)
 }
 
-/** Returns the status of a member that does not have a ring open. */
+/** Returns the status to report for a ring that is not open on this member. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
   const nothing = { weight: 0, claims: [], held: [], members: [], digest: 0, left: [], wantsReply: false }
   return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }

@@ -72,7 +72,7 @@ export function outranks(a: Candidate, b: Candidate, shard: number): boolean {
 export class Placement {
   /** The candidates with a positive weight, sorted by name. */
   readonly candidates: readonly Candidate[]
-  /** A cache of owners by shard. An entry is the owner's index plus 1, or 0 if the shard has not been looked up. */
+  /** Caches the owner of each shard. An entry is the owner's index plus 1, or 0 if the shard has not been looked up. */
   #table: Uint16Array | undefined
   #lookups = 0
 

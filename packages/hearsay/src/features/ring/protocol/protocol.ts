@@ -7,7 +7,7 @@ import { SHARD_COUNT } from './placement.ts'
 export const MAX_WEIGHT = 1_000_000
 /** The maximum number of shards that can be moved to one member. */
 export const MAX_CLAIMS = 1024
-/** The number of departed instances that a status lists. */
+/** The maximum number of departed instances in a status message. */
 export const MAX_LEFT = 32
 const MAX_MEMBERS = 65_535
 
@@ -23,9 +23,9 @@ export interface MemberVersion {
 /**
  * One member's complete status in a ring. It replaces the previous status.
  *
- * The status makes two guarantees for each shard on which the receiver outranks the sender:
+ * If the receiver outranks the sender for a shard, the status guarantees two things:
  * - The sender does not serve the shard.
- * - The sender has nothing left to hand over for the shard, unless `held` lists it.
+ * - The sender has nothing left to hand over for the shard, unless the shard is in `held`.
  *
  * The ranking uses the weight and claims that the receiver had at version `seen`.
  */
@@ -33,16 +33,16 @@ export interface RingStatus {
   readonly tag: typeof RING_TAGS.status
   readonly ring: string
   readonly isOpen: boolean
-  /** Increases when the sender opens a ring, or changes its weight or claims. */
+  /** Increases when the sender opens a ring, or when the sender's weight or shard claims change. */
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** Acknowledges the receiver's status: the `version` that the sender has received, or 0 for no acknowledgment. */
+  /** The `version` of the receiver's status that the sender is acknowledging. 0 means no acknowledgment. */
   readonly seen: number
   readonly held: readonly number[]
   /**
-   * The other members of the ring that the sender knows. The sender may have handed keys to any of them. A member that
-   * has not answered yet has version 0.
+   * The other ring members, as known to the sender. The sender may have handed keys to any of them. A member has
+   * version 0 until it answers.
    */
   readonly members: readonly MemberVersion[]
   /**
@@ -50,10 +50,7 @@ export interface RingStatus {
    * `members` when `seen` is 0.
    */
   readonly digest: number
-  /**
-   * The instances that the sender has most recently seen leave. They are listed because the receiver may have missed
-   * their departure.
-   */
+  /** The latest instances to leave, as seen by the sender. The receiver may have missed these departures. */
   readonly left: readonly number[]
   readonly wantsReply: boolean
 }
@@ -79,13 +76,13 @@ type RingChange =
   /** A live peer has made no progress within the ring's timeout. This node keeps waiting for the peer. */
   | { readonly type: 'overdue' }
   /**
-   * `peer` left the ring and may have handed keys to a member that never answered this node. This node has now stopped
-   * waiting for that member.
+   * This node has stopped waiting for a member that never answered. `peer` may have handed keys to that member when
+   * `peer` left the ring.
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }
 
-/** The exchange of weights, claims and handoff progress between the members of rings. */
+/** The protocol with which ring members exchange weights, claims and handoff progress. */
 export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   name: 'ring',
   id: 37,

@@ -9,8 +9,8 @@ import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protoco
 const MAX_GONE_INSTANCES = 1024
 
 /**
- * Runs one {@link Ownership} per open ring. A closed ring's `Ownership` stays until the peers know that the ring has
- * closed.
+ * Runs one {@link Ownership} per open ring. After a ring closes, its `Ownership` is kept until the peers know about the
+ * close.
  */
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
@@ -22,7 +22,7 @@ export class RingLayer implements Layer<RingMessage> {
   #version = 1
   #lastTimerKey = 0
 
-  /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
+  /** @param maxPauseMs - If this node pauses for longer than this, peers may have declared it failed. */
   constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: () => number) {
     const [gone, left] = [new BoundedMap<number, true>(MAX_GONE_INSTANCES), new BoundedMap<number, true>(MAX_LEFT)]
     this.#context = { env, peers, self, gone, left, nextVersion: () => ++this.#version }
@@ -42,7 +42,7 @@ export class RingLayer implements Layer<RingMessage> {
     this.#byName.get(name)?.close()
   }
 
-  /** Reports this node's load in a ring to a member. */
+  /** Sends a member this node's load for the given ring. */
   sendLoad(ring: string, member: string, load: number): void {
     const peer = this.#context.peers.peerOf(member)
     if (peer !== undefined) this.#context.env.send(peer, { tag: RING_TAGS.load, ring, load }, 'connection')

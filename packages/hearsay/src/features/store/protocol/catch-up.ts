@@ -18,12 +18,14 @@ export interface SyncHost {
 
 /** How long to wait for a peer to come back after it fails during a sync (30 seconds). */
 const MAX_WAITING_TICKS = 120
-/** How often to sync again with the reachable peers while waiting for unreachable members (10 seconds). */
+/**
+ * While this replica waits for unreachable members, it syncs with the reachable peers at this interval (10 seconds).
+ */
 const RESYNC_TICKS = 40
 
 /**
- * Syncs a replica with its peers, in both directions. If some peer has already caught up, one sync with that peer is
- * enough. Otherwise every peer may lack records, so the replica syncs with all of them.
+ * Syncs a replica with its peers, in both directions. If a peer has already caught up, syncing with that peer is
+ * enough. If no peer has, each one may lack records, so the replica syncs with all of them.
  */
 export class CatchUp {
   readonly #host: SyncHost
@@ -76,9 +78,7 @@ export class CatchUp {
     if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
   }
 
-  /**
-   * Returns the nearest peer whose sync has not failed. If all have failed, returns the peer that failed longest ago.
-   */
+  /** Returns the nearest peer with no failed sync. If there is none, returns the peer whose sync failed longest ago. */
   #pick(candidates: readonly StorePeer[]): PeerId {
     const ids = candidates.map(({ id }) => id)
     return ids.find((id) => !this.#failed.has(id)) ?? ([...this.#failed].find((id) => ids.includes(id)) as PeerId)
@@ -86,7 +86,7 @@ export class CatchUp {
 
   /**
    * Fetches a peer's records, and then asks the peer to fetch this replica's records. If the peer refuses twice, the
-   * sync counts as done, so that the catch-up can finish.
+   * sync counts as done. Otherwise the catch-up could not finish.
    */
   #sync(peer: PeerId, isEnough: boolean): void {
     const { replica, peers } = this.#host

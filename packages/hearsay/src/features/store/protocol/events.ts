@@ -15,7 +15,7 @@ export interface StoreIncompleteEvent extends LayerEvent {
   readonly type: 'store-incomplete'
 }
 
-/** A store's event, tagged with the store's name. */
+/** An event emitted by a store, tagged with the store's name. */
 export type StoreMultiplexerEvent = (StoreEvent | StoreSettingsEvent | StoreIncompleteEvent) & {
   readonly store: string
 }

@@ -8,8 +8,8 @@ const TICKS_PER_PEER = 4
 const MAX_ASKED = 3
 
 /**
- * The result of a handover. `'in-memory'`: this replica is stored on disk, but the only confirmed copy is in a peer's
- * memory.
+ * The result of a handover. `'in-memory'` means that this replica is on disk, but the only confirmed copy is in a
+ * peer's memory.
  */
 export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
 
@@ -19,7 +19,10 @@ export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
  */
 type State = 'copying' | 'seeking-disk' | 'done'
 
-/** Hands over the records of a closing replica: a peer that is not leaving fetches all records and confirms receipt. */
+/**
+ * Hands over the records of a closing replica. A peer that is staying in the cluster fetches all records and confirms
+ * receipt.
+ */
 export class Handover {
   readonly #host: SyncHost
   readonly #isDurable: boolean
@@ -33,8 +36,9 @@ export class Handover {
   #state: State = 'copying'
 
   /**
-   * @param isDurable - Whether the replica is on disk, in which case only a durable peer can take its place.
-   * @param onDone - Called when a peer has confirmed, or no peer can confirm. There is no timeout for a slow peer.
+   * @param isDurable - Whether the replica is on disk. If so, only a durable peer can take its place.
+   * @param onDone - Called once a peer has confirmed the handover, or once no peer is able to. There is no timeout for
+   *   a slow peer.
    */
   constructor(host: SyncHost, isDurable: boolean, onDone: (result: HandoverResult) => void) {
     this.#host = host
@@ -42,7 +46,7 @@ export class Handover {
     this.#onDone = onDone
   }
 
-  /** Retries after a failure, and asks one more peer if the peers asked so far are slow. Call it regularly. */
+  /** Retries after a failure. Asks one more peer if the current peers are slow. Call it regularly. */
   onTick(): void {
     this.#failed.clear()
     this.advance(++this.#ticks % TICKS_PER_PEER === 0 ? MAX_ASKED : 1)

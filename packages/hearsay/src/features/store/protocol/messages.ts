@@ -2,7 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { StoreMessage } from './replica/messages.ts'
 
-/** The tags of the store multiplexer's messages. They must not overlap with the replica's message tags. */
+/** The message tags of the store multiplexer. They must not overlap with the replica's message tags. */
 export const STORES_TAGS = {
   hello: 10,
   closed: 11,
@@ -10,7 +10,7 @@ export const STORES_TAGS = {
 
 /** The bits of {@link StoreHeader.status}. */
 export const REPLICA_STATUS = {
-  /** The replica has not synced with a peer since it was opened, so it may lack records. */
+  /** The replica was opened but has not synced with a peer yet, so it may lack records. */
   catchingUp: 1,
   /** The replica is handing its records over, and does not accept handovers from other replicas. */
   leaving: 2,
@@ -43,7 +43,7 @@ export interface StoreHello extends Message, StoreHeader {
   readonly wantsReply: boolean
   /** The settings that should be equal on all replicas, each as `name=value`. */
   readonly settings: readonly string[]
-  /** Other replicas that the sender knows. Listed only in a reply. */
+  /** Other replicas known to the sender. Only replies include them. */
   readonly peers: readonly PeerId[]
 }
 

@@ -40,9 +40,9 @@ export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'
 const TICK_TIMER = 16
 /** The interval at which a catch-up or handover is retried. */
 const TICK_MS = 250
-/** The interval at which a hello is repeated until the peer responds. */
+/** How often a hello is resent while the peer has not responded. */
 const HELLO_RETRY_MS = 3000
-/** The maximum number of hellos that may be unanswered at once during a search for peers. */
+/** The maximum number of outstanding hello messages during a search for peers. */
 const MAX_HELLOS = 32
 /** How many bytes of received writes a replica keeps in memory while its storage is failing. */
 const MAX_UNSAVED_BYTES = 33_554_432
@@ -56,12 +56,12 @@ const MAX_SETTING_LENGTH = 200
 export class MultiplexedStore {
   readonly name: string
   readonly wireId: number
-  /** The key under which the nodes that have the store open find each other. */
+  /** The rendezvous key. Nodes that have opened the store use it to find each other. */
   readonly interest: Uint8Array
   readonly replica: StoreReplica
   readonly peers: StorePeers
   recordsReceived = 0
-  /** How many of the received records came from other regions. */
+  /** The number of records received from other regions. */
   crossRegionRecords = 0
   readonly #env: StoreEnv
   readonly #ports: StoreMultiplexerPorts
@@ -70,10 +70,11 @@ export class MultiplexedStore {
   /** The peer search. Undefined until the node has joined its cluster. */
   #search: PeerSearch | undefined
   /**
-   * The members that use an incompatible version of the peer search protocol. This node greets them directly instead.
+   * The members whose peer search protocol has an incompatible version. The search cannot find them, so this node
+   * greets them directly.
    */
   #unsearchable: PeerId[] = []
-  /** How many members of `#unsearchable` have been sent a hello during the current search. */
+  /** How many of the `#unsearchable` members this node has greeted with a hello during the current search. */
   #greeted = 0
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
@@ -124,7 +125,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Advances the search for peers that have the store open. Returns the search once it has finished, or else undefined.
+   * Advances the search for peers that have the store open. Returns the finished search, or undefined if it is still
+   * running.
    */
   finishSearch(): PeerSearch | undefined {
     this.#search?.poll()
@@ -145,8 +147,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Syncs with a peer, and then calls `callback`. Also calls it if no peer has the store open. `wasInterrupted` is true
-   * if records are still missing because a peer failed during the sync.
+   * Syncs with a peer, and then calls `callback`. The callback runs even if there is no peer to sync with.
+   * `wasInterrupted` is true if a peer failed during the sync and records are still missing.
    */
   catchUp(callback: (wasInterrupted: boolean) => void): void {
     if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
@@ -162,7 +164,7 @@ export class MultiplexedStore {
 
   /**
    * Hands all records over to a peer. From now on, this replica no longer confirms its peers' writes.
-   * @param callback - Called when a peer has confirmed, or no peer can.
+   * @param callback - Called when a peer has confirmed the handover, or when no peer is able to.
    */
   handOver(callback: (result: HandoverResult) => void): void {
     this.replica.leave()
@@ -181,7 +183,7 @@ export class MultiplexedStore {
   }
 
   /**
-   * Resumes syncing after a storage recovery, and repairs the records that this replica has missed or could not send.
+   * Resumes syncing after the storage has recovered. Repairs the records that this replica failed to receive or send.
    */
   onStorageRecovery(): void {
     this.#unsavedBytes = 0
@@ -190,7 +192,7 @@ export class MultiplexedStore {
     this.catchUp(() => {})
   }
 
-  /** Starts a new search for peers. Must be called when the node has joined its cluster. */
+  /** Starts a new search for peers. Call this as soon as the node joins its cluster. */
   findPeers(): void {
     const { rendezvous, members, hasJoined } = this.#ports
     this.#unsearchable = members.neighbors.filter((id) => !rendezvous.includes(id))
@@ -206,15 +208,15 @@ export class MultiplexedStore {
     for (const { id } of this.peers.live) this.#env.send(id, { tag: STORES_TAGS.closed })
   }
 
-  /** Sends a hello to the members that were reported to have the store open. */
+  /** Sends a hello to the members that have reportedly opened the store. */
   onPeersFound(found: readonly PeerId[]): void {
     this.#meet(found, false)
     this.#advance()
   }
 
   /**
-   * Handles a member that has joined. If it was already a peer, its old status is discarded, because it may have
-   * restarted.
+   * Handles a member that has joined. If the member was already a peer, discards its old status, because the member may
+   * have restarted.
    */
   onMemberJoined(id: PeerId): void {
     if (this.#ports.members.includes(id) && !this.#ports.rendezvous.includes(id)) {
@@ -274,8 +276,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Sends a hello to one random member that the peer search cannot find. Its reply lists more replicas. Does nothing if
-   * a member of `#unsearchable` is already a peer.
+   * Sends a hello to a random member of `#unsearchable`, whose reply will list more replicas. Does nothing if one of
+   * those members is already a peer.
    */
   #bridgeVersions(): void {
     const { members, rendezvous } = this.#ports
@@ -362,7 +364,7 @@ function sharedSettings({ conflicts = {}, codec }: MultiplexedStoreSetup, option
     .map(([name, value]) => `${name}=${value.length > MAX_SETTING_LENGTH ? `#${hashText(value) >>> 0}` : value}`)
 }
 
-/** Describes how the peer's settings differ from this node's. Only settings that both sides list are compared. */
+/** Describes how the peer's settings differ from this node's. Skips any setting that only one side has. */
 function describeMismatch(ours: readonly string[], theirs: readonly string[]): string | undefined {
   const differences = ours.flatMap((setting) => {
     const start = setting.indexOf('=') + 1

@@ -40,7 +40,7 @@ export const STORE_PROTOCOL: Protocol<StoreMultiplexerMessage, StoreMultiplexerE
     }),
     [STORES_TAGS.closed]: record({ store: UINT }),
   },
-  /** The size limit of a message. It leaves room for a page that ends with a record of the maximum size. */
+  /** The maximum message size. A page must still fit when its last record has the maximum size. */
   maxMessageBytes: MAX_MERGED_BYTES + 1_048_576,
   trafficClass: ({ tag }) => (tag === STORE_TAGS.page ? 'bulk' : 'messages'),
   queueKey: ({ store }) => store,

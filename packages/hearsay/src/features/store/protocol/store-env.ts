@@ -4,7 +4,7 @@ import type { Message } from '../../../core/message.ts'
 import { WrappedEnv } from '../../../core/wrapped-env.ts'
 import type { StoreHeader } from './messages.ts'
 
-/** Each store's timer keys must be below this value. The bits above hold the store's id. */
+/** Each store's timer keys must be below this value. The higher bits hold the store's id. */
 export const TIMER_KEYS = 0x100000000
 
 /** Identifies one of a node's stores. */
@@ -22,8 +22,8 @@ export class StoreEnv extends WrappedEnv {
   recordsSent = 0
   readonly #address: StoreAddress
   /**
-   * The last message sent, and a copy with the store's header added. Reusing the copy lets a message to many peers be
-   * encoded only once.
+   * The last message sent, and a copy with the store's header added. When one message goes to many peers, the copy is
+   * reused so that it is encoded only once.
    */
   #last: readonly [message: Message, addressed: Message] | undefined
 

@@ -29,7 +29,7 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
   readonly #env: Env<StoreMultiplexerMessage>
   readonly #ports: StoreMultiplexerPorts
   readonly #byWireId = new Map<number, MultiplexedStore>()
-  /** The stores, by the id in their timer keys. */
+  /** The stores, by the numeric id that their timer keys contain. */
   readonly #byId = new Map<number, MultiplexedStore>()
   #lastId = 0
 

@@ -11,15 +11,15 @@ export interface StoreMembers extends PeerSampler {
   includes(peer: PeerId): boolean
   /** Returns a peer's location. Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation
-  /** Returns a random number that identifies a live peer, and is the same on every node. */
+  /** Returns the random id of a live peer. All nodes see the same id for that peer. */
   instanceOf(peer: PeerId): number | undefined
 }
 
-/** The state of a peer that is known or reported to have the store open. */
+/** The state of a peer that has the store open, or is reported to have it open. */
 export interface StorePeer {
   readonly id: PeerId
   location: MemberLocation
-  /** The `REPLICA_STATUS` bits of the peer's last message. Undefined until the peer has responded. */
+  /** The `REPLICA_STATUS` flags in the peer's last message. Undefined until the peer has responded. */
   status: number | undefined
   /** When this node last sent the peer a hello. The hello is repeated if the peer does not answer. */
   greetedAt: number
@@ -31,10 +31,10 @@ export interface StorePeer {
 const MAX_LOCAL_PEERS = 64
 const MAX_REMOTE_PEERS = 16
 const MAX_PEERS = 512
-/** A comparison is restricted to peers in this node's zone with a probability of 1 in this number. */
+/** On average, one in this many comparisons is restricted to peers in this node's zone. */
 const SAME_ZONE_ODDS = 2
 
-/** The live peers, grouped as the replica needs them. */
+/** The live peers, grouped by role. */
 interface Topology {
   readonly live: readonly StorePeer[]
   readonly neighbors: readonly PeerId[]
@@ -64,7 +64,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     this.#local = local
   }
 
-  /** The peers that are live members and whose storage works, nearest first. */
+  /** The live peers that have working storage, nearest first. */
   get live(): readonly StorePeer[] {
     return this.#current.live
   }
@@ -75,8 +75,8 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * The peers in this region to which writes are pushed. The first peers in the list are asked to acknowledge a write,
-   * so peers in other zones come first.
+   * The peers in this region that receive pushed writes. Peers in other zones come first, because the first peers in
+   * the list are asked to acknowledge each write.
    */
   get neighbors(): readonly PeerId[] {
     return this.#current.neighbors
@@ -94,13 +94,14 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     return this.#current.isCoordinator && !this.#local.isCatchingUp()
   }
 
-  /** Returns whether this node ranks first among the `peers` that share its region. All nodes agree on the ranking. */
+  /** Returns whether this node ranks first among the `peers` in its own region. All nodes agree on the ranking. */
   isFirstInRegion(peers: readonly StorePeer[]): boolean {
     return peers.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
   }
 
   /**
-   * Picks random peers for anti-entropy among the caught-up peers in this region. Prefers peers in this node's zone.
+   * Picks random peers for anti-entropy. Only caught-up peers in this region qualify, and peers in this node's zone are
+   * preferred.
    */
   sample(count: number): PeerId[] {
     const { random, location, isCatchingUp } = this.#local
@@ -125,7 +126,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * Adds a live member as a peer. If the member's region has too many peers, evicts a failed peer first.
+   * Adds a live member as a peer. If a peer limit has been reached, evicts a failed peer to make room.
    * @param mayEvict - Whether to evict a live peer if there is no failed peer.
    */
   add(id: PeerId, mayEvict: boolean): StorePeer | undefined {
@@ -149,7 +150,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     if (this.#known.delete(peer)) this.invalidate()
   }
 
-  /** Must be called when a peer's status has changed, or a peer has joined or is gone. */
+  /** Call this method whenever a peer joins, is gone or changes its status. */
   invalidate(): void {
     this.#topology = undefined
   }
@@ -185,7 +186,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * Scores a peer as a gateway to its region; lower is better. A hash breaks ties, so that different writers choose
+   * Returns the cost of using a peer as the gateway to its region. A hash breaks ties, so that different writers choose
    * different gateways.
    */
   #gatewayCost(peer: StorePeer): number {

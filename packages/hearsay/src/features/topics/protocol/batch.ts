@@ -4,13 +4,12 @@ import type { StreamInfo } from './events.ts'
 import type { Batch } from './messages.ts'
 
 /**
- * The flow control window in bytes. A publisher waits while the total {@link costOf} of a subscriber's unacknowledged
- * batches exceeds this limit.
+ * The flow control window, in bytes. A publisher waits while a subscriber's unacknowledged batches exceed this size, as
+ * measured by {@link costOf}.
  */
 export const WINDOW: number = 1024 * 1024
 /**
- * A fixed cost in bytes that is added to each message's size, so that the flow control window also limits the message
- * count.
+ * The bytes added to each message's size for flow control. As a result, the window also limits the number of messages.
  */
 export const MESSAGE_COST = 256
 

@@ -7,7 +7,7 @@ import type { RetentionOptions } from './options.ts'
 import type { Retention } from './retention.ts'
 import type { Router, TopicPeers } from './router.ts'
 
-/** The interval at which unfinished work is checked. Timeouts are counted in these ticks. */
+/** How often unfinished work is checked. Each check is one tick, and timeouts are counted in ticks. */
 export const TICK_MS = 250
 
 /** The kinds of the layer's timers. */
@@ -38,7 +38,7 @@ export interface TopicCounters {
   delivered: number
   /** The number of messages that were received more than once. */
   duplicates: number
-  /** The number of messages that first arrived in a retransmission. */
+  /** The number of messages that were first received as a retransmission. */
   repaired: number
   /** The number of messages reported as lost. A gap of unknown size counts as one message. */
   lost: number
@@ -51,7 +51,7 @@ export interface TopicContext extends TopicNode {
   readonly router: Router
   readonly retention: Retention
   readonly counters: TopicCounters
-  /** Makes sure that a tick follows within `delayMs`, which is {@link TICK_MS} by default. */
+  /** Ensures that a tick runs within `delayMs`. The default is {@link TICK_MS}. */
   wake(delayMs?: number): void
 }
 

@@ -17,8 +17,8 @@ export interface StreamInfo {
 }
 
 /**
- * Emitted when a batch is ready for the application. A batch that arrives out of order is emitted twice: at once with
- * `isNew` set, and after its predecessors with `isInOrder` set.
+ * Emitted when a batch is ready for the application. An out-of-order batch is emitted twice. The first event is
+ * immediate, and has `isNew` set. The second follows the earlier batches, and has `isInOrder` set.
  */
 export interface BatchEvent {
   readonly type: 'batch'
@@ -26,21 +26,21 @@ export interface BatchEvent {
   readonly batch: Batch
   /** The number of network hops: 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /** The latest time at which the batch can have been published, measured by `TopicNode.clock`. Undefined means now. */
+  /** An upper bound on the batch's publication time, measured by `TopicNode.clock`. Undefined means now. */
   readonly at: number | undefined
   readonly isNew: boolean
   /** Whether all of the batch's predecessors have been emitted or reported as lost. */
   readonly isInOrder: boolean
 }
 
-/** Reports messages that will not, or may not, be delivered. */
+/** Reports a gap: messages that this subscriber has missed, or may have missed. */
 export interface GapEvent {
   readonly type: 'gap'
   readonly topic: string
   readonly reason: 'lost' | 'unconfirmed'
   /** The publisher's name, if it is known. */
   readonly from: string | undefined
-  /** The first lost message and the number of lost messages, if they are known. */
+  /** The sequence number of the first lost message, and the number of lost messages. Undefined if unknown. */
   readonly sequence: number | undefined
   readonly missed: number | undefined
 }

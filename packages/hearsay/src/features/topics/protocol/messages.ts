@@ -45,8 +45,8 @@ export interface Dependency {
   readonly publisher: number
   readonly sequence: number
   /**
-   * When the batch's publisher received the message that the batch depends on, by that publisher's clock. Set only in
-   * strict mode.
+   * When the batch's publisher received the message at this position, according to its own clock. Set only in strict
+   * mode.
    */
   readonly receivedAt?: number | undefined
 }
@@ -58,13 +58,13 @@ export interface Hello {
   /** Increases whenever `topics` or `idleMs` changes. It is 0 if the sender is not a publisher. */
   readonly version: number
   readonly topics?: TopicFilter
-  /** The latest version of the receiver's subscription list that the sender has, or 0 for none. */
+  /** The sender has this version of the receiver's subscription list. 0 means that it has no version. */
   readonly known: number
-  /** Whether this acknowledges a {@link Subscriptions} message, and so needs no response. */
+  /** Whether this message is the acknowledgment of a {@link Subscriptions} message. If so, it needs no response. */
   readonly isResponse: boolean
   /**
-   * The time since the sender last published. Set only when the sender is leaving and the receiver has acknowledged all
-   * of its messages.
+   * The time since the sender last published. Only a leaving sender sets it, once the receiver has acknowledged every
+   * message.
    */
   readonly idleMs?: number | undefined
   /** The sender's current clock time. The receiver needs it to interpret {@link Batch.sentAt}. */
@@ -99,8 +99,8 @@ export interface Batch {
   /** In strict mode, the publisher's signature. */
   readonly signature?: Uint8Array | undefined
   /**
-   * The trace contexts of the batch's messages. The signature does not cover them, because they are stripped from
-   * batches sent to members on protocol version 1.
+   * The trace contexts of the batch's messages. The signature does not cover them, because they are removed when the
+   * recipient uses protocol version 1.
    */
   readonly traces?: readonly MessageTrace[] | undefined
 }
@@ -121,7 +121,7 @@ export interface Data extends Batch {
   readonly hops: number
   /** For a retransmission, the time since the batch was published. */
   readonly ageMs: number
-  /** The subscribers to which the receiver must pass the batch on. */
+  /** The receiver must forward the batch to these subscribers. */
   readonly forward: readonly PeerId[]
 }
 
@@ -135,7 +135,7 @@ export interface Ack {
   readonly streams: readonly { readonly topic: string; readonly sequence: number; readonly received: number }[]
 }
 
-/** Describes which messages of a stream the sender has. The sender is the publisher or another subscriber. */
+/** Tells the receiver which of a stream's messages the sender has. The sender can be the publisher or a subscriber. */
 export interface Status {
   readonly tag: typeof TOPIC_TAGS.status
   readonly publisher: number
@@ -147,7 +147,7 @@ export interface Status {
   readonly first: number
   /** The sender's current clock time. The receiver needs it to compute {@link Request.since}. */
   readonly clock: number
-  /** Whether this ends the response to a request for messages. */
+  /** Whether this status is the last part of the response to a {@link Request}. */
   readonly isResponse: boolean
   /**
    * The sequence number of the last message published before {@link Request.since}. Set only in a response, and only if
@@ -162,22 +162,22 @@ export interface Status {
    */
   readonly isPartial: boolean
   /**
-   * A sequence number that the receiver acknowledged or requested, although it was never published. Only the publisher
-   * sets this field.
+   * Set by the publisher if the receiver has acknowledged or requested a message that was never published. The value is
+   * that message's sequence number.
    */
   readonly rejected?: number | undefined
 }
 
 /**
- * Requests messages of a stream. The response ends with the stream's status. Without `range` or `since`, only the
- * status is requested.
+ * A request for some of a stream's messages. The response ends with the stream's status. Without `range` or `since`,
+ * only the status is requested.
  */
 export interface Request {
   readonly tag: typeof TOPIC_TAGS.request
   readonly publisher: number
   /**
-   * The topic. Without it, the response depends on the receiver. The publisher sends a hello. A subscriber sends the
-   * status of each stream that it retains from that publisher.
+   * The topic. If it is omitted, the response depends on who receives the request. The publisher responds with a hello.
+   * A subscriber responds with the status of each stream that it retains from that publisher.
    */
   readonly topic?: string | undefined
   readonly range?: { readonly first: number; readonly last: number } | undefined
@@ -202,21 +202,21 @@ export interface Departure {
    * publisher was gone.
    */
   readonly isExact: boolean
-  /** Whether the publisher has left or restarted, so that it cannot return. */
+  /** Whether the publisher is gone for good, because it has left or restarted. */
   readonly isFinal: boolean
 }
 
 /**
- * Gossip about departed publishers. It lets a subscriber learn of publishers that joined and left while the subscriber
- * was offline.
+ * Gossip about departed publishers. A subscriber needs it if a publisher both joined and left while the subscriber was
+ * offline.
  */
 export interface Departures {
   readonly tag: typeof TOPIC_TAGS.departures
   /** The departures, newest first. */
   readonly departures: readonly Departure[]
   /**
-   * The purpose of the message. `pull` asks for the newest departures that the receiver knows. `truncated` marks a
-   * response that omits older departures.
+   * The purpose of the message. `pull` asks the receiver for its newest departures. `truncated` marks a response that
+   * omits older departures.
    */
   readonly kind: 'rumor' | 'pull' | 'complete' | 'truncated'
 }
@@ -235,12 +235,10 @@ export function directOf(message: DirectMessage | TracedData): DirectMessage {
   return message.tag === TOPIC_TAGS.tracedData ? { ...message, tag: TOPIC_TAGS.data } : message
 }
 
-/** A message that travels through a third member. */
+/** A message that is relayed by an intermediate member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
-  /**
-   * The final destination while the message travels to the relay, and the original sender once the relay forwards it.
-   */
+  /** On the way to the relay, this is the final destination. On the way from the relay, it is the original sender. */
   readonly peer: PeerId
   readonly isSecondHop: boolean
   /** How long the destination should keep sending its responses through the relaying member, in milliseconds. */

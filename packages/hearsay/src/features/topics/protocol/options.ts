@@ -1,6 +1,9 @@
 import { integers, MAX_DELAY_MS, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
-/** How long, and up to what size, a node keeps topic messages for subscribers that have missed them. */
+/**
+ * Limits on the age and size of the topic messages that a node retains. It retains them for subscribers that have
+ * missed them.
+ */
 export interface RetentionOptions {
   /** How long messages are retained, in milliseconds. Default: 60000. */
   readonly retentionMs: number

@@ -159,7 +159,7 @@ const DIRECT_CODECS: Codecs<DirectMessage | TracedData> = {
   }),
 }
 
-/** Any message except a relayed message, preceded by its tag. */
+/** Encodes a tag followed by a message. Relayed messages are not allowed. */
 const DIRECT: Field<DirectMessage | TracedData> = {
   write(sink, message, addresses) {
     sink.byte(message.tag)
@@ -190,15 +190,15 @@ export const TOPIC_PROTOCOL: Protocol<TopicProtocolMessage, TopicEvent> = {
 }
 
 /**
- * Returns the hash of a topic. The hash selects the topic's send queue, and stands for the topic in a `TopicFilter`.
+ * Returns the hash of a topic. The hash selects the topic's send queue, and represents the topic in a `TopicFilter`.
  */
 export function hashTopic(topic: string): number {
   return hashText(topic) >>> 0
 }
 
 /**
- * Returns the topic whose send queue a message uses. A status is queued with its topic's batches, so that it cannot
- * overtake them.
+ * Returns the topic that selects a message's send queue. A status shares the queue of its topic's batches, so that it
+ * cannot overtake them.
  */
 function queuedTopicOf(message: TopicProtocolMessage): string | undefined {
   const direct = message.tag === TOPIC_TAGS.relay ? message.message : message

@@ -12,23 +12,21 @@ import {
 } from './messages.ts'
 import { hashTopic } from './protocol.ts'
 
-/** The number of departed publishers to remember. Recent departures may exceed this limit. */
+/** The number of departed publishers to remember. The table holds more if their departures are recent. */
 const MAX_DEPARTED = 256
 const MAX_PUBLISHERS = 20_000
 /**
- * A reported departure time replaces the stored time only if the report is later by more than this margin. The margin
- * allows for network delay.
+ * A margin for network delay. A reported departure time replaces the stored time only if it is later by more than this
+ * margin.
  */
 const TOLERANCE_MS = 1000
-/** The number of observation ids that are remembered per departed publisher, to recognize repeated reports. */
+/** How many observation ids to remember for each departed publisher. They are used to recognize repeated reports. */
 const MAX_OBSERVATIONS = 32
-/**
- * How a new departure is gossiped: it is sent to `fanout` random members, and repeated with backoff for `ticks` ticks.
- */
+/** A new departure is sent to `fanout` random members. It is then resent with backoff for `ticks` ticks. */
 const RUMOR = { fanout: 2, ticks: 8 }
-/** The cap on `idleMs` in a departure report (thousands of years). Only forged values reach it. */
+/** The upper limit for `idleMs` in a departure report. It equals thousands of years, so only forged values reach it. */
 const MAX_IDLE_MS = 1e14
-/** The maximum number of members that are asked for departures at one time. */
+/** The maximum number of members that this node asks for their departure lists at the same time. */
 const MAX_PULLS = 3
 
 /** Another node that publishes, or has published. */
@@ -45,15 +43,15 @@ export interface RemotePublisher {
    */
   clockOffset?: number
   /**
-   * An upper bound on when the publisher sent its last message. While the publisher is live, ignore this field unless
+   * The publisher sent its last message no later than this time. While the publisher is live, ignore this field unless
    * `isExact` is set.
    */
   endedAt: number
   /** The random id of the departure report that set `endedAt`. */
   observation: number
   /**
-   * The ids of the departure reports seen so far, used to ignore repeats. Network delay makes a repeated report look
-   * more recent, so each repeat would increase `endedAt`.
+   * The ids of the departure reports seen so far. Repeated reports must be ignored: network delay makes them look more
+   * recent, so each one would increase `endedAt`.
    */
   readonly observations: number[]
   isExact: boolean
@@ -61,20 +59,21 @@ export interface RemotePublisher {
   /** In strict mode: whether another member has reported that this publisher will not return. */
   isRumoredFinal?: boolean
   /**
-   * Whether a different instance was using the publisher's name when this node first heard of the publisher. While this
-   * is set, a member that joins under the name does not count as a restart of the publisher.
+   * Whether the publisher's name already belonged to a different instance when this node first heard of the publisher.
+   * While this is true, a member that joins under that name is not treated as a restart of the publisher.
    */
   wasReplaced?: boolean
 }
 
 /** The changes that a {@link PublisherTable} reports. */
 export interface PublisherListener {
-  /** Called when a publisher is gone, or turns out to have departed later than was known. */
+  /** Called when a publisher departs, and again if its departure time is corrected to a later time. */
   onDeparted(publisher: RemotePublisher): void
   onReturned(publisher: RemotePublisher): void
   onEvicted(publisher: RemotePublisher): void
   /**
-   * Called when this node may have missed some publishers entirely. Those publishers departed earlier than `before`.
+   * Called when publishers may have departed without this node ever learning of them. Their departure times are earlier
+   * than `before`.
    */
   onUnknownDepartures(before: number): void
 }
@@ -89,14 +88,20 @@ export class PublisherTable {
   readonly #all = new Map<number, RemotePublisher>()
   readonly #live = new Map<PeerId, RemotePublisher>()
   /**
-   * The departed publishers, least recently updated first. Each maps to the time of that update and its last peer id.
+   * The departed publishers, least recently updated first. Each entry holds the time of the update and the publisher's
+   * last peer id.
    */
   readonly #departed = new Map<RemotePublisher, { readonly at: number; readonly peer: PeerId | undefined }>()
-  /** The departures that are being gossiped, each with the number of ticks since its gossip started. */
+  /**
+   * The publisher departures that this node is gossiping. Each maps to the number of ticks since the gossip started.
+   */
   readonly #rumors = new Map<RemotePublisher, number>()
-  /** The members that this node is asking for departures. Each maps to the number of ticks without a response. */
+  /**
+   * The members that this node has asked which publishers have departed. Each maps to the number of ticks without a
+   * response.
+   */
   readonly #pulls = new Map<PeerId, number>()
-  /** Whether older departures have been evicted from the table. */
+  /** Whether the table has evicted any departures. */
   #isTruncated = false
 
   constructor(context: TopicContext, listener: PublisherListener) {
@@ -129,7 +134,7 @@ export class PublisherTable {
   }
 
   /**
-   * Adds a topic to a publisher's topics. The publisher's hello also lists the topic, but the hello may have been lost.
+   * Records that a publisher uses a topic. Its hello normally announces the topic, but the hello may have been lost.
    */
   addTopic(publisher: RemotePublisher, topic: string): void {
     if (matches(publisher.topics, topic)) return
@@ -172,7 +177,7 @@ export class PublisherTable {
     if (publisher !== undefined) this.#witness(publisher, peer, state === 'left')
   }
 
-  /** Asks for the departures that this node may have missed while it was paused. */
+  /** Asks peers which publishers have departed. This node may have missed departures while it was paused. */
   onPause(): void {
     for (const peer of this.#context.peers.sample(MAX_PULLS)) this.#pull(peer)
   }
@@ -194,7 +199,10 @@ export class PublisherTable {
     this.#listener.onUnknownDepartures(now - oldest.idleMs)
   }
 
-  /** Spreads new departures and repeats unanswered pulls. Returns whether there is still work to do. */
+  /**
+   * Gossips about recently departed publishers, and retries unanswered pull requests. Returns whether there is still
+   * work to do.
+   */
   tick(): boolean {
     const { router, peers } = this.#context
     for (const [peer, ticks] of this.#pulls) {
@@ -224,7 +232,7 @@ export class PublisherTable {
     this.#context.wake()
   }
 
-  /** Records that this node has seen a publisher disappear, or be replaced. */
+  /** Records that a publisher has disappeared or been replaced, as observed by this node itself. */
   #witness(publisher: RemotePublisher, peer: PeerId | undefined, isFinal: boolean): void {
     publisher.peer = undefined
     publisher.isFinal ||= isFinal
@@ -310,8 +318,8 @@ export class PublisherTable {
   }
 
   /**
-   * Builds a `Departures` message from the first publishers that fit in one datagram (at least one). Removes those
-   * publishers from the array.
+   * Removes publishers from the front of the array, and builds a `Departures` message from them. Takes as many as fit
+   * in one datagram, but at least one.
    */
   #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
     const { env, clock } = this.#context
@@ -338,7 +346,7 @@ export function matches(filter: TopicFilter, topic: string): boolean {
   return filter?.includes(hashTopic(topic)) ?? true
 }
 
-/** Returns whether a publisher has published anything and its departure time is known. */
+/** Returns whether a publisher has both published something and departed at a known time. */
 function isTombstone({ topics, endedAt }: RemotePublisher): boolean {
   return topics?.length !== 0 && endedAt > Number.NEGATIVE_INFINITY
 }

@@ -27,7 +27,7 @@ import { StallBudget } from './stall-budget.ts'
 
 /** A batch is sent as soon as it is this large. */
 const BATCH_BYTES = 32 * 1024
-/** A subscriber that has acknowledged nothing for this many ticks is sent the stream's status. */
+/** If a subscriber acknowledges nothing for this many ticks, the publisher sends it the stream's status. */
 const PROBE_TICKS = 4
 /**
  * After this many ticks without an acknowledgment, a subscriber counts as stalled. The publisher no longer waits for it
@@ -37,23 +37,23 @@ const STALL_TICKS = 5
 /** If a hello or a probe gets no response for this many ticks, the path to the member is assumed to be broken. */
 const REROUTE_TICKS = { hello: 4, probe: 6 }
 /**
- * How many ticks a new publisher waits for the members' subscriptions. It keeps its first messages meanwhile, to send
- * to subscribers that answer late.
+ * How many ticks a new publisher waits to learn the members' subscriptions. Meanwhile it keeps its messages, so that it
+ * can send them to subscribers that answer late.
  */
 const DISCOVERY_TICKS = 4
 /**
  * The conditions for sending batches through a hub. A hub is one subscriber that forwards the batches to all other
- * subscribers. `minPublishers` counts only the publishers that were active in the last `withinMs`.
+ * subscribers. At least `minPublishers` publishers must have been active in the last `withinMs`.
  */
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /**
- * If a subscriber requests a batch that is more than `lateMs` old, the publisher suspects the batch's forwarders. It
- * bypasses them for `forMs`.
+ * If a subscriber requests a batch that is more than `lateMs` old, the batch's forwarders may be faulty. The publisher
+ * then bypasses them for `forMs`.
  */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
 /**
- * How long a stream without subscribers may stay idle before it is evicted. Eviction comes sooner if there are more
- * than `KEPT_STREAMS` streams, and at once above `MAX_STREAMS`.
+ * The idle time after which a stream without subscribers is evicted. If there are more than `KEPT_STREAMS` streams,
+ * such a stream is evicted sooner. If there are more than `MAX_STREAMS`, it is evicted at once.
  */
 const IDLE_MS = 86_400_000
 const KEPT_STREAMS = 256
@@ -70,15 +70,15 @@ export type PublishMode = 'reliable' | 'causal' | 'best-effort'
 interface Member {
   readonly peer: PeerId
   readonly instance: number
-  /** The version of the member's subscriptions that this node knows, or 0 until the member has sent them. */
+  /** The last known version of the member's subscriptions, or 0 if the member has not sent them yet. */
   known: number
-  /** The version of this node's hello that the member has acknowledged. */
+  /** The member has acknowledged this version of this node's hello message. */
   hello: number
-  /** The number of ticks for which the member has left this node's hello unacknowledged. */
+  /** How many ticks this node has waited for the member to acknowledge its hello. */
   ticks: number
   /** Whether the peer was already a member when this node first published. */
   isInitial: boolean
-  /** Whether this node is leaving, and the member has acknowledged all messages. */
+  /** True if this node is leaving and the member has acknowledged all messages. */
   isDone: boolean
   readonly cursors: Map<string, Cursor>
 }
@@ -88,15 +88,15 @@ interface Cursor {
   readonly member: Member
   /** The last acknowledged sequence number, or −1. */
   acked: number
-  /** The last message that has reached the subscriber's node, though not necessarily its application. */
+  /** The last message that has reached the subscriber's node. The application may not have read it yet. */
   received: number
   /** The stream's last sequence number at the time when the subscription arrived. */
   readonly begin: number
-  /** The number of ticks for which the subscriber has been behind without acknowledging anything. */
+  /** How many ticks the subscriber has been behind without sending an acknowledgment. */
   ticks: number
 }
 
-/** What the publisher needs from this node's subscribing half. */
+/** What the publisher needs from this node's subscriber. */
 interface Received {
   dependenciesOf(topic: string): readonly Dependency[]
   activePublishers(topic: string, withinMs: number): number
@@ -114,7 +114,7 @@ interface Targets {
   readonly direct: readonly PeerId[]
   /** When the first bypass ends. */
   readonly until: number
-  /** Whether this node sorts before every subscriber in `active`. */
+  /** Whether this node's instance id is lower than that of every subscriber in `active`. */
   readonly isFirst: boolean
 }
 
@@ -137,24 +137,27 @@ class Stream {
   reliable: Outbox | undefined
   bestEffort: Outbox | undefined
   /**
-   * Where the flow control window ends, as a cumulative message cost. The window is recomputed once the stream's total
-   * cost exceeds this value.
+   * The end of the flow control window, measured in cumulative message cost. The window is recomputed once the stream's
+   * total cost passes this point.
    */
   windowEnd = 0
-  /** The cached recipients. The cache is cleared when a subscriber is added, is removed, stalls or resumes. */
+  /** The cached recipients. Cleared when a subscriber is added or removed, and when one stalls or resumes. */
   targets: Targets | undefined
   /**
    * Whether some messages may exist only on this node. That happens if the node publishes while it is alone, or loses a
    * subscriber before delivery.
    */
   isStranded = false
-  /** The subscribers suspected of not forwarding a batch. Each maps to the time when it may forward again. */
+  /**
+   * The subscribers that are bypassed because they seem to have failed to forward a batch. Each value is the time when
+   * the bypass ends.
+   */
   bypassed: Map<PeerId, number> | undefined
   stalls: StallBudget | undefined
   published = 0
   /**
-   * When the stream last sent a batch. If a subscriber fails, this time is moved into the future. That delays eviction,
-   * in case the subscriber returns.
+   * When the stream last sent a batch. If a subscriber fails, this is set to a future time, so that the stream is not
+   * evicted before the subscriber can return.
    */
   usedAt: number
 
@@ -168,7 +171,8 @@ class Stream {
 
 /**
  * The publishing half of the topic layer. It is passive until the node first publishes. It then collects the
- * subscriptions of all members, sends each batch to its topic's subscribers, and follows up until they acknowledge it.
+ * subscriptions of all members. It sends each batch to the topic's subscribers, and follows up until they acknowledge
+ * the batch.
  */
 export class Publisher {
   readonly #context: TopicContext
@@ -177,28 +181,29 @@ export class Publisher {
   readonly #subscribers = new Map<string, Set<Cursor>>()
   readonly #streams = new Map<string, Stream>()
   /**
-   * The highest sequence number and latest publication time of the evicted streams, indexed by topic hash. Allocated at
-   * the first eviction.
+   * Summaries of evicted streams, indexed by topic hash. Each holds the highest sequence number and the latest
+   * publication time. Allocated at the first eviction.
    */
   #summaries: { readonly heads: Float64Array; readonly times: Float64Array } | undefined
   readonly #unsent = new Set<Outbox>()
-  /** The streams that some subscriber may not have acknowledged. */
+  /** The streams that may still need an acknowledgment from a subscriber. */
   readonly #unacked = new Set<Stream>()
   /** The members that have not acknowledged the current hello. */
   readonly #ungreeted = new Set<Member>()
   /**
-   * The members that disappeared while this node was leaving. Each maps to the topics on which it may lack messages.
+   * The members that disappeared while this node was leaving. For each member, lists the topics on which it may have
+   * missed messages.
    */
   readonly #abandoned = new Map<PeerId, string[]>()
   /**
-   * The batches sent while this node is first collecting subscriptions. They are sent again to subscribers that answer
-   * late.
+   * Holds the batches that this node sends during its initial collection of subscriptions. The batches are sent again
+   * to subscribers that answer late.
    */
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
   #evictAt = MAX_STREAMS
   /**
    * The highest best-effort sequence number of any evicted stream. New streams start above this number. Otherwise,
-   * peers could see two signed messages with one number and accuse this node of cheating.
+   * peers could see two signed messages with the same number, and accuse this node of cheating.
    */
   #evictedSequence = 0
   #ticks = 0
@@ -223,24 +228,27 @@ export class Publisher {
     return this.#streams.size > 0
   }
 
-  /** The members whose subscriptions this node is waiting for. */
+  /** The members that have not sent their subscriptions to this node yet. */
   get unanswered(): PeerId[] {
     return [...this.#ungreeted].filter(({ known }) => known === 0).map(({ peer }) => peer)
   }
 
-  /** Whether this node has published a message that is not best effort. */
+  /** Whether this node has published anything other than best-effort messages. */
   get hasPublished(): boolean {
     return this.#topics?.length !== 0
   }
 
-  /** After {@link leave}: whether every member has received all messages, and knows that no more will follow. */
+  /**
+   * Whether every member has received all messages, and knows that no more will follow. Meaningful only after {@link
+   * leave}.
+   */
   get isConfirmed(): boolean {
     return this.#ungreeted.size === 0 && [...this.#members.values()].every(({ isDone }) => isDone)
   }
 
   /**
-   * For each member, the topics on which it may lack messages. Members that have disappeared are included. Valid after
-   * {@link leave}.
+   * Maps each member to the topics on which it may lack messages. Includes members that have disappeared. Valid only
+   * after {@link leave}.
    */
   get unconfirmed(): Map<PeerId, string[]> {
     const live = [...this.#members.values()].map((member) => [member.peer, this.#topicsBehind(member)] as const)
@@ -264,7 +272,7 @@ export class Publisher {
   /**
    * Adds a message to its stream's next batch. The payload is copied.
    * @param isSubscribed - Whether to emit the message for this node's own subscribers.
-   * @returns The message's id and sequence number, and the number of its subscribers.
+   * @returns The message's id and sequence number, and the number of subscribers.
    */
   publish(
     topic: string,
@@ -319,8 +327,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether publishing on a topic must wait for a slow subscriber, or for the members to report their
-   * subscriptions. Stalled subscribers are ignored.
+   * Returns whether publishing on a topic must wait. It may have to wait for a slow subscriber, or until the members
+   * report their subscriptions. It never waits for a stalled subscriber.
    */
   isCongested(topic: string): boolean {
     if (this.#discovery !== undefined && this.#discovery.cost > WINDOW) return true
@@ -342,8 +350,8 @@ export class Publisher {
   }
 
   /**
-   * Starts leaving: asks the subscribers for acknowledgments. Each subscriber that acknowledges is then told that no
-   * more messages follow.
+   * Starts the leave by asking the subscribers for acknowledgments. When a subscriber acknowledges, it is told that no
+   * more messages will follow.
    */
   leave(): void {
     this.flush()
@@ -486,8 +494,8 @@ export class Publisher {
   }
 
   /**
-   * Creates a topic's stream. If the topic may have had a stream before, numbering continues after the evicted stream's
-   * last sequence number.
+   * Creates a topic's stream. The topic's previous stream may have been evicted. In that case, the sequence numbers
+   * continue where that stream ended.
    */
   #fromSummary(topic: string): Stream {
     return new Stream(this.#context, topic, this.#subscribers.has(topic) ? undefined : this.#summaryOf(topic))
@@ -521,7 +529,7 @@ export class Publisher {
     }
   }
 
-  /** Adds a topic to this node's hello, so that the topic's subscribers report a gap if this node crashes. */
+  /** Lists a topic in this node's hello message. The topic's subscribers then report a gap if this node crashes. */
   #announce(topic: string): void {
     const hash = hashTopic(topic)
     if (this.#topics === undefined || this.#topics.includes(hash)) return
@@ -585,8 +593,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether to send a batch to just one subscriber, the hub, which forwards it to the rest. This saves socket
-   * writes when many nodes publish small batches at once.
+   * Returns whether to send a batch through a hub: one subscriber that forwards the batch to the rest. This saves
+   * socket writes when many nodes publish small batches at once.
    */
   #usesHub({ active, isFirst }: Targets, { topic, payloads }: Data): boolean {
     if (isFirst || active.length < HUB.minSubscribers || active.length > MAX_FORWARD) return false
@@ -604,8 +612,8 @@ export class Publisher {
   }
 
   /**
-   * Temporarily bypasses the members that should have forwarded a batch to `subscriber`. Their reputation is
-   * unaffected, because the subscriber may be lying or the network may be at fault.
+   * Temporarily bypasses the members that should have forwarded a batch to `subscriber`. These members keep their
+   * reputation, because the subscriber may be lying or the network may be at fault.
    */
   #bypassForwarders(stream: Stream, subscriber: PeerId, sequence: number): void {
     const [batch, now] = [stream.log.find(sequence), this.#context.clock()]
@@ -649,8 +657,8 @@ export class Publisher {
   }
 
   /**
-   * Returns the topics on which a member may lack messages. A member with unknown subscriptions is assumed to subscribe
-   * to every topic.
+   * Returns the topics on which a member may lack messages. If the member's subscriptions are unknown, every topic
+   * counts.
    */
   #topicsBehind({ known, cursors }: Member): string[] {
     const isBehind = (topic: string): boolean =>
@@ -659,8 +667,8 @@ export class Publisher {
   }
 
   /**
-   * Sends the stream's status to a subscriber whose acknowledgment is overdue. `rerouted` holds the members that were
-   * already tried through a relay in this tick.
+   * Sends the stream's status to a subscriber whose acknowledgment is overdue. `rerouted` ensures that each member is
+   * tried through a relay at most once per tick.
    */
   #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
     const { member, acked, begin } = cursor

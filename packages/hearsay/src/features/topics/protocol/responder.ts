@@ -9,14 +9,14 @@ const RESPONSE_COST = 1024 * 1024
 /** The assumed transfer rate, in bytes per millisecond. It is used to estimate how long a response is in flight. */
 export const MIN_BYTES_PER_MS = 1024
 
-/** A stream that this node holds, as its publisher or as a subscriber. */
+/** A stream whose state this node keeps, either as the publisher or as a subscriber. */
 export interface HeldStream {
   readonly publisher: number
   readonly name: string
   readonly log: BatchLog
 }
 
-/** Describes which messages of a stream this node holds. */
+/** Returns a status that says which of a stream's messages this node holds. */
 export function statusOf(context: TopicContext, { publisher, name, log }: HeldStream): Status {
   const clock = context.clock()
   context.retention.expire(clock, [log])

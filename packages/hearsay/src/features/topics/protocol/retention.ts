@@ -4,7 +4,7 @@ import type { Batch } from './messages.ts'
 import type { RetentionOptions } from './options.ts'
 import type { Tree } from './router.ts'
 
-/** The approximate memory used by a retained batch in addition to its payloads and dependencies, in bytes. */
+/** The approximate memory overhead of a retained batch, in bytes. It excludes payloads and dependencies. */
 const BATCH_OVERHEAD = 256
 const DEPENDENCY_BYTES = 48
 /**
@@ -13,25 +13,22 @@ const DEPENDENCY_BYTES = 48
  */
 const EVICTION_TARGET = 15 / 16
 
-/**
- * Limits the size of the buffer in which a log packs small batches. The limit is the smaller of `bytes` and `share`
- * times the log's size.
- */
+/** A log packs its small batches into a shared buffer. The buffer's size limit is `min(bytes, share * log size)`. */
 const SHARED = { bytes: 65_536, share: 1 / 8 }
 const NO_BYTES = new Uint8Array(0)
 const NO_DEPENDENCIES: Batch['after'] = []
 
 /** A batch in a {@link BatchLog}. */
 export interface RetainedBatch extends Batch {
-  /** An upper bound on the time of publication, on this node's clock. */
+  /** The latest time at which the message can have been published, on this node's clock. */
   readonly at: number
-  /** The total cost of the log's earlier batches. */
+  /** The total cost of all batches that were appended before this one. */
   readonly offset: number
-  /** On the publisher only: the tree of subscribers that were asked to forward the batch, if any. */
+  /** The tree of subscribers that were asked to forward the batch, if any. Only the publisher sets it. */
   readonly tree: Tree | undefined
 }
 
-/** The state of a stream that is kept after its batches have been dropped. */
+/** What remains of a stream after its batches have been dropped. */
 export interface StreamSummary {
   /** The last sequence number. */
   readonly head: number
@@ -40,7 +37,7 @@ export interface StreamSummary {
 }
 
 /**
- * The most recent consecutive batches of one stream. The log also summarizes the dropped batches, so that their loss
+ * Holds the most recent consecutive batches of one stream. Also keeps a summary of dropped batches, so that their loss
  * can be reported.
  */
 export class BatchLog {
@@ -51,7 +48,7 @@ export class BatchLog {
   cost = 0
   /** The last sequence number. */
   head: number
-  /** An upper bound on the time at which the last message was published. */
+  /** The last message was published at or before this time. */
   at: number
   /** The last response sent to each peer. It is tracked to avoid resending batches that are still in flight. */
   responses: Map<PeerId, { readonly first: number; readonly until: number }> | undefined
@@ -89,8 +86,8 @@ export class BatchLog {
   }
 
   /**
-   * Returns the sequence number of the last message published before `time`, or `undefined` if it cannot be determined
-   * because batches were dropped.
+   * Returns the sequence number of the last message published before `time`. Returns `undefined` if the relevant
+   * batches have been dropped.
    */
   lastBefore(time: number): number | undefined {
     if (this.#startedAt >= time) return 0
@@ -106,14 +103,16 @@ export class BatchLog {
       yield batches[i] as RetainedBatch
   }
 
-  /** Returns the batch that contains `sequence`, or else the next one that is retained. */
+  /**
+   * Returns the batch that contains `sequence`. If that batch is no longer retained, returns the next retained batch.
+   */
   find(sequence: number): RetainedBatch | undefined {
     return this.#batches[this.#search((batch) => lastOf(batch) >= sequence)]
   }
 
   /**
-   * Returns memory for the next batch's payloads. Small batches share a buffer, because the overhead of a separate
-   * buffer would be larger than the batch.
+   * Returns memory for the next batch's payloads. Small batches share a buffer, because a separate buffer would cost
+   * more memory in overhead than the batch itself.
    */
   allocate(length: number): Uint8Array {
     if (this.#filled + length > this.#buffer.length) {
@@ -168,7 +167,10 @@ export class BatchLog {
   }
 }
 
-/** Applies the limits on age and size to all of a node's logs. Topics share the size limit by max-min fairness. */
+/**
+ * Enforces the age and size limits across all of a node's logs. The size limit is divided among topics by max-min
+ * fairness.
+ */
 export class Retention {
   readonly #options: RetentionOptions
   /** The logs that hold batches. */
@@ -225,7 +227,10 @@ export class Retention {
   }
 }
 
-/** Returns the size to which the largest topics must shrink, so that all of them fit in the budget. */
+/**
+ * Returns the per-topic size limit at which all topics together fit in the budget. Only the topics above the limit must
+ * shrink.
+ */
 function fairShare(largestFirst: readonly { readonly bytes: number }[], budget: number): number {
   let rest = budget
   for (let count = largestFirst.length; count > 0; count--) {

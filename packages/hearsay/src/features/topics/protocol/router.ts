@@ -11,26 +11,21 @@ import {
   type TracedData,
 } from './messages.ts'
 
-/**
- * The maximum number of subscribers to which a node sends a batch directly. These subscribers forward it to the rest.
- */
+/** A node sends a batch directly to at most this many subscribers. They forward it to the remaining subscribers. */
 export const FANOUT = 24
 /**
- * For a batch larger than `bytes`, the publisher sends at most `fanout` copies. The recipients forward it to the other
+ * A publisher sends a batch larger than `bytes` to at most `fanout` subscribers. They forward the batch to the other
  * subscribers.
  */
 const LARGE = { bytes: 1024 * 1024, fanout: 4 }
 /** The hop limit of a batch. No legitimate forwarding tree is this deep. */
 const MAX_HOPS = 16
 /**
- * After the direct path to a peer fails, a relay is used for `first` milliseconds. If the path soon fails again, the
- * relay is used for `repeated` milliseconds.
+ * How long to use a relay after the direct path to a peer fails, in milliseconds. `repeated` applies if the path soon
+ * fails again.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/**
- * When a message arrives through a relay, replies use that relay too. They do so only if the sender will keep using the
- * relay for at least this long.
- */
+/** Replies go through the sender's relay only if the sender will keep using that relay for at least this long. */
 const MIN_ROUTE_MS = 1000
 
 /**
@@ -78,8 +73,8 @@ export class Router {
   }
 
   /**
-   * Resends an unanswered message directly. For a peer on protocol version 1, also sends it through a random member if
-   * relays are enabled.
+   * Resends an unanswered message directly to the peer. If the peer uses protocol version 1 and relays are enabled,
+   * also sends the message through a random member.
    */
   retry(to: PeerId, message: DirectMessage): void {
     const now = this.#env.now()
@@ -94,7 +89,7 @@ export class Router {
   }
 
   /**
-   * Sends a batch to subscribers. If there are too many subscribers, each recipient forwards the batch to some of the
+   * Sends a batch to subscribers. If there are too many, only some get the batch directly, and they forward it to the
    * rest.
    */
   multicast(subscribers: readonly PeerId[], data: Data): void {
@@ -108,8 +103,8 @@ export class Router {
   }
 
   /**
-   * Passes a relayed message on to its destination. If this node is the destination, returns the message's original
-   * sender.
+   * Forwards a relayed message to its destination. If this node is the destination, returns the original sender
+   * instead.
    */
   onRelay(from: PeerId, relay: Relay): PeerId | undefined {
     const [{ peer }, message] = [relay, directOf(relay.message)]
@@ -148,7 +143,7 @@ export class Router {
   }
 }
 
-/** Returns the subscribers that should have forwarded a batch on its way to `peer`. */
+/** Returns the subscribers on a batch's forwarding path to `peer`. */
 export function forwardersOf({ subscribers, hasHub }: Tree, batch: Batch, peer: PeerId): PeerId[] {
   if (!hasHub && subscribers.length <= FANOUT) return []
   const groups = hasHub ? [subscribers] : groupsOf(subscribers, batch)

@@ -1,8 +1,8 @@
-/** In strict mode, slow subscribers can hold up a publisher for at most `maxMs` in every `periodMs`. */
+/** In strict mode, slow subscribers can stall a publisher for at most `maxMs` in every `periodMs`. */
 const STALL = { maxMs: 5000, periodMs: 60_000 }
 
 /**
- * Limits the time that a publisher spends waiting for subscribers, because a subscriber may only be pretending to be
+ * Limits how long a publisher waits for subscribers. Without a limit, a subscriber could block it by pretending to be
  * slow.
  */
 export class StallBudget {

@@ -32,24 +32,27 @@ const MAX_STEP = 0x100_0000
  */
 const MAX_EARLY_MS = 500
 /**
- * Without signatures, a batch's publication time may be at most this far ahead of the publisher's estimated clock.
- * Later times are capped.
+ * How far a batch's publication time may be ahead of this node's estimate of the publisher's clock. Later times are
+ * capped. The limit applies only without signatures.
  */
 const MAX_FUTURE_MS = 1000
 /**
- * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it may go out early with a batch that this node
+ * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it may be sent along with a batch that this node
  * publishes.
  */
 const ACK_DELAY = { minMs: 350, maxMs: 500 }
-/** After this many ticks without progress, missing messages are requested from other members too. */
+/**
+ * After this many ticks without progress, the subscriber also asks members other than the publisher for the missing
+ * messages.
+ */
 const REROUTE_TICKS = 4
 /** How long to search for a departed publisher's messages, and how many members to ask at a time. */
 const SEARCH = { ticks: 6, members: 12 }
-/** A causal dependency can name an unknown publisher. This is how many ticks to wait for that publisher to join. */
+/** How many ticks to wait for an unknown publisher to join, when a causal dependency refers to that publisher. */
 const UNKNOWN_PUBLISHER_TICKS = 40
 /**
- * A publisher with this node's name may be this node's previous process. This node assumes so if the publisher departs
- * within this many milliseconds of startup.
+ * If a publisher has this node's name and departs within this time after startup, it is assumed to be this node's
+ * previous process.
  */
 const PREDECESSOR_MS = 15_000
 
@@ -58,18 +61,18 @@ interface Subscription {
   readonly topic: string
   /** The time of the subscription. Messages published after it must be delivered. */
   readonly since: number
-  /** The version of this node's subscriptions that added this subscription. */
+  /** The version of this node's subscription list in which this subscription first appeared. */
   readonly version: number
   isCausal: boolean
   readonly streams: Map<RemotePublisher, Stream>
   /** The streams whose next batch waits for a causal dependency. */
   readonly blocked: Set<Stream>
-  /** When a batch last timed out waiting for its causal dependencies. */
+  /** The last time that a batch timed out while waiting for its causal dependencies. */
   timedOutAt: number
   bestEffort?: WeakMap<RemotePublisher, { readonly stream: StreamInfo; readonly window: ReplayWindow }>
 }
 
-/** A batch that has arrived, but has not yet been delivered in order. */
+/** A batch that has arrived and is waiting for in-order delivery. */
 interface PendingBatch extends Batch {
   readonly at: number
   readonly hops: number | undefined
@@ -83,32 +86,35 @@ class Stream implements StreamInfo {
   readonly id: number
   readonly idPrefix: string
   /**
-   * The log of messages that were released to the application. `log.head` also advances past lost messages. Undefined
-   * until this node knows where the stream starts.
+   * The log of messages that were released to the application. Undefined until this node knows where the stream starts.
+   * `log.head` advances past lost messages too.
    */
   log: BatchLog | undefined
-  /** While the start of the stream is unknown, this node does not wait for messages up to this sequence number. */
-  floor: number | undefined
   /**
-   * The last request that asked a peer where the stream starts. `since` is the subscription time on that peer's clock.
+   * This node does not wait for messages at or below this sequence number. Used only while the start of the stream is
+   * unknown.
    */
+  floor: number | undefined
+  /** The last request for the stream's start position. `since` is the subscription time, on the clock of `peer`. */
   asked: { readonly peer: PeerId; readonly since: number } | undefined
-  /** In strict mode, whether a batch has come over the publisher's own connection since the last acknowledgment. */
+  /**
+   * Whether a batch has arrived over the publisher's own connection since the last acknowledgment. Used in strict mode.
+   */
   isConnected = false
   /** The last message that is known to exist. */
   head = 0
-  /** The last message that the application has received, or that was reported to it as lost. */
+  /** The sequence number of the last message that was passed to the application or reported as lost. */
   consumed = 0
   /** The pending batches, by first sequence number. */
   readonly pending = new Map<number, PendingBatch>()
   pendingCost = 0
   /**
-   * The total cost of the batches that the application has not read yet. `unackedCost` is the cost of those that it has
-   * read, but this node has not acknowledged.
+   * `unconsumedCost` is the total cost of the batches that the application has not read yet. `unackedCost` covers the
+   * batches that are read but not yet acknowledged.
    */
   unconsumedCost = 0
   unackedCost = 0
-  /** The ticks since messages went missing or the stream last advanced. */
+  /** The number of ticks since a gap appeared or the stream last advanced. */
   ticks = 0
   /** Another member that has, or had, the missing messages. */
   witness: PeerId | undefined
@@ -121,8 +127,8 @@ class Stream implements StreamInfo {
   /** When the last message was released. */
   releasedAt = Number.NEGATIVE_INFINITY
   /**
-   * The tick at which the next message started waiting for a dependency. It is a tick rather than a time, so that
-   * process pauses do not count as waiting.
+   * The tick at which the next message started waiting for a dependency. Counting ticks keeps process pauses out of the
+   * waiting time.
    */
   blockedAtTick = 0
 
@@ -146,15 +152,15 @@ class Stream implements StreamInfo {
     return this.source.name ?? ''
   }
 
-  /** Whether the stream cannot advance without a retransmission. */
+  /** Whether the stream needs a retransmission before it can advance. */
   get isMissing(): boolean {
     if (this.log === undefined) return this.floor === undefined || this.floor < this.head
     return this.log.head < this.head && !this.pending.has(this.log.head + 1)
   }
 
   /**
-   * Whether this node must send a request, either to get missing messages or to have the publisher confirm the stream's
-   * position.
+   * Whether this node must send a request. A request fetches missing messages, or asks the publisher to confirm the
+   * stream's position.
    */
   get needsRequest(): boolean {
     return this.isMissing || (this.isUnverified && this.source.peer !== undefined)
@@ -167,9 +173,7 @@ class Stream implements StreamInfo {
     return last
   }
 
-  /**
-   * The first sequence number that has arrived out of order. If there is none, the number after the last known message.
-   */
+  /** The lowest sequence number that has arrived out of order, or `head + 1` if there is none. */
   get nextPresent(): number {
     let next = this.head + 1
     for (const first of this.pending.keys()) next = Math.min(next, first)
@@ -181,11 +185,11 @@ class Stream implements StreamInfo {
 interface Source {
   readonly streams: Set<Stream>
   /**
-   * The subscription version that the publisher confirmed when it left. A subscription with this version or an older
-   * one has received all of the publisher's messages.
+   * The subscription version that the publisher confirmed when it left. Subscriptions up to this version have received
+   * all of the publisher's messages.
    */
   confirmedVersion: number
-  /** When this node last reported gaps for the publisher's departure, and for which topics. */
+  /** The gaps that this node last reported because the publisher departed: the time of the report, and its topics. */
   reported: { readonly at: number; readonly topics: TopicFilter } | undefined
 }
 
@@ -202,15 +206,15 @@ export class Subscriber implements PublisherListener {
   readonly #incomplete = new Set<Stream>()
   readonly #unacked = new Set<Stream>()
   /**
-   * The departed publishers that may still cause a gap report. Each maps to the number of ticks since this node learned
-   * of its departure.
+   * The publishers that have left, but may still cause a gap report. The value is the number of ticks since this node
+   * learned of the departure.
    */
   readonly #departures = new Map<RemotePublisher, number>()
-  /** The start and end of the last time that this node's process was paused. */
+  /** When the latest pause of this process started and ended. */
   #pause: { readonly from: number; readonly to: number } | undefined
   readonly #startedAt: number
   #buffered = 0
-  /** The cost of the buffered batches that wait for earlier messages. It is included in `#buffered`. */
+  /** The cost of the batches that are buffered until earlier messages arrive. `#buffered` includes this cost. */
   #pendingCost = 0
   #ticks = 0
   /** The timer that sends the acknowledgments, and when it was set. */
@@ -240,7 +244,7 @@ export class Subscriber implements PublisherListener {
     if (this.#subscriptions.delete(topic)) this.announcer.onChange(topic)
   }
 
-  /** Returns each publisher's last released message on a topic, omitting publishers that left long ago. */
+  /** Returns the last released message from each publisher on a topic. Omits publishers that left long ago. */
   dependenciesOf(topic: string): Dependency[] {
     const { clock, options, signatures } = this.#context
     const oldest = clock() - 2 * options.retentionMs // by now, no node can recover an older message
@@ -255,10 +259,7 @@ export class Subscriber implements PublisherListener {
     }))
   }
 
-  /**
-   * Returns how many publishers were active on a topic in the last `withinMs` milliseconds. A publisher is active when
-   * one of its messages is released.
-   */
+  /** Returns how many of a topic's publishers had a message released in the last `withinMs` milliseconds. */
   activePublishers(topic: string, withinMs: number): number {
     const oldest = this.#context.clock() - withinMs
     let count = 0
@@ -267,7 +268,10 @@ export class Subscriber implements PublisherListener {
     return count
   }
 
-  /** Records that the application has received the first `count` messages of a batch that was released in order. */
+  /**
+   * Records that the application has received the first `count` messages of a batch. The batch was released to the
+   * application in order.
+   */
   onConsumed(info: StreamInfo, batch: Batch, count: number): void {
     const cost = count === batch.count ? costOf(batch) : 0
     this.#buffered -= cost
@@ -546,8 +550,7 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Returns whether a batch fits in the buffer. The batch that a stream is waiting for is accepted even if the buffer
-   * is full.
+   * Returns whether a batch fits in the buffer. A stream's next expected batch is accepted even if the buffer is full.
    */
   #hasRoomFor(stream: Stream, { first }: Batch): boolean {
     if (stream.unconsumedCost > MAX_BUFFERED.stream) return false
@@ -583,8 +586,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Handles a status from another subscriber. It does not report a loss, because the publisher may still have the
-   * missing messages.
+   * Handles a status message from another subscriber. This method never reports a loss, because the publisher may still
+   * have the missing messages.
    */
   #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost, isPartial }: Status): void {
     // a peer that has nothing newer may be behind, and so cannot determine where the subscription starts
@@ -601,7 +604,9 @@ export class Subscriber implements PublisherListener {
     stream.isExpired ||= !isPartial && (stream.log === undefined ? isStartLost : first > next)
   }
 
-  /** Sets where a stream starts. `start` is the last message that was published before the subscription. */
+  /**
+   * Sets the position at which a stream starts. `start` is the last message published before the subscription began.
+   */
   #open(stream: Stream, start: number, at: number = stream.subscription.since): void {
     this.#restart(stream, start, start === 0 ? Number.NEGATIVE_INFINITY : at)
     this.#release(stream)
@@ -624,8 +629,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Discards forged messages, after the publisher has reported that it never sent the message `rejected`. Do not call
-   * it for an ordinary status. That status may omit a real batch that was published later.
+   * Discards forged messages. Call it when the publisher denies having sent the message `rejected`. Do not call it for
+   * an ordinary status message, which may be older than a real batch.
    */
   #onRejected(stream: Stream, rejected: number, head: number): void {
     for (const first of stream.pending.keys()) {
@@ -652,7 +657,7 @@ export class Subscriber implements PublisherListener {
     this.#ackLater(stream)
   }
 
-  /** Releases the batches that have become deliverable on a stream and on the streams that depend on it. */
+  /** Releases the batches that have become deliverable. Covers `stream` and every stream that depends on it. */
   #advance(stream: Stream): void {
     this.#release(stream)
     this.#unblock(stream.subscription)
@@ -665,7 +670,7 @@ export class Subscriber implements PublisherListener {
     }
   }
 
-  /** Releases a stream's consecutive batches, and returns whether there were any. */
+  /** Passes a stream's pending batches to the application, in order. Returns whether any batch was ready. */
   #release(stream: Stream): boolean {
     const { log, pending, subscription } = stream
     const before = log?.head
@@ -698,7 +703,7 @@ export class Subscriber implements PublisherListener {
     this.#emit(stream, batch, true)
   }
 
-  /** Schedules a stream for repair if it is waiting for anything, and unschedules it otherwise. */
+  /** Schedules repair for a stream that is waiting for something. Cancels the repair of a stream that is not. */
   #track(stream: Stream): void {
     const { log, pending } = stream
     if (stream.needsRequest || (log !== undefined && pending.size > 0 && pending.has(log.head + 1))) {
@@ -707,10 +712,7 @@ export class Subscriber implements PublisherListener {
     } else if (this.#incomplete.size > 0) this.#incomplete.delete(stream)
   }
 
-  /**
-   * Returns whether a batch must wait for dependencies that have not been released. If so, starts fetching the missing
-   * dependencies.
-   */
+  /** Returns whether a batch has dependencies that are not released yet. If so, starts fetching the missing ones. */
   #mustWait(stream: Stream, { after, at }: PendingBatch): boolean {
     const { instance, clock, options } = this.#context
     const { subscription } = stream
@@ -783,7 +785,9 @@ export class Subscriber implements PublisherListener {
     if (other !== undefined && other !== source.peer) router.send(other, request, channel)
   }
 
-  /** Returns whether neither the publisher nor another subscriber will send a stream's missing messages. */
+  /**
+   * Returns whether a stream's missing messages are lost: neither the publisher nor another subscriber will send them.
+   */
   #isBeyondRepair({ source, ticks, isExpired }: Stream): boolean {
     if (source.peer !== undefined || ticks <= SEARCH.ticks) return false
     const { clock, options } = this.#context
@@ -810,8 +814,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Asks other members for a departed publisher's last messages, and then reports a possible gap. If the publisher may
-   * still return, the gap is reported only after the retention period.
+   * Asks other members for a departed publisher's last messages. Afterward, reports that messages may be missing. If
+   * the publisher may still return, the report waits until the retention period is over.
    */
   #followDeparture(publisher: RemotePublisher, ticks: number): void {
     const { router, peers, clock, options } = this.#context
@@ -831,7 +835,7 @@ export class Subscriber implements PublisherListener {
     this.#source(publisher).reported = { at: this.#context.clock(), topics: publisher.topics }
   }
 
-  /** Returns the subscriptions that still need a gap report for a departed publisher. */
+  /** Returns the subscriptions that have not yet been told about a possible gap in a departed publisher's messages. */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
     const { name, topics, endedAt } = publisher
     // this node's predecessor is declared gone only after the restart, but had stopped before it

@@ -2,12 +2,12 @@ import type { PeerId } from '../../../core/env.ts'
 import { isRetryDue, type TopicContext } from './context.ts'
 import { type Hello, type Subscriptions, TOPIC_TAGS } from './messages.ts'
 
-/** A publisher that is more than this many changes behind is sent all subscriptions again. */
+/** If a publisher misses more than this many subscription changes, it gets the full list of subscriptions again. */
 const MAX_CHANGES = 4096
 /** After this many ticks without a response, the path to a publisher is assumed to be broken. */
 const REROUTE_TICKS = 4
 
-/** A live publisher's view of this node's subscriptions. */
+/** Tracks what one live publisher knows about this node's subscriptions. */
 interface Recipient {
   readonly publisher: number
   /** The version of the publisher's last hello. */
@@ -17,18 +17,20 @@ interface Recipient {
   ticks: number
 }
 
-/** Keeps every live publisher informed of this node's subscriptions, by versioned deltas. */
+/** Sends this node's subscriptions to every live publisher, as versioned deltas. */
 export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
   /**
-   * The members that were asked whether they publish and have not answered. Each maps to the number of ticks since it
-   * was asked.
+   * The members that have not yet told this node whether they are publishers. Each maps to the number of ticks since
+   * this node asked.
    */
   readonly #asked = new Map<PeerId, number>()
   readonly #answered = new Set<PeerId>()
-  /** The topics of the most recent subscription changes, oldest first. The last change produced the current version. */
+  /**
+   * The topics whose subscriptions changed most recently, oldest first. The last change produced the current version.
+   */
   #changes: string[] = []
   #version = 1
   #sentVersion = 1
@@ -40,8 +42,9 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Asks each member whether it publishes, skipping members that have already answered. The returned function lists the
-   * members to wait for: those that have not answered, and publishers that lack this node's current subscriptions.
+   * Asks each member whether it publishes, unless it has already answered. Returns a function that lists the pending
+   * members. A member is pending if it has not answered, or if it publishes and lacks this node's current
+   * subscriptions.
    */
   survey(): () => PeerId[] {
     const version = this.#version
@@ -54,8 +57,7 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Records that a member has answered whether it publishes. Call it for every hello, even from a member that does not
-   * publish.
+   * Records that a member has said whether it is a publisher. Call this method for every hello, whatever the answer.
    */
   onAnswer(from: PeerId): void {
     this.#answered.add(from)

@@ -12,16 +12,16 @@ import { Router } from './router.ts'
 import { Subscriber } from './subscriber.ts'
 
 /**
- * Expired batches are freed this many times per retention period. An expired batch is never sent, even before it is
- * freed.
+ * The number of cleanups per retention period. A cleanup frees expired batches. An expired batch is never sent, even if
+ * it has not been freed yet.
  */
 const EXPIRIES_PER_RETENTION = 8
-/** After a process pause of at least this length, the node asks peers for the publisher departures that it missed. */
+/** If the process pauses for at least this long, the node asks its peers which publishers departed in the meantime. */
 const MIN_PAUSE_MS = 1000
 
 /**
  * The pub/sub layer, which sends messages only to a topic's subscribers. A subscriber gets each message once and in
- * order, or a gap report. The feature's README describes the protocol.
+ * order. If it misses messages, it gets a gap report. The feature's README describes the protocol.
  */
 export class Topics implements Layer<TopicProtocolMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

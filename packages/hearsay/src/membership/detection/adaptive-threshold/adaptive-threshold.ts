@@ -3,8 +3,8 @@ import { invalidOption, numbers, type OptionTable, resolveOptions } from 'hearsa
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
   /**
-   * The desired mean time between false alarms, in milliseconds of monitoring as reported to `observe()`. Default: one
-   * hour.
+   * The desired mean time between false alarms, in milliseconds. Only the monitoring time reported to `observe()`
+   * counts. Default: one hour.
    */
   readonly targetIntervalMs: number
   /** The initial threshold. Default: 8, as in Akka and Cassandra. */
@@ -13,7 +13,7 @@ export interface AdaptiveThresholdOptions {
   readonly min: number
   /** The highest threshold. The limit keeps adaptation from disabling detection entirely. Default: 16. */
   readonly max: number
-  /** The increase per false alarm. Larger steps adapt faster but fluctuate more. Default: 0.5. */
+  /** How much each false alarm raises the threshold. Larger steps adapt faster but fluctuate more. Default: 0.5. */
   readonly step: number
 }
 
@@ -92,7 +92,7 @@ export class AdaptiveThreshold {
     this.#value = Math.min(this.#options.max, this.#value + this.#options.step)
   }
 
-  /** Records that a monitored peer has really failed, which lowers the threshold by a quarter of a step. */
+  /** Records that a monitored peer has really failed. This lowers the threshold by a quarter of a step. */
   onConfirmedFailure(): void {
     this.#value = Math.max(this.#options.min, this.#value - FAILURE_STEPS * this.#options.step)
   }

@@ -5,16 +5,18 @@ import type { ProbedEvent } from '../../../core/ports.ts'
 
 /** The weight of a new sample in the moving averages of loss and jitter. The value is from RFC 3550, section 6.4.1. */
 const GAIN = 1 / 16
-/** The maximum number of members for which the last round-trip time is kept. */
+/** The last round-trip time is kept for at most this many members. */
 const MAX_MEMBERS = 1024
 
-/** Live counters of a membership layer: the probes sent, and the probes that got no direct ack. */
+/** A membership layer's running totals: the probes sent, and the probes that got no direct ack. */
 export interface ProbeCounters {
   readonly probes: number
   readonly missedPings: number
 }
 
-/** Measures the loss and the round-trip jitter of a node's direct probes, as moving averages. It sends nothing. */
+/**
+ * Keeps moving averages of the loss and the round-trip jitter of a node's direct probes. Sends no messages of its own.
+ */
 export class NetworkQuality implements Layer {
   readonly eventTypes: readonly string[] = ['probed']
   readonly #counters: ProbeCounters

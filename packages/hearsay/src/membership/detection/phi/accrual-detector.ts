@@ -20,8 +20,8 @@ export interface AccrualDetector {
   /** Returns whether the peer counts as alive at this detector's threshold. */
   isAvailable(now: number): boolean
   /**
-   * Reports that the local process was paused until `now`. The peer's silence before `now` neither raises φ nor counts
-   * as a heartbeat interval.
+   * Reports that the local process was paused until `now`. The peer's silence before `now` is ignored: it does not
+   * raise φ or count as a heartbeat interval.
    * @throws {RangeError} If `now` is not finite.
    */
   resume(now: number): void

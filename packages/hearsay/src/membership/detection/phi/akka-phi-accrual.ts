@@ -30,8 +30,9 @@ const OPTIONS: OptionTable<AkkaPhiOptions> = {
 export const AKKA_PHI_DEFAULTS: AkkaPhiOptions = resolveOptions('AkkaPhiAccrual', {}, OPTIONS)
 
 /**
- * The φ accrual detector of Akka and Pekko. It uses a logistic approximation of the normal tail, and tolerates a fixed
- * pause. If a heartbeat arrives while the peer counts as failed, that interval is not sampled.
+ * The φ accrual detector of Akka and Pekko. It approximates the tail of the normal distribution with a logistic
+ * function. It tolerates heartbeat pauses up to a fixed length. If a heartbeat arrives while the peer counts as failed,
+ * that interval is not sampled.
  *
  * @example
  * const detector = new AkkaPhiAccrual({ acceptablePauseMs: 1000 })

@@ -14,8 +14,8 @@ export class ArrivalTracker {
 
   /**
    * Records a heartbeat.
-   * @returns The time since the previous heartbeat. `undefined` for the first heartbeat, after the clock went
-   *   backwards, and after a local pause.
+   * @returns The time since the previous heartbeat. Returns `undefined` if this is the first heartbeat, the clock went
+   *   backwards, or this process was paused.
    * @throws {RangeError} If `now` is not finite.
    */
   arrive(now: number): number | undefined {
@@ -26,7 +26,7 @@ export class ArrivalTracker {
   }
 
   /**
-   * Measures the peer's silence from `now`. Call it after this process was paused.
+   * Restarts the measurement of the peer's silence at `now`. Call this method when this process resumes after a pause.
    * @throws {RangeError} If `now` is not finite.
    */
   resume(now: number): void {

@@ -15,7 +15,10 @@ export class ArrivalWindow {
   readonly #size: number
   #next = 0
   #mean = 0
-  /** The sum of squared deviations from the mean, and its peak since the last recomputation. */
+  /**
+   * The sum of squared deviations from the mean. `#peakSquares` is the highest value of this sum since it was last
+   * recomputed.
+   */
   #squares = 0
   #peakSquares = 0
 

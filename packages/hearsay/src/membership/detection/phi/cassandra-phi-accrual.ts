@@ -15,14 +15,13 @@ export interface CassandraPhiOptions {
   /** The initial estimate of the interval, in milliseconds. Default: 2000, two rounds of Cassandra's gossip. */
   readonly firstIntervalMs: number
   /**
-   * The longest interval that is sampled, in milliseconds (`MAX_INTERVAL`). Default: 2000, the same as the initial
-   * estimate.
+   * The maximum interval to sample, in milliseconds (`MAX_INTERVAL`). Default: 2000, the same as the initial estimate.
    */
   readonly maxIntervalMs: number
   /**
    * The longest normal gap between two `isAvailable()` calls, in milliseconds (`MAX_LOCAL_PAUSE`). After a longer gap,
-   * the detector assumes that the local process was paused. It then reports no failure for `maxLocalPauseMs`. 0 or
-   * `Infinity` disables pause detection. Default: 5000.
+   * the detector assumes that the local process was paused. It then reports no failure for `maxLocalPauseMs`. A value
+   * of 0 or `Infinity` disables pause detection. Default: 5000.
    */
   readonly maxLocalPauseMs: number
 }
@@ -36,15 +35,15 @@ const OPTIONS: OptionTable<CassandraPhiOptions> = {
 }
 
 /**
- * The lower bound of the mean interval, which avoids division by zero when all heartbeats arrive at once. Not in
- * Cassandra.
+ * The minimum value of the mean interval. It avoids division by zero when all heartbeats arrive at once. Cassandra has
+ * no such minimum.
  */
 const MIN_MEAN_MS = 1e-3
 
 /**
- * Cassandra's φ accrual detector. It models intervals as exponentially distributed, so φ is proportional to the silence
- * divided by the mean interval. It tolerates far longer silences than a detector that assumes a normal distribution.
- * The default threshold allows a silence of 18.4 mean intervals.
+ * Cassandra's φ accrual detector. It models intervals as exponentially distributed, so φ is proportional to the time
+ * since the last heartbeat, divided by the mean interval. This detector tolerates far longer silences than a detector
+ * that assumes a normal distribution. The default threshold allows a silence of 18.4 mean intervals.
  *
  * @example
  * const detector = new CassandraPhiAccrual()
@@ -119,7 +118,10 @@ class LocalPauseGuard {
     this.#maxPauseMs = maxPauseMs
   }
 
-  /** Returns whether to suppress failure reports, because this process resumed less than `maxPauseMs` ago. */
+  /**
+   * Returns whether failure reports should be suppressed. They are suppressed for `maxPauseMs` after this process
+   * resumes from a pause.
+   */
   shouldSuppress(now: number): boolean {
     const gap = now - this.#checkedAt
     this.#checkedAt = now
@@ -127,7 +129,7 @@ class LocalPauseGuard {
     return now - this.#pauseEndedAt < this.#maxPauseMs
   }
 
-  /** Records the end of a local pause that the caller has detected. */
+  /** Records that a local pause ended at `now`. The caller detects such pauses. */
   pausedUntil(now: number): void {
     if (this.#maxPauseMs < Number.POSITIVE_INFINITY) this.#pauseEndedAt = now
   }

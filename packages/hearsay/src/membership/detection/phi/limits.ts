@@ -8,5 +8,5 @@ export const MAX_THRESHOLD = 1000
 export const THRESHOLD: Constraint = numbers(MIN_THRESHOLD, MAX_THRESHOLD)
 /** The range of a count, such as the window size (8 bytes per interval). */
 export const SIZE: Constraint = integers(1, 100_000)
-/** The range of a duration used as a divisor: from one nanosecond to the maximum timer delay. */
+/** The valid range for a duration that is used as a divisor: from one nanosecond to the maximum timer delay. */
 export const POSITIVE_MS: Constraint = numbers(1e-6, MAX_DELAY_MS)

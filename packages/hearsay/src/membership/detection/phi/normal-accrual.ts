@@ -11,8 +11,8 @@ export interface NormalSettings {
 }
 
 /**
- * The base class of detectors that model intervals as normally distributed, with the window's mean and variance.
- * Subclasses define the tail function and which intervals are sampled.
+ * The base class for detectors that assume normally distributed intervals. The mean and variance come from the sample
+ * window. Subclasses define the tail function, and choose which intervals to sample.
  */
 export abstract class NormalAccrual implements AccrualDetector {
   readonly threshold: number
@@ -49,7 +49,7 @@ export abstract class NormalAccrual implements AccrualDetector {
     this.#arrivals.resume(now)
   }
 
-  /** Returns φ after the given silence, in milliseconds. */
+  /** Returns φ after `silenceMs` milliseconds of silence. */
   protected phiAfter(silenceMs: number): number {
     const deviationMs = Math.max(this.#settings.minDeviationMs, Math.sqrt(this.#window.variance))
     return this.tail(silenceMs - this.#window.mean, deviationMs)
@@ -63,7 +63,8 @@ export abstract class NormalAccrual implements AccrualDetector {
 }
 
 /**
- * Fills an empty window with two intervals, as Akka does: 75% and 125% of `estimateMs`. The 25% offset is rounded down.
+ * Seeds an empty window with two intervals, as Akka does: `estimateMs` plus and minus a quarter. The quarter is rounded
+ * down.
  */
 function seedWindow(window: ArrivalWindow, estimateMs: number): void {
   const quarter = Math.floor(estimateMs / 4)

@@ -10,8 +10,8 @@ export interface PhiAccrualOptions {
   readonly windowSize: number
   /**
    * The minimum standard deviation, in milliseconds. Without a minimum, a peer with very regular heartbeats would count
-   * as failed after the slightest delay. Not from the paper. Default: 10, about the jitter of timers on a busy event
-   * loop.
+   * as failed after the slightest delay. The paper has no such minimum. Default: 10, which is roughly the timer jitter
+   * on a busy event loop.
    */
   readonly minDeviationMs: number
   /**
@@ -35,8 +35,8 @@ const OPTIONS: OptionTable<PhiAccrualOptions> = {
 export const PHI_ACCRUAL_DEFAULTS: PhiAccrualOptions = resolveOptions('PhiAccrual', {}, OPTIONS)
 
 /**
- * The φ accrual failure detector of Hayashibara, Défago, Yared and Katayama (SRDS 2004). It models intervals as
- * normally distributed, and computes φ from the exact tail without saturating.
+ * The φ accrual failure detector of Hayashibara, Défago, Yared and Katayama (SRDS 2004). It assumes that heartbeat
+ * intervals are normally distributed. It computes φ from the exact tail probability, so φ does not saturate.
  *
  * @example
  * const detector = new PhiAccrual({ threshold: 8 })

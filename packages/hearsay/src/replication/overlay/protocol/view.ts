@@ -19,7 +19,7 @@ export class View {
     return this.#peers.length >= this.capacity
   }
 
-  /** The live list of peers, in no particular order. */
+  /** The peers, in no particular order. The array is not a copy. */
   get peers(): readonly PeerId[] {
     return this.#peers
   }

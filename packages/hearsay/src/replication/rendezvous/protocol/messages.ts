@@ -17,7 +17,7 @@ export interface RendezvousLookup extends Message {
   readonly isInterested: boolean
 }
 
-/** A tracker's response: some of the peers that have the interest. */
+/** A tracker's response. It lists some of the peers that have registered the interest. */
 export interface RendezvousPeers extends Message {
   readonly tag: typeof RENDEZVOUS_TAGS.peers
   readonly interest: Uint8Array
@@ -27,15 +27,14 @@ export interface RendezvousPeers extends Message {
 /** The maximum number of names in a {@link RendezvousAnswer}. */
 export const MAX_NAMES = 8
 
-/** Asks a member whether it has an interest, and which other members have it. Sent during a peer search. */
+/** Asks a member whether it is registered for an interest, and which other members are. Sent during a peer search. */
 export interface RendezvousQuery extends Message {
   readonly tag: typeof RENDEZVOUS_TAGS.query
   readonly interest: Uint8Array
   readonly search: number
   readonly round: number
   /**
-   * Whether the query was sent as a datagram. If so, the receiver answers by datagram too, unless its answer contains
-   * member names.
+   * Whether the query was sent as a datagram. If so, the answer is also a datagram, unless it contains member names.
    */
   readonly isDatagram: boolean
 }
@@ -45,9 +44,7 @@ export interface RendezvousAnswer extends Message, Pick<RendezvousQuery, 'intere
   readonly tag: typeof RENDEZVOUS_TAGS.answer
   readonly isInterested: boolean
   readonly hasState: boolean
-  /**
-   * The names of other members that may have the interest. Members that are missing (suspected or failed) come first.
-   */
+  /** The names of other members that may share the interest. Suspected and failed members come first. */
   readonly names: readonly string[]
 }
 

@@ -1,6 +1,6 @@
 import { integers, numbers, resolveOptions } from 'hearsay-common'
 
-/** Options for the rendezvous layer. The defaults are not from a paper. */
+/** Options for the rendezvous layer. The defaults are hearsay's own choices. */
 export interface RendezvousOptions {
   /**
    * The number of trackers per interest. A tracker is a member that stores the list of interested peers. The list is
@@ -12,11 +12,14 @@ export interface RendezvousOptions {
    * 30000.
    */
   readonly renewMs: number
-  /** The maximum number of interests that one tracker stores. The oldest is evicted. Default 4096. */
+  /**
+   * The maximum number of interests that one tracker stores. When the tracker is full, it evicts the oldest. Default
+   * 4096.
+   */
   readonly maxInterests: number
-  /** The maximum number of peers per interest. The most recently registered are kept. Default 64. */
+  /** The maximum number of peers per interest. The most recently registered peers are kept. Default: 64. */
   readonly maxListed: number
-  /** The maximum number of peers in a response, chosen at random. Default 16. */
+  /** The maximum number of peers in a response. The peers are chosen at random. Default 16. */
   readonly maxReturned: number
 }
 

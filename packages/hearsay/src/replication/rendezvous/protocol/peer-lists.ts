@@ -1,7 +1,7 @@
 import { BoundedMap, toHex } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
-/** The lists that a tracker stores: the peers registered for each interest, with their expiry times. */
+/** A tracker's lists of registered peers, one list per interest. Each registration has an expiry time. */
 export class PeerLists {
   readonly #lists: BoundedMap<string, BoundedMap<PeerId, number>>
   readonly #maxListed: number

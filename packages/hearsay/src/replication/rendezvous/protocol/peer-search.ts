@@ -10,10 +10,7 @@ const BATCH_TIMEOUT_MS = 250
 /** The delay before a member is asked again. It doubles with each try. */
 const RETRY_MS = 500
 const MAX_RETRY_MS = 4000
-/**
- * In a cluster larger than this, a search first sends its queries as datagrams. This avoids opening a connection to
- * every member.
- */
+/** Above this cluster size, a search tries datagrams first. This avoids opening a connection to every member. */
 export const MAX_CONNECTED = 32
 const DATAGRAM_TRIES = 3
 
@@ -30,17 +27,17 @@ export interface SearchHost {
 }
 
 /**
- * Finds the peers that have an interest by asking every live member, including this node. This is slower than a tracker
- * lookup, but can prove that no such peer exists.
+ * Asks every live member, including this node, whether it has a given interest. This is slower than a tracker lookup,
+ * but can prove that no member has the interest.
  */
 export class MemberSweep implements PeerSearch {
   readonly #host: SearchHost
   readonly #maxAsked: number
-  /** The members that this search still has to ask, each with the time of its next query. */
+  /** The members that this search has yet to query. Each maps to the time of the next attempt. */
   readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
   readonly #answered = new Set<PeerId>()
   readonly #holders = new Set<PeerId>()
-  /** For each member that has answered: the names in its answer that this node cannot reach. */
+  /** The members that have answered. Each maps to the members that it named but this node cannot reach. */
   readonly #witnesses = new Map<PeerId, readonly string[]>()
   readonly #batch = new Set<PeerId>()
   #batchSize = FIRST_BATCH
@@ -98,8 +95,8 @@ export class MemberSweep implements PeerSearch {
   }
 
   /**
-   * Updates the search after a membership change. The search restarts if it has lost a member that had state or was
-   * still pending. That member may have moved its state to a member that has already answered.
+   * Updates the search after a membership change. The search restarts if a lost member had state or had not answered
+   * yet. The lost member may have handed its state to a member that has already answered.
    */
   #refresh(): void {
     const { self, members } = this.#host

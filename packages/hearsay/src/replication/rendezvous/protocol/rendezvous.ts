@@ -41,7 +41,7 @@ const MAX_SEARCHES = 4
 
 /**
  * Finds the peers that share an interest, such as a store. Each interest is hashed to a few members, called its
- * trackers. They store the list of interested peers, and answer lookups.
+ * trackers. The trackers store the list of interested peers, and answer lookups.
  */
 export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -53,7 +53,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly #registrations = new Map<string, Registration>()
   readonly #lists: PeerLists
   readonly #missing: MissingMembers | undefined
-  /** When each live member joined, this node included. */
+  /** The join time of each live member, including this node. */
   readonly #joinedAt = new Map<PeerId, number>()
   #revision = 0
   #lastSearch = 0
@@ -220,8 +220,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Handles a lookup as a tracker: registers or unregisters the sender, and returns a sample of the other registered
-   * peers.
+   * Handles a lookup for which this node is a tracker. Registers or unregisters the sender, and returns a sample of the
+   * other registered peers.
    */
   #receive(from: PeerId, { interest, isInterested }: RendezvousLookup): PeerId[] {
     const now = this.#env.now()
@@ -234,8 +234,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Builds the answer to a query. The answer includes suspected and failed members that were registered when they went
-   * missing.
+   * Builds the answer to a query. The answer also includes suspected and failed members, if they were registered at the
+   * time they went missing.
    */
   #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
     const registration = this.#registrations.get(toHex(interest))

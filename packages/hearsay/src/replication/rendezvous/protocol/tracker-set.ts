@@ -2,8 +2,9 @@ import { encodeUtf8, SipHash } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
 /**
- * Selects the trackers of an interest, which are the members that store its peer list. Each member's name is hashed
- * with the interest, and the lowest hashes win. Nodes with the same member list therefore select the same trackers.
+ * Selects the trackers for an interest. A tracker is a member that stores the interest's peer list. Each member's name
+ * is hashed with the interest, and the lowest hashes win. Nodes with the same member list therefore select the same
+ * trackers.
  *
  * This is rendezvous hashing (Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", IEEE/ACM
  * Transactions on Networking 6(1), 1998).
@@ -24,7 +25,7 @@ export class TrackerSet {
     return this.#selected.map(({ peer }) => peer)
   }
 
-  /** Considers a member as a tracker. Returns whether it was newly selected. */
+  /** Offers a member as a candidate tracker. Returns whether the member was newly selected. */
   offer(name: string, peer: PeerId): boolean {
     if (this.#selected.some((tracker) => tracker.peer === peer)) return false
     const score = this.#hash.hash48(encodeUtf8(name))

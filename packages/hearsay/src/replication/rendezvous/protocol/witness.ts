@@ -14,8 +14,8 @@ export interface MissingMembers {
   /** Returns the missing members, in the order in which they went missing. */
   list(): readonly MissingMember[]
   /**
-   * Returns the missing members that never answered this node after it joined their cluster. The list is empty while
-   * any member that this node found on joining is still alive.
+   * Returns the missing members that have not answered this node since it joined their cluster. Returns an empty list
+   * if any of the members that it found on joining is still alive.
    */
   unheard(): readonly MissingMember[]
   /**
@@ -25,14 +25,14 @@ export interface MissingMembers {
   check(name: string): void
 }
 
-/** Members that go missing within this time of each other are assumed to be cut off by the same partition. */
+/** If members go missing at most this far apart in time, the same partition is assumed to have cut them off. */
 const PARTITION_WINDOW_MS = 60_000
-/** The assumed maximum delay between a member becoming unreachable and being suspected. */
+/** This node assumes that an unreachable member is suspected within this time. */
 const DETECTION_MS = 10_000
 
 /**
- * Returns an interest's trackers if all of them went missing at about the same time, as in a partition. Otherwise
- * returns an empty list.
+ * Returns the trackers for an interest, but only if they all went missing at about the same time, as in a partition.
+ * Otherwise returns an empty list.
  *
  * @param liveBefore - Returns the live members that joined before the given time. Members that joined later may have
  *   received no registrations.

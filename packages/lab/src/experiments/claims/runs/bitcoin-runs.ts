@@ -3,7 +3,7 @@ import { exactly } from './figures.ts'
 
 const BLOCK_MINUTES = 10
 
-/** Estimates the monthly traffic of a listening Bitcoin node, before compact blocks were introduced. */
+/** Estimates the monthly traffic of a Bitcoin node that accepts inbound connections and does not use compact blocks. */
 export const monthlyTrafficRun: LedgerCheck = {
   description: 'a month of 1 MB blocks of 2,000 transactions, at a listening node, if 1 node in 10 listens',
   run: () => {
@@ -16,7 +16,7 @@ export const monthlyTrafficRun: LedgerCheck = {
   },
 }
 
-/** Computes how long a Lightning channel waits for the six confirmations that it needs before it may be announced. */
+/** Computes how long a Lightning channel waits before it may be announced. The channel needs six confirmations. */
 export const confirmationRun: LedgerCheck = {
   description: 'blocks as a Poisson process with a mean interval of 10 minutes: the wait for 6 of them',
   run: () => {

@@ -1,7 +1,7 @@
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 
-/** Computes how many endpoints a digest of limited size would omit. */
+/** Computes how many endpoints would not fit in a size-limited digest. */
 export const digestLimitRun: LedgerCheck = {
   description: 'the endpoints of a 2500-node cluster that do not fit in a digest of 1000',
   run: () => {

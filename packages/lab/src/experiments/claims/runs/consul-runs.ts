@@ -3,8 +3,8 @@ import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 
 /**
- * Computes how many fewer messages gossip sends than a full mesh. Also computes the cluster size at which the claimed
- * saving would be true.
+ * Computes how many messages gossip saves compared with a full mesh. Also computes the cluster size at which the
+ * claimed saving would be true.
  */
 export const meshSavingsRun: LedgerCheck = {
   description: 'gossip to 4 of n − 1 peers versus sending to all: the share saved with 50 data centers of 5 servers',

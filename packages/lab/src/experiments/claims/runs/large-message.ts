@@ -4,8 +4,8 @@ import { exactly } from './figures.ts'
 const BLOCKS = 100
 
 /**
- * Checks the statement that a large message needs at least n/B time to reach n members. A pipelined tree is faster, so
- * the statement is false.
+ * Checks the claim that, with bandwidth B, a large message takes at least n/B to reach n members. A pipelined tree is
+ * faster, so the claim is false.
  */
 export const largeMessageRun: LedgerCheck = {
   description:
@@ -35,8 +35,8 @@ function treeRounds(n: number): number {
 }
 
 /**
- * Returns when each block arrives at a member's two children. The member sends one block per round, alternating between
- * the children.
+ * Returns the arrival time of each block at a member's two children. The member sends one block per round, alternating
+ * between the children.
  */
 function forward(arrived: readonly number[]): [number[], number[]] {
   const [left, right]: [number[], number[]] = [[], []]

@@ -21,7 +21,7 @@ export const minMessagesRun: LedgerCheck = {
   },
 }
 
-/** Counts the messages in a binary tree in which each node sends to its children. */
+/** Counts the messages of one broadcast down a binary tree. */
 function treeMessages(): number {
   let messages = 0
   for (let self = 0; self < N; self++) {

@@ -12,10 +12,10 @@ export interface RoundsOptions {
   readonly runs: number
 }
 
-/** The rounds and transmissions needed to inform every member, averaged over all runs. */
+/** How many rounds and transmissions it took to inform every member, averaged over all runs. */
 export interface Rounds {
   readonly rounds: Measurement
-  /** Transmissions per member, assuming that gossip stops the moment every member is informed. */
+  /** The number of transmissions per member, assuming that gossip stops as soon as all members are informed. */
   readonly messagesPerMember: Measurement
 }
 
@@ -38,21 +38,24 @@ export function log2(x: number): number {
 }
 
 /**
- * Returns the expected rounds for push gossip to reach `n` nodes: log2 n + ln n. This omits a constant near 1 (Frieze
- * and Grimmett 1985, Pittel 1987).
+ * Returns the expected rounds for push gossip to reach `n` nodes: log2 n + ln n. The formula omits a constant term of
+ * about 1 (Frieze and Grimmett 1985, Pittel 1987).
  */
 export function pushLaw(n: number): number {
   return log2(n) + ln(n)
 }
 
-/** Returns the expected rounds for pull gossip to reach `n` nodes: log2 n + log2 ln n. This omits a constant near 1. */
+/**
+ * Returns the expected number of rounds for pull gossip to reach `n` nodes: log2 n + log2 ln n. The formula omits a
+ * constant of about 1.
+ */
 export function pullLaw(n: number): number {
   return log2(n) + log2(ln(n))
 }
 
 /**
- * Returns the expected rounds for push-pull gossip to reach `n` nodes: log3 n + log2 ln n. This omits a constant near 0
- * (Karp et al. 2000).
+ * Returns the expected rounds for push-pull gossip to reach `n` nodes: log3 n + log2 ln n. The formula omits a constant
+ * term close to 0 (Karp et al. 2000).
  */
 export function pushPullLaw(n: number): number {
   return ln(n) / ln(3) + log2(ln(n))

@@ -18,7 +18,7 @@ export const rumorResidueRun: LedgerCheck = {
   },
 }
 
-/** Checks whether rumor mongering can be modeled by nodes that stop spreading at a constant rate. */
+/** Checks a model of rumor mongering in which nodes stop spreading a rumor at a constant rate. */
 export const stoppingRateRun: LedgerCheck = {
   description: 'rumor mongering with k = 2, compared with the final size of an epidemic with a constant stopping rate',
   run: (seed) => {
@@ -44,8 +44,8 @@ function residue(k: number, seed: number): Measurement {
 }
 
 /**
- * Spreads one rumor and returns the share of nodes that it never reaches. Follows the feedback and counter variant of
- * Demers et al. 1987, section 1.4, in synchronous cycles.
+ * Spreads one rumor and returns the share of nodes that it never reaches. Uses synchronous cycles and the "feedback and
+ * counter" variant (Demers et al. 1987, section 1.4).
  */
 function spreadRumor(k: number, seed: number): number {
   const rng = new Rng(seed)

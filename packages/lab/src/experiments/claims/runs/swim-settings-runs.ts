@@ -3,7 +3,10 @@ import { suspicionTimeoutMs } from 'hearsay/unstable'
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 
-/** Compares a five-second suspicion timeout with memberlist's timeout for the same protocol period. */
+/**
+ * Compares a five-second suspicion timeout with the timeout that memberlist would use. Both use the same protocol
+ * period.
+ */
 export const fixedSuspicionRun: LedgerCheck = {
   description:
     'memberlist’s minimum suspicion timeout with a 1 s period: its value at 1000 members, and the size at which it exceeds 5 s',

@@ -29,7 +29,10 @@ function shareLeft(seed: number, rounds: number): number {
   return 1 - spread.informed / N
 }
 
-/** Checks that the number of gossip rounds grows as log n on a complete graph. A ring is measured for comparison. */
+/**
+ * Checks that the number of gossip rounds is proportional to log n on a complete graph. It also measures a ring for
+ * comparison.
+ */
 export const logarithmicRun: LedgerCheck = {
   description:
     'push among 250, 1000 and 4000 nodes: the rounds added by each fourfold increase; also push on a ring of 1000',
@@ -52,7 +55,7 @@ function meanRounds(calls: 'push' | 'pull' | 'push-pull', n: number, seed: numbe
   return measureRounds({ n, calls, seed, runs: n > 1000 ? 60 : 200 }).rounds
 }
 
-/** Returns the rounds that push gossip needs on a ring, where each node knows only its two neighbors. */
+/** Returns how many rounds push gossip takes on a ring, where each node knows only its two neighbors. */
 function ringRounds(seed: number): number {
   const rng = new Rng(seed)
   const random = (): number => rng.next()
@@ -62,7 +65,10 @@ function ringRounds(seed: number): number {
   return new SynchronousSpread({ n: N, calls: 'push', random, choose }).runToEnd()
 }
 
-/** Checks whether log2 n rounds inform every node, as they would if the informed nodes doubled each round. */
+/**
+ * Checks whether log2 n rounds are enough to inform every node. They would be if the number of informed nodes doubled
+ * each round.
+ */
 export const doublingRun: LedgerCheck = {
   description: 'push among 1000 nodes: rounds to inform every node, compared with log2 n and log2 n + ln n',
   run: (seed) => {
@@ -99,7 +105,7 @@ export const pushFormRun: LedgerCheck = {
   },
 }
 
-/** Compares push-pull with theory, and with push and pull alone. */
+/** Compares push-pull gossip with its theoretical result, with push-only gossip, and with pull-only gossip. */
 export const pushPullRun: LedgerCheck = {
   description:
     'push, pull and push-pull among 1000 nodes: rounds to inform every node, compared with log3 n + log2 ln n',
@@ -118,7 +124,7 @@ export const pushPullRun: LedgerCheck = {
   },
 }
 
-/** Checks whether pull starts slowly and finishes later than push. */
+/** Checks whether pull gossip starts slowly and finishes later than push gossip. */
 export const pullIsSlowRun: LedgerCheck = {
   description:
     'push and pull among 1000 nodes: growth in one round from 10 informed nodes, and rounds to inform every node',

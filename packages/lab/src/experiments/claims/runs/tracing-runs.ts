@@ -7,7 +7,7 @@ import { exactly } from './figures.ts'
 const [URBAN, RURAL] = [483, 897]
 const USERS = 230
 
-/** Checks whether the user count in the research notes can cover the claimed share of the population. */
+/** Checks whether the research notes assume enough users to reach the population coverage that they claim. */
 export const coverageRun: LedgerCheck = {
   description:
     '85% of the urban and 60% of the rural population of India, compared with the users that the notes state',
@@ -18,7 +18,7 @@ export const coverageRun: LedgerCheck = {
   },
 }
 
-/** Checks how often a signal strength threshold accepts a contact who is more than 2 m away. */
+/** Checks how often a signal strength threshold wrongly counts a person more than 2 m away as a contact. */
 export const falseContactsRun: LedgerCheck = {
   description:
     'phones spread evenly within 10 m, with free-space path loss, 4 dB of noise per pair, and a threshold that accepts half of those within 2 m',

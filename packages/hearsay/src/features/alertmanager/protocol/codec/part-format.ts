@@ -5,12 +5,15 @@ import type { PartFormat, StateEntry, StatePart } from '../state-entry.ts'
 import { readNotification } from './notification.ts'
 import { readSilence } from './silence.ts'
 
-/** The keys of the states that Alertmanagers share. */
+/** The keys that identify the kinds of state shared between Alertmanagers. */
 export const PART_KEYS = { notifications: 'nfl', silences: 'sil' } as const
 
 const PART = { key: 1, data: 2 } as const
 const STATE = { parts: 1 } as const
-/** Limits on decoded input: the parts per state and the entries per part. Alertmanager itself has no such limits. */
+/**
+ * Limits how many parts a decoded state may have, and how many entries a part may have. Alertmanager itself has no such
+ * limits.
+ */
 const MAX_PARTS = 1024
 const MAX_ENTRIES = 262_144
 

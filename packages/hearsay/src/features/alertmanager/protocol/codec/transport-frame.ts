@@ -2,7 +2,7 @@ import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { WireError } from 'hearsay-common'
 import { ProtobufFields, writeBytesField, writeTextField, writeVarintField } from 'hearsay-common/protobuf'
 
-/** One frame of Alertmanager's TLS transport: either a packet, or a marker that a memberlist stream follows. */
+/** One frame of Alertmanager's TLS transport. It either holds a packet or marks the start of a memberlist stream. */
 export interface TransportFrame {
   readonly kind: 'stream' | 'packet'
   /** The sender's listening address, as `host:port`. */
@@ -31,7 +31,7 @@ export function encodeTransportFrame({ kind, from, message }: TransportFrame): U
 }
 
 /**
- * Decodes a frame without its length prefix.
+ * Decodes a frame. `bytes` must not include the length prefix.
  * @throws WireError
  */
 export function decodeTransportFrame(bytes: Uint8Array): TransportFrame {

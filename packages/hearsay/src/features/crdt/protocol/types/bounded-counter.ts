@@ -3,9 +3,9 @@ import { Escrow } from './escrow.ts'
 import { EscrowLedger } from './escrow-ledger.ts'
 
 /**
- * A counter that never drops below zero, although replicas decrement it without coordination. Each replica holds the
- * rights to some of the units, and may spend them even while partitioned. A crashed replica's units cannot be spent
- * until they are reclaimed; a `Stock` recovers most of them automatically.
+ * A counter that never drops below zero, even though replicas decrement it without coordination. The counter's value is
+ * divided among the replicas as units. A replica may spend its own units even during a partition. A crashed replica's
+ * units cannot be spent until they are reclaimed. A `Stock` reclaims most of them automatically.
  *
  * Source: Balegas et al., "Extending eventually consistent cloud databases for enforcing numeric invariants", SRDS
  * 2015.

@@ -36,7 +36,7 @@ export class CounterTable implements WriterState<CounterTable> {
     return this.#rows.get(replica) ?? []
   }
 
-  /** Raises a count to at least `count`. Returns whether it changed. */
+  /** Raises a count to at least `count`. Returns whether the stored count changed. */
   raise(replica: string, name: string, count: number): boolean {
     if (count <= this.get(replica, name)) return false
     this.#version++
@@ -73,8 +73,8 @@ export class CounterTable implements WriterState<CounterTable> {
   }
 
   /**
-   * Returns the number of bytes that merging `delta` would add. A new count is charged its maximum encoded size, so
-   * later increments add no bytes.
+   * Returns how many bytes the table would grow by if `delta` were merged. A new entry is counted at its maximum
+   * encoded size, so later increments add nothing.
    */
   growth(delta: CounterTable): number {
     let bytes = 0

@@ -11,24 +11,26 @@ export interface CrdtState<Self> {
   merge(other: Self): boolean
   /**
    * Writes a summary of this state. A peer uses the summary to compute the updates that this state lacks. If there is
-   * no shorter form, write the whole state. Equal states must produce the same bytes, and different states different
-   * bytes.
+   * no shorter form, write the whole state. Two states must produce the same bytes if and only if they are equal.
    */
   writeSummary(into: ByteWriter): void
   /**
-   * Returns the updates that a peer lacks, given the peer's summary. For that peer, merging the result must have the
-   * same effect as merging this whole state.
+   * Returns the updates that a peer lacks, given the peer's summary. When the peer merges these updates, the effect
+   * must be the same as merging this whole state.
    * @throws {DecodeError} If the summary is malformed.
    */
   since(summary: ByteReader): Self
   /** Encodes the state. Equal states must produce equal bytes. */
   write(into: ByteWriter): void
   /**
-   * Returns the bytes of content that merging a local delta would add. If the result is 0 or less, the delta is
-   * accepted even if the state is at its size limit. Default: the size of the encoded delta.
+   * Returns how much the content would grow, in bytes, if a local delta were merged. If the result is 0 or less, the
+   * delta is accepted even if the state is at its size limit. Default: the size of the encoded delta.
    */
   growth?(delta: Self): number
-  /** The bytes of live content, which the size limit applies to. Default: the size of the encoded state. */
+  /**
+   * The size of the live content, in bytes. The size limit applies to this number. Default: the size of the encoded
+   * state.
+   */
   readonly contentBytes?: number
   /**
    * The latest timestamp in the state, if it has any. A timestamp that is far ahead of the local clock causes a
@@ -36,18 +38,19 @@ export interface CrdtState<Self> {
    */
   readonly latest?: HybridTimestamp | undefined
   /**
-   * Returns the replica ids and writer ids under which this delta writes. In strict mode, only the member that owns
-   * these ids may sign the delta.
+   * Returns the replica ids and writer ids of this delta's writes. In strict mode, only the member that owns these ids
+   * may sign the delta.
    */
   writtenIds?(): Iterable<string>
   /**
-   * Returns, for each replica id or writer id, the highest update number that this delta contains or refers to. Strict
-   * mode accepts a peer's delta only after the owner of each id has signed all updates up to that number.
+   * Returns pairs of an id (a replica id or a writer id) and an update number. The number is the id's highest update
+   * that this delta contains or refers to. In strict mode, a peer's delta is accepted only after each id's owner has
+   * signed all updates up to that number.
    */
   positions?(): Iterable<readonly [id: string, position: number]>
   /**
    * Compacts this node's updates in strict mode. `own` is the merge of all of this node's deltas. The result must cover
-   * every update in `own`, but omits the content that later updates have removed. May modify `own`.
+   * every update in `own`. It leaves out any content that later updates have removed. May modify `own`.
    */
   compact?(own: Self): Self
   /**
@@ -72,8 +75,8 @@ export interface ReplicaContext<S> {
    */
   readonly replica: string
   /**
-   * The id under which to record the next update. It may be reused from a closed replica. Do not cache it, because it
-   * may change after the first update.
+   * The writer id for the next update. A closed replica may have used the same id. Do not cache the id, because it may
+   * change after the first update.
    */
   readonly writer: string
   readonly clock: HybridClock
@@ -81,8 +84,8 @@ export interface ReplicaContext<S> {
   /** False until the first sync has finished. Until then, the state may lack most of the value. */
   readonly isSynced: boolean
   /**
-   * Throws the same error as `apply` if the replica cannot be updated. Call it in an update method that sometimes skips
-   * `apply`, so that the method always throws on an unwritable replica.
+   * Throws if the replica cannot be updated, with the same error as `apply`. Call it in any update method that may skip
+   * `apply`. The method then always throws on an unwritable replica.
    * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
    */
   assertWritable(): void
@@ -92,7 +95,7 @@ export interface ReplicaContext<S> {
    */
   apply(delta: S): void
   /**
-   * Stops waiting for a reusable writer id, and sends the updates that were held back for it. Their `writer` id becomes
+   * Sends any updates that are waiting for a reusable writer id, without waiting any longer. Their `writer` id becomes
    * final.
    */
   publish(): void
@@ -105,8 +108,8 @@ export interface CrdtHooks<S> {
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
   /**
-   * Returns the ids of the replicas in the state. After a sync, `onReplicaGone` is called for each replica whose node
-   * is not a member.
+   * Returns the ids of the replicas that appear in the state. After a sync, `onReplicaGone` is called for each of them
+   * whose node is not a cluster member.
    */
   knownReplicas?(): readonly string[]
   /**
@@ -114,16 +117,16 @@ export interface CrdtHooks<S> {
    * hooks can update it, and `onRemoteDelta` is still called. Closing ends once `unconfirmed` returns nothing and a
    * successor has confirmed all local updates. It also ends on a timeout.
    *
-   * @param successors - The ids of the replicas that can take over. Each has responded since the closing began, and was
-   *   not closing itself. Replicas in this node's region come first. The list is empty in the first call. A successor
-   *   can close or crash at any time. Any successor may confirm the updates.
+   * @param successors - The ids of the replicas that can take over. Each of them has responded since this replica began
+   *   to close, and was not closing when it responded. Replicas in this node's region come first. The list is empty in
+   *   the first call. A successor can close or crash at any time. Any successor may confirm the updates.
    */
   onClose?(successors: readonly string[]): void
   /**
-   * Keeps a closing replica open until the type's own handover protocol has finished. While this hook returns a
-   * description, the replica exchanges updates with all peers, including closing peers. The hook is called after
-   * `onClose`, after each message, and four times a second. If closing times out or no peer can take over, the
-   * description is reported to the application.
+   * Keeps a closing replica open until the type's own handover protocol has finished. The hook returns a description of
+   * the remaining work. As long as it does, the replica exchanges updates with all peers, including closing peers. The
+   * hook is called after `onClose`, after each message, and four times a second. If closing times out or no peer can
+   * take over, the description is reported to the application.
    *
    * @returns What has not been handed over yet, such as `'the rights to 40 units'`, or `undefined`.
    */
@@ -136,8 +139,8 @@ export interface Crdt<S extends CrdtState<S>, Api> {
   readonly kind: string
   readonly State: CrdtStateClass<S>
   /**
-   * Whether a member may remove only its own updates in strict mode. If so, a delta that refers to another member's
-   * updates is rejected.
+   * Whether strict mode forbids a member to remove other members' updates. If so, a delta that refers to another
+   * member's updates is rejected.
    */
   readonly removesOnlyOwn?: boolean
   /**

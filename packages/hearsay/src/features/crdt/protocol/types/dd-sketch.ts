@@ -7,8 +7,8 @@ const RELATIVE_ERROR = 0.01
 const LN_GAMMA = ln((1 + RELATIVE_ERROR) / (1 - RELATIVE_ERROR))
 
 /**
- * A mergeable sketch of the quantiles of numbers measured on many replicas. Bucket bounds differ by 2%, so every
- * quantile is within 1% of the true value for any distribution.
+ * A mergeable sketch that estimates quantiles. Many replicas can add measurements to it. Adjacent bucket bounds differ
+ * by 2%, so every estimate is within 1% of the true value, for any distribution.
  *
  * Source: Masson, Rim, Lee, "DDSketch", PVLDB 12, 2019.
  *

@@ -12,8 +12,8 @@ const MAX_OWN_DOT = 0x10000000000000
 
 /**
  * The state of all observed-remove CRDTs. Each entry is tagged with a dot: the id of the update that created it. The
- * causal context lists all dots seen so far. A dot in the context without an entry was removed, so no tombstones are
- * needed.
+ * causal context lists all dots seen so far. If a dot is in the context but has no entry, the entry was removed. No
+ * tombstones are needed.
  *
  * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
  * flattened here into one store with paths.
@@ -110,8 +110,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Returns `own`, after deleting from it every entry that this store has removed. Also fills any gaps in the causal
-   * context of `own`.
+   * Deletes from `own` every entry that this store has removed, and fills any gaps in the causal context of `own`.
+   * Returns `own`.
    */
   compact(own: DotStore): DotStore {
     const span = new CausalContext()
@@ -188,7 +188,7 @@ export class DotStore implements WriterState<DotStore> {
     return sizeOfEntries(entries)
   }
 
-  /** Returns the id to write under. This is `writer`, unless a faulty peer has exhausted that id's update numbers. */
+  /** Returns the writer id to use. This is `writer`, unless a faulty peer has used up that id's update numbers. */
   #usableId(writer: string): string {
     let id = writer
     while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
@@ -227,8 +227,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Yields the local entries that `other` has removed. An entry also counts as removed if `other` has different content
-   * for the same dot. Only a faulty writer can cause that.
+   * Yields the local entries that `other` has removed. If `other` has different content for the same dot, the entry
+   * also counts as removed. Only a faulty writer can cause such a difference.
    */
   *#removedBy(other: DotStore): Generator<Entry> {
     for (const dot of other.context.size < this.#size ? other.context.dots() : this.entries()) {
@@ -281,8 +281,8 @@ function amountOf(entry: Entry | undefined): number {
 }
 
 /**
- * Returns the size of entries in bytes. Every number counts as its maximum size, so incrementing a counter never
- * exceeds the size limit.
+ * Returns the size of the entries in bytes. Assumes the maximum size for every number, so that incrementing a counter
+ * cannot exceed the size limit.
  */
 function sizeOfEntries(entries: Iterable<Entry>): number {
   let bytes = 0

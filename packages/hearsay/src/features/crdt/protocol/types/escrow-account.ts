@@ -10,7 +10,9 @@ export interface Account {
    * id.
    */
   readonly version: number
-  /** The replica increments this counter to prove that it is still running, after a peer has reported it as stopped. */
+  /**
+   * When a peer reports the replica as stopped, the replica increments this counter to prove that it is still running.
+   */
   readonly incarnation: number
   /**
    * Whether the replica is leaving. The flag is never reset. A leaving replica accepts no transfers and casts no new
@@ -20,19 +22,22 @@ export interface Account {
   /** The units that the replica may spend now. */
   readonly balance: number
   /**
-   * The replica's unmet need, in units. A rejected `take` raises it to the requested amount, and spending lowers it.
+   * The number of units that the replica needs but does not have. A rejected `take` raises this number to the requested
+   * amount. Spending lowers it.
    */
   readonly demand: number
   /** Transfers that are not known to be complete, by recipient. */
   readonly sent: ReadonlyMap<string, Transfer>
-  /** Receipts for incoming transfers, by sender. A receipt is kept while the sender still lists the transfer. */
+  /**
+   * Receipts for incoming transfers, by sender. A receipt is kept as long as the transfer is in the sender's account.
+   */
   readonly received: ReadonlyMap<string, Transfer>
-  /** This replica's requests for units, keyed by the id of the replica that was asked. */
+  /** The units that this replica has requested from other replicas, by replica id. */
   readonly requests: ReadonlyMap<string, Transfer>
-  /** The ids of leaving replicas. This replica offers to take over their units. */
+  /** The ids of the leaving replicas whose units this replica offers to take over. */
   readonly volunteersFor: readonly string[]
   readonly reserve: Reserve | undefined
-  /** This replica's votes on other replicas' reserves, keyed by the id of the reserve's owner. */
+  /** How this replica has voted on the reserves of other replicas, keyed by the owner's id. */
   readonly votes: ReadonlyMap<string, Vote>
 }
 
@@ -43,36 +48,41 @@ export interface Transfer {
 }
 
 /**
- * The part of a `Stock` replica's units that it may spend only with the approval of other replicas, called witnesses.
+ * Units that a `Stock` replica may spend only with approval. The approval comes from other replicas, called witnesses.
  * The counts in a reserve are cumulative and never decrease.
  */
 export interface Reserve {
   readonly id: number
   readonly witnesses: readonly string[]
   readonly deposited: number
-  /** The total that the owner asks to withdraw, or {@link UNLIMITED} to dissolve the reserve. */
+  /** The total number of units that the owner asks to withdraw. {@link UNLIMITED} asks to dissolve the reserve. */
   readonly requested: number
   readonly withdrawn: number
 }
 
-/** A witness's vote on one reserve: how much the owner may withdraw, and who should inherit the reserve. */
+/**
+ * A witness's vote on one reserve. The vote says how much the owner may withdraw, and who should inherit the reserve.
+ */
 export interface Vote {
   readonly reserve: number
-  /** The total that the reserve's owner may withdraw. It cannot change while `successor` is set. */
+  /** The total that the reserve's owner may withdraw. This total cannot change while `successor` is set. */
   readonly granted: number
-  /** The witness that this vote chooses to inherit the reserve. A witness becomes a candidate by voting for itself. */
+  /**
+   * The witness that should inherit the reserve, according to this vote. A witness becomes a candidate by voting for
+   * itself.
+   */
   readonly successor: string | undefined
   /** The units that this witness has inherited. */
   readonly inherited: number | undefined
 }
 
 /**
- * A withdrawal limit that lets the owner empty its reserve. Once the witnesses grant it, no other replica can inherit
- * the reserve.
+ * The withdrawal limit that lets an owner empty its reserve. Once the witnesses have granted this limit, no other
+ * replica can inherit the reserve.
  */
 export const UNLIMITED: number = Number.MAX_SAFE_INTEGER
 
-/** The largest number of witnesses. Five tolerate two failures. */
+/** The maximum number of witnesses. A group of five tolerates two failures. */
 export const MAX_WITNESSES = 5
 
 /** The account of a replica that has not written yet. */
@@ -135,8 +145,8 @@ export function writeAccount(into: ByteWriter, account: Account): void {
 }
 
 /**
- * Reads a version or an incarnation, and rejects an implausibly high number. The limit rises over time, so a replica
- * can always exceed a forged number later (see docs/decisions/0015).
+ * Reads a version or an incarnation, and rejects an implausibly high number. The limit rises over time, so even a
+ * forged number at the limit can be superseded later (see docs/decisions/0015).
  */
 export function readCounter(from: ByteReader, label: string, min = 0): number {
   return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))
@@ -165,7 +175,7 @@ export function readAccount(from: ByteReader): Account {
   }
 }
 
-/** Encodes a map whose keys are replica ids, in ascending order. */
+/** Encodes a map that is keyed by replica id. Entries are written in ascending key order. */
 export function writeMap<V>(into: ByteWriter, map: ReadonlyMap<string, V>, writeValue: (value: V) => void): void {
   into.integer(map.size)
   for (const replica of [...map.keys()].sort()) {

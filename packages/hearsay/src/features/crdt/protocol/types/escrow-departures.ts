@@ -7,14 +7,14 @@ import { withdraw } from './stock-reserve.ts'
 import { castVotes, isVoteNeeded } from './stock-votes.ts'
 
 /**
- * How much `reclaim()` raises the version of a stopped replica's account. The step is large, so that delayed writes
- * from the stopped replica cannot win.
+ * `reclaim()` adds this to the version of a stopped replica's account. The step is large, so that delayed writes from
+ * that replica cannot win.
  */
 const RECLAIM_VERSION_STEP = 0x1_0000_0000
 
 /**
- * Adds to `account` an offer to take over the units of each leaving replica. A leaving replica waits for an offer, so
- * that it does not send its units to a crashed replica.
+ * Updates `account` so that it offers to take over the units of each leaving replica. A leaving replica waits for such
+ * an offer, so that it does not send its units to a crashed replica.
  */
 export function volunteer(ledger: EscrowLedger, account: Account): Account {
   const volunteersFor: string[] = []

@@ -19,7 +19,7 @@ const REMOVED_ACCOUNT: Account = { ...NEW_ACCOUNT, version: Number.MAX_SAFE_INTE
 
 /**
  * The state of the escrow counters: one account per replica. Merging keeps the later version of each account. After a
- * replica has left, a tombstone (a 48-bit hash of its id) replaces its account.
+ * replica has left, a tombstone replaces its account. The tombstone is a 48-bit hash of the replica's id.
  */
 export class EscrowLedger implements CrdtState<EscrowLedger> {
   readonly #accounts = new Map<string, Account>()
@@ -40,19 +40,19 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns a replica's account. For an unknown replica, returns a new account. For a removed replica, returns an empty
-   * account that is marked as leaving.
+   * Returns a replica's account. An unknown replica gets a new account. A removed replica gets an empty account that is
+   * marked as leaving.
    */
   get(replica: string): Account {
     return this.#accounts.get(replica) ?? (this.#isRemoved(replica) ? REMOVED_ACCOUNT : NEW_ACCOUNT)
   }
 
-  /** Returns whether the replica was reported to have stopped, and has not refuted that. */
+  /** Returns whether there is an unrefuted report that the replica has stopped. */
   isSuspected(replica: string): boolean {
     return this.#suspicions.has(replica) && this.suspectedIncarnation(replica) >= this.get(replica).incarnation
   }
 
-  /** Returns the replica's highest incarnation that was reported as stopped, or -1 if there is no report. */
+  /** Returns the highest incarnation of `replica` that has been reported as stopped, or -1 if there is no report. */
   suspectedIncarnation(replica: string): number {
     return this.#suspicions.get(replica) ?? -1
   }
@@ -62,7 +62,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return this.#accounts.get(replica)?.isLeaving === false && !this.isSuspected(replica)
   }
 
-  /** Stores an account unless a later one is known. Returns whether the state changed. */
+  /** Stores an account, unless a newer version of it is already stored. Returns whether the state changed. */
   put(replica: string, account: Account): boolean {
     if (!this.#lacks(replica, account)) return false
     this.#accounts.set(replica, account)
@@ -88,8 +88,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns the highest known incarnation of each replica, plus one. Strict mode checks suspicions against these
-   * numbers, because a replica could not refute a forged, very high incarnation.
+   * Returns each replica's highest known incarnation plus one. Strict mode checks suspicions against these numbers.
+   * Otherwise a forged suspicion could use an incarnation too high to refute.
    */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()
@@ -143,7 +143,10 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return ledger
   }
 
-  /** Returns whether `account` should replace the stored account. Equal versions are ordered by their encoded bytes. */
+  /**
+   * Returns whether `account` should replace the stored account. If the versions are equal, the encoded bytes break the
+   * tie.
+   */
   #lacks(replica: string, account: Account): boolean {
     const known = this.#accounts.get(replica)
     if (known === undefined) return !this.#isRemoved(replica)
@@ -152,8 +155,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns whether a replica's account has been removed by a tombstone. Tombstones are ignored for strict-mode replica
-   * ids, because any member could forge a tombstone.
+   * Returns whether a replica's account has been removed by a tombstone. Always false for a strict-mode replica id,
+   * because any member could forge a tombstone.
    */
   #isRemoved(replica: string): boolean {
     return this.#tombstones.size > 0 && this.#tombstones.has(hashOf(replica)) && ownerOf(replica) === undefined
@@ -182,7 +185,7 @@ function encodeAccount(account: Account): string {
 }
 
 /**
- * Encodes the tombstone hashes in sorted order, each as the difference from the previous hash. Each takes about six
+ * Encodes the tombstone hashes in sorted order, as differences between consecutive hashes. A hash takes about six
  * bytes.
  */
 function encodeTombstones(hashes: ReadonlySet<number>): Uint8Array {

@@ -13,7 +13,7 @@ export function stoppedReplicas(ledger: EscrowLedger, self: string): string[] {
   )
 }
 
-/** Returns the number of unsellable units, by the stopped replica that blocks them. See `Escrow.stranded`. */
+/** Maps each stopped replica to the number of units that cannot be spent because of it. See `Escrow.stranded`. */
 export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, number> {
   const stopped = new Set(stoppedReplicas(ledger, self))
   const units = new Map<string, number>()
@@ -50,8 +50,8 @@ export function inheritableUnits(ledger: EscrowLedger, owner: string): number {
 }
 
 /**
- * Returns the stopped witnesses that block withdrawals from the reserve of `owner`. The result is empty if enough
- * witnesses remain to grant a withdrawal.
+ * Returns the stopped witnesses of `owner`'s reserve, if too few witnesses remain to grant a withdrawal. Otherwise
+ * returns an empty array.
  */
 function missingWitnesses(ledger: EscrowLedger, owner: string, stopped: ReadonlySet<string>): string[] {
   const { reserve } = ledger.get(owner)

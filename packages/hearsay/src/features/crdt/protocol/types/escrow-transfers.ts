@@ -1,14 +1,14 @@
 import { type Account, nextVersion, plus, type Transfer, withEntry } from './escrow-account.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
 
-/** Moves `amount` units from the account's balance into its transfer to the replica `to`. */
+/** Takes `amount` units from the account's balance, and adds them to the account's transfer to replica `to`. */
 export function send(account: Account, to: string, amount: number): Account {
   const { id, amount: before } = account.sent.get(to) ?? { id: nextVersion(account), amount: 0 }
   const sent = withEntry(account.sent, to, { id, amount: plus(before, amount) })
   return { ...account, balance: account.balance - amount, sent }
 }
 
-/** Adds incoming transfers to the balance of `self`. Also deletes each receipt once the sender no longer needs it. */
+/** Adds incoming transfers to the balance of `self`. Also deletes the receipts that their senders no longer need. */
 export function acceptTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [sender, receipt] of account.received) {
@@ -31,8 +31,8 @@ export function acceptTransfers(ledger: EscrowLedger, self: string, before: Acco
 }
 
 /**
- * Settles the transfers that `self` has sent. Accepted transfers are dropped. If a leaving recipient will never accept
- * a transfer, `self` takes the units back.
+ * Settles the transfers that `self` has sent. Accepted transfers are dropped. If a recipient is leaving and has not
+ * accepted a transfer, `self` takes the units back.
  */
 export function completeTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
@@ -45,20 +45,23 @@ export function completeTransfers(ledger: EscrowLedger, self: string, before: Ac
   return account
 }
 
-/** Returns the total of the units that `sender` has sent and that no recipient has acknowledged yet. */
+/** Returns how many units from `sender` are still unacknowledged by their recipients. */
 export function inTransit(ledger: EscrowLedger, sender: string): number {
   let sum = 0
   for (const to of ledger.get(sender).sent.keys()) sum += inTransitTo(ledger, sender, to)
   return sum
 }
 
-/** Returns the units that `sender` has sent to the replica `to` and that `to` has not acknowledged yet. */
+/** Returns the units that `sender` has sent to the replica `to`, counting only unacknowledged units. */
 export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
   const transfer = ledger.get(sender).sent.get(to)
   return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))
 }
 
-/** Returns whether `recipient` must keep a receipt because the transfer's sender may not have read it yet. */
+/**
+ * Returns whether `recipient` must still keep the receipt for a transfer. The receipt is needed as long as the sender
+ * may not have read it.
+ */
 export function isReceiptNeeded(ledger: EscrowLedger, recipient: string, sender: string, { id }: Transfer): boolean {
   const { version, sent } = ledger.get(sender)
   return version < id || sent.get(recipient)?.id === id

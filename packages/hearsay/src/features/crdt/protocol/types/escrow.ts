@@ -26,17 +26,24 @@ export interface EscrowRejection {
    * Whether to retry, according to this replica's state:
    * - `'pending'`: retry. Either the units have been requested from a reserve or from other replicas, or this replica
    *   has not finished its first sync.
-   * - `'sold-out'`: fewer units than the amount are left in the whole cluster.
-   * - `'stranded'`: enough units are left only if the `stranded` replicas return or are reclaimed.
+   * - `'sold-out'`: the whole cluster has fewer units left than were requested.
+   * - `'stranded'`: the request needs units held by the `stranded` replicas. Those replicas must first return or be
+   *   reclaimed.
    */
   readonly reason: 'pending' | 'sold-out' | 'stranded'
   /** The number of units that this replica can spend now. */
   readonly available: number
-  /** The other replicas known to hold rights, largest holder first. Empty if this replica holds all rights. */
+  /**
+   * The other replicas that are known to have rights, ordered from most rights to fewest. Empty if this replica has all
+   * rights.
+   */
   readonly holders: readonly RightsHolder[]
 }
 
-/** How long to wait for requested rights before trying another holder: several wide-area round trips. */
+/**
+ * How long to wait after asking a replica for rights, before asking another. It allows for several wide-area round
+ * trips.
+ */
 const REQUEST_TIMEOUT_MS = 1000
 
 /** Totals over all accounts, cached for one version of the ledger. */
@@ -49,11 +56,12 @@ interface Totals {
 }
 
 /**
- * Base class of the escrow counters, which never drop below zero although replicas decrement them without coordination.
+ * Base class of the escrow counters. Replicas decrement such a counter without coordination, but it never drops below
+ * zero.
  *
  * Adding units gives a replica the right to spend that many units. When a replica runs short, it requests rights from
- * the largest holder. The holder transfers half the difference between their balances, or the missing amount if that is
- * larger. A closing replica hands its rights to an open replica.
+ * the replica that holds the most. That replica transfers the missing amount or half the difference between the two
+ * balances, whichever is larger. A closing replica hands its rights to an open replica.
  */
 export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   protected readonly context: ReplicaContext<EscrowLedger>
@@ -71,8 +79,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * The units left across all replicas, as far as this replica knows. While other replicas transfer units, the total
-   * may briefly count those units twice or omit them.
+   * The units left across all replicas, as far as this replica knows. Units in transit between other replicas may
+   * briefly be counted twice, or not at all.
    */
   get value(): number {
     return this.#totals.value
@@ -85,8 +93,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * The replicas that seem to have stopped without handing over their units. These units cannot be sold, but still
-   * count in `value`; see {@link reclaim}. A listed replica may only be partitioned.
+   * The replicas that seem to have stopped without handing over their units. These units cannot be spent, but still
+   * count in `value`; see {@link reclaim}. A listed replica may still be running behind a network partition.
    *
    * `rights` counts a replica's own units and the units in transit to it. A `Stock` reserve is locked if too many of
    * its witnesses have stopped. Its units are then listed under those witnesses, in equal shares.
@@ -111,8 +119,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Spends `amount` units. If too few are available, it spends nothing and requests more from other replicas. The
-   * `reason` of a rejection says whether to retry. `ReplicatedValue.take()` waits and retries for you.
+   * Spends `amount` units. If too few are available, it spends nothing and asks other replicas for more. The result's
+   * `reason` then says whether to retry. `ReplicatedValue.take()` waits and retries for you.
    * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
@@ -125,7 +133,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
 
   /**
    * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
-   * come back. If too few units are available, this replica requests more, like {@link take}.
+   * come back. If too few units are available, this replica requests more, as it does in {@link take}.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the id is invalid or `amount` is not a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
@@ -146,10 +154,11 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    * is still running. Second, this replica lacks some of a reclaimed replica's sales, for example after a restore from
    * an old backup. Third, two replicas reclaim the same rights concurrently.
    *
-   * Call this method on one node, as an operator's decision, when all nodes have been started and can reach each other.
+   * An operator should decide when to call this method. Call it on one node, when all nodes are running and can reach
+   * each other.
    *
-   * In strict mode, the method skips the replicas of other nodes, which stay in {@link stranded}. Call it on each node
-   * in turn.
+   * In strict mode, call the method on each node in turn. It skips the replicas of other nodes, and leaves them in
+   * {@link stranded}.
    *
    * @param replicas - Replica ids, usually from {@link stranded}.
    * @returns The number of units that this replica has gained.
@@ -183,7 +192,10 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     this.#respond()
   }
 
-  /** Called by the replica when a node seems to have stopped. A false report is safe. Not for applications. */
+  /**
+   * Reports that a node seems to have stopped. A false report is safe. Only the replica calls this method; applications
+   * should not.
+   */
   onReplicaGone(prefix: string): void {
     const { state, replica: self } = this.context
     const delta = new EscrowLedger()
@@ -195,7 +207,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Returns the ids of all known replicas, so that the library can check which ones have stopped. Not for applications.
+   * Returns the ids of all known replicas. For internal use: the library checks which of these replicas have stopped.
    */
   knownReplicas(): readonly string[] {
     return [...this.context.state.accounts.keys()]
@@ -300,7 +312,10 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     if (tombstones !== undefined) this.context.apply(tombstones)
   }
 
-  /** Requests rights from one holder at a time, largest first. Skips unresponsive holders until all have been tried. */
+  /**
+   * Requests rights from one holder at a time, starting with the one that has the most. An unresponsive holder is not
+   * asked again until all holders have been tried.
+   */
   #requestRights(amount: number): void {
     const { state, clock, replica: self } = this.context
     const account = this.#account

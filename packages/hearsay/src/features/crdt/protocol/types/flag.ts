@@ -32,7 +32,7 @@ export class Flag {
     this.#context.apply(state.putDelta(writer, this.#path, null, state.dotsUnder(this.#path)))
   }
 
-  /** Sets the flag to false, unless another replica enables it concurrently. */
+  /** Sets the flag to false. If another replica enables the flag concurrently, the flag stays true. */
   disable(): void {
     const { state } = this.#context
     this.#context.apply(state.removeDelta(state.dotsUnder(this.#path)))

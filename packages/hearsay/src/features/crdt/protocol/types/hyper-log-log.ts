@@ -8,12 +8,12 @@ import { REGISTERS, HllRegisters } from './hll-registers.ts'
  * attacker can skew the count.
  */
 const HASH = new SipHash(encodeUtf8('hearsay.distinct'))
-/** The hash bits that remain after selecting the register. */
+/** The number of hash bits left after the register has been selected. */
 const RANK_BITS = 52
 
 /**
- * Estimates how many distinct values all replicas have added. It uses 4 KiB, and its standard error is 1.04/√4096 =
- * 1.6%.
+ * Estimates the number of distinct values added across all replicas. The state takes 4 KiB. The standard error is
+ * 1.04/√4096 = 1.6%.
  *
  * Sources: Flajolet, Fusy, Gandouet, Meunier, "HyperLogLog", AofA 2007, with 64-bit hashes; Ertl, "New cardinality
  * estimation algorithms for HyperLogLog sketches", arXiv 1702.01284, algorithm 6. Ertl's estimator needs no logarithm

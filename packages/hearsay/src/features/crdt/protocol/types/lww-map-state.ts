@@ -12,7 +12,7 @@ export type StampedValue = readonly [wallMs: number, logical: number, node: numb
  * kept.
  */
 export class LwwMapState extends DotStore {
-  /** The latest timestamp in the state. Set only if the state was decoded from bytes. */
+  /** The latest timestamp in the state. It is set only on a state that was decoded from bytes. */
   latest?: HybridTimestamp | undefined
 
   /** @throws {DecodeError} */
@@ -31,7 +31,7 @@ export class LwwMapState extends DotStore {
     return state
   }
 
-  /** Returns the content size of `entries`, which excludes tombstones. */
+  /** Returns the content size of `entries`. Tombstones do not count. */
   protected override sizeOf(entries: Iterable<Entry>): number {
     return super.sizeOf([...entries].filter(({ value }) => (value as StampedValue).length > 3))
   }

@@ -5,8 +5,8 @@ import { LwwMapState, stampOf, winnerOf } from './lww-map-state.ts'
 import { checkKey } from './names.ts'
 
 /**
- * The size limit for tombstones, in bytes. Each time a replica has written this much, it deletes the oldest tombstones
- * above the limit.
+ * The size limit for tombstones, in bytes. A replica enforces it each time it has written this many bytes of new
+ * tombstones. It deletes the oldest ones first.
  */
 const KEPT_TOMBSTONE_BYTES = 131_072
 /** The size of a tombstone, without its key. */
@@ -15,9 +15,9 @@ const TOMBSTONE_BYTES = 20
 const UNSWEPT_BYTES = new WeakMap<DotStore, number>()
 
 /**
- * A last-writer-wins map, ordered by hybrid logical clocks. A deleted value never reappears, and eventually takes no
- * space. The map keeps tombstones for the latest few thousand deletions. While its tombstone exists, a deletion also
- * beats concurrent writes with older timestamps.
+ * A last-writer-wins map, ordered by hybrid logical clocks. A deleted value never reappears, and its space is
+ * eventually freed. The map keeps tombstones for the latest few thousand deletions. A tombstone wins over concurrent
+ * writes that have older timestamps.
  *
  * @example
  * const flags = node.crdt('flags', LwwMap).value
@@ -76,8 +76,8 @@ export class LwwMap {
   }
 
   /**
-   * Removes the oldest tombstones. The delta must also repeat all earlier removals. Otherwise, a replica that missed a
-   * deletion could lose the tombstone and show the deleted value again.
+   * Removes the oldest tombstones. The delta must also include all earlier tombstone removals. Otherwise, a replica
+   * that missed a deletion could lose the tombstone and show the deleted value again.
    */
   #sweep(): void {
     const { state } = this.#context

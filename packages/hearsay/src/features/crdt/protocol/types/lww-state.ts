@@ -25,8 +25,8 @@ export interface LwwEntry {
 }
 
 /**
- * The state of an `LwwRegister`. Equal timestamps are resolved deterministically: a value beats a tombstone,
- * and the larger of two values wins.
+ * The state of an `LwwRegister`. If two writes have equal timestamps, a value beats a tombstone, and a larger value
+ * beats a smaller one.
  */
 export class LwwState implements CrdtState<LwwState> {
   readonly #entries = new Map<string, LwwEntry>()

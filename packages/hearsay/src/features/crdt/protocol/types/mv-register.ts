@@ -7,9 +7,10 @@ import { ownerOf } from './ownership.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * A multi-value register: it keeps all concurrent writes for the application to resolve. A client can read `values` and
- * `seen` on one replica and write later on another, as with dotted version vectors (Almeida, Baquero, Gonçalves,
- * Preguiça, Fonte, "Scalable and accurate causality tracking for eventually consistent stores", DAIS 2014).
+ * A multi-value register: it keeps all concurrent writes for the application to resolve. A client can read the
+ * properties `values` and `seen` on one replica, and later write on another replica. This works like dotted version
+ * vectors (Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and accurate causality tracking for eventually
+ * consistent stores", DAIS 2014).
  *
  * @example
  * const title = node.crdt('title', MvRegister).value
@@ -36,9 +37,9 @@ export class MvRegister {
   }
 
   /**
-   * A token that identifies the writes that this replica has seen (the causal context). Pass the token to {@link set}
-   * to replace those writes. In a standalone register, the token covers all past writes. Inside a map, it covers only
-   * the current values.
+   * The causal context: a token for the writes that this replica has seen. Pass the token to {@link set} to replace
+   * those writes. In a standalone register, the token covers all past writes. Inside a map, it covers only the current
+   * values.
    */
   get seen(): CausalContext {
     this.#context.publish() // the caller keeps the dots, so they must be final
@@ -49,7 +50,7 @@ export class MvRegister {
   /**
    * Writes a value that replaces the values in `seen` (by default, all current values). In strict mode, it replaces
    * only values that this replica has received.
-   * @throws {PlainValueError} If it is not a plain value.
+   * @throws {PlainValueError} If `value` is not a plain value.
    */
   set(value: PlainValue, seen: CausalContext = this.#context.state.dotsUnder(this.#path)): void {
     if (!(seen instanceof CausalContext)) throw badOption('seen must be a value that the `seen` property has returned')

@@ -7,7 +7,7 @@ export function checkKey(key: string): string {
   throw new HearsayError('ERR_BAD_KEY', `${problem}: pass a well-formed string, such as the result of toWellFormed()`)
 }
 
-/** The prefix of names that CRDT types use internally. Replica ids must not start with it. */
+/** The prefix that marks the internal names of CRDT types. Replica ids must not start with it. */
 const RESERVED = '\0'
 
 /** Returns the replica id. @throws {HearsayError} `ERR_BAD_OPTION` if it is empty, reserved or not well-formed Unicode. */

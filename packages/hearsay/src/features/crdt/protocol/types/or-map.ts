@@ -5,8 +5,8 @@ import { checkKey } from './names.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * An observed-remove map whose values are CRDTs, including nested maps. A key exists while its value has any entries.
- * Deleting a key removes the observed updates and keeps concurrent ones.
+ * An observed-remove map. Its values are CRDTs, and may be maps themselves. A key exists as long as its value has
+ * entries. Deleting a key removes the updates that this replica has observed. Concurrent updates survive.
  *
  * @example
  * const article = node.crdt('article', OrMap).value

@@ -4,7 +4,7 @@ import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * An observed-remove (add-wins) set: an element that is added concurrently with its removal stays. Elements are
+ * An observed-remove (add-wins) set. If an element is added and removed concurrently, it stays in the set. Elements are
  * compared by value.
  *
  * Source: Bieniusa et al., "An optimized conflict-free replicated set", INRIA RR-8083, 2012.

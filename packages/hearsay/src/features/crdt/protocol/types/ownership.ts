@@ -1,7 +1,12 @@
-/** In strict mode, a replica id is the owner's member name, this separator and a token. Other ids have no owner. */
+/**
+ * In strict mode, a replica id consists of the owner's member name, this separator and a token. Ids in any other form
+ * have no owner.
+ */
 export const OWNER_SEPARATOR = '/@'
 
-/** Returns the member that a replica or writer id belongs to, or undefined if it was not created in strict mode. */
+/**
+ * Returns the member that owns a replica id or writer id. Returns undefined if the id was not created in strict mode.
+ */
 export function ownerOf(id: string): string | undefined {
   const at = id.lastIndexOf('/')
   return id.startsWith(OWNER_SEPARATOR, at) ? id.slice(0, at) : undefined

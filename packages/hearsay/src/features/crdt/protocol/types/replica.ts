@@ -25,7 +25,7 @@ export interface CrdtReplicaOptions<S> {
   readonly onDelta?: (delta: S) => void
   /** Called when a merged delta has a timestamp that is implausibly far ahead of the local clock. */
   readonly onClockSkew?: (aheadMs: number) => void
-  /** Enables the reuse of writer ids. Without it, the replica writes under its own id. */
+  /** If set, the replica reuses writer ids. Otherwise, it writes under its own id. */
   readonly reuse?: WriterIdReuse
 }
 
@@ -40,8 +40,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly replica: string
   readonly clock: HybridClock
   /**
-   * The local state. Do not send or persist it; use {@link encode} instead. It may hold updates under a temporary
-   * writer id.
+   * The local state. It may hold updates under a temporary writer id, so do not send or persist it. Use {@link encode}
+   * for that.
    */
   readonly state: S
   /** Always true, because a standalone replica has no first sync to wait for. */
@@ -49,7 +49,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly writerIds: WriterIds<S>
   /** The CRDT object that the application reads and updates. */
   readonly value: Api
-  /** The CRDT object, typed for its lifecycle hooks. */
+  /** The CRDT object, with a type that exposes its lifecycle hooks. */
   readonly hooks: CrdtHooks<S>
   readonly #type: Crdt<S, Api>
   readonly #limits: SizeLimits<S>
@@ -91,7 +91,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     this.writerIds.apply(delta)
   }
 
-  /** Applies an application's update within the size limit. @throws {HearsayError} `ERR_TOO_LARGE` */
+  /** Applies an update from the application, and enforces the size limit. @throws {HearsayError} `ERR_TOO_LARGE` */
   update(delta: S): void {
     this.#limits.admitUpdate(delta, this.#type.isCounter === true)
     this.apply(delta)
@@ -112,7 +112,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
 
   /**
    * Merges an encoded delta or full state. Returns whether the state changed.
-   * @param isBestEffort - If true, the size is only estimated. Near the size limit, a delta that fits may be refused.
+   * @param isBestEffort - If true, the size of the merged state is only estimated. Near the size limit, a delta may
+   *   then be refused although it would fit.
    * @throws {DecodeError}
    * @throws {HearsayError} `ERR_TOO_LARGE` if the merged state would exceed 32 MiB.
    */
@@ -145,7 +146,10 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     return new this.#type.State().merge(delta) ? encodeState(delta) : undefined
   }
 
-  /** Encodes the full state, without updates that wait for a writer id. To include them, call {@link publish} first. */
+  /**
+   * Encodes the full state. Omits any updates that are waiting for a writer id. To include them, call {@link publish}
+   * first.
+   */
   encode(): Uint8Array {
     return encodeState(this.writerIds.shared)
   }

@@ -4,19 +4,19 @@ import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from 
 /** The content size limit for local updates, in bytes. */
 const MAX_CONTENT_BYTES = 8 * 1024 * 1024
 /**
- * The maximum encoded size of a state after merging a peer's updates, in bytes. It exceeds the limit for local updates,
- * because concurrent updates add up.
+ * The maximum encoded size of a state after a peer's updates are merged, in bytes. This limit is higher than the limit
+ * for local updates, because concurrent updates add up.
  */
 export const MAX_STATE_BYTES: number = 4 * MAX_CONTENT_BYTES
 /**
- * Near {@link MAX_STATE_BYTES}, the state's size is measured only once per this many bytes of deltas. Measuring is
- * expensive.
+ * How many bytes of deltas may arrive between two measurements of a state that is near {@link MAX_STATE_BYTES}.
+ * Measuring the size is expensive.
  */
 const MEASURE_INTERVAL_BYTES = 1024 * 1024
 
 /**
- * Enforces the size limits of one state. It overestimates the state's size by adding up the delta sizes, and measures
- * the real size only when that estimate reaches a limit.
+ * Enforces the size limits of one state. The sum of the delta sizes serves as an upper bound on the state's size. The
+ * real size is measured only when that bound reaches a limit.
  */
 export class SizeLimits<S extends CrdtState<S>> {
   readonly #State: CrdtStateClass<S>

@@ -3,8 +3,8 @@ import type { EscrowLedger } from './escrow-ledger.ts'
 import { Tally } from './stock-votes.ts'
 
 /**
- * The fraction of a replica's units that it can sell immediately. The rest is its reserve, which other replicas can
- * recover after a crash.
+ * The fraction of its units that a replica can sell immediately. The rest form its reserve, which other replicas can
+ * recover if it crashes.
  */
 const BALANCE_FRACTION = 1 / 4
 
@@ -27,8 +27,8 @@ export function withdraw(ledger: EscrowLedger, owner: string, account: Account):
 }
 
 /**
- * Moves units between the balance and the reserve. The balance is kept between an eighth and a quarter of the replica's
- * units, but is raised to cover any unmet demand.
+ * Moves units between the balance and the reserve. The balance normally holds an eighth to a quarter of the replica's
+ * units. It can hold more to cover unmet demand.
  */
 export function rebalance(ledger: EscrowLedger, owner: string, account: Account): Account {
   const { balance, demand, reserve } = account
@@ -43,8 +43,8 @@ export function rebalance(ledger: EscrowLedger, owner: string, account: Account)
 }
 
 /**
- * Asks the witnesses to dissolve the reserve if its owner is leaving or needs new witnesses. If the owner stays,
- * `rebalance` later opens a new reserve.
+ * Asks the witnesses to dissolve the reserve if its owner is leaving or needs new witnesses. If the owner only needs
+ * new witnesses, `rebalance` opens a new reserve later.
  */
 export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Account): Account {
   const { reserve } = account
@@ -54,7 +54,7 @@ export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Ac
 }
 
 /**
- * Returns whether to replace the reserve's witnesses. Replacing them requires a vote, so the result is false if too few
+ * Returns whether to replace the reserve's witnesses. A replacement needs a vote, so this returns false if too few
  * witnesses can vote.
  */
 function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
@@ -79,7 +79,9 @@ function deposit(ledger: EscrowLedger, owner: string, account: Account, excess: 
   return { ...account, balance: account.balance - (deposited - reserve.deposited), reserve: { ...reserve, deposited } }
 }
 
-/** Picks the witnesses for a reserve: the active replicas that follow `owner` in id order, wrapping around. */
+/**
+ * Picks the witnesses for a reserve. They are the next active replicas after `owner`, sorted by id and wrapping around.
+ */
 function chooseWitnesses(ledger: EscrowLedger, owner: string): string[] {
   return [...ledger.accounts.keys()]
     .filter((replica) => replica !== owner && ledger.isActive(replica))

@@ -1,7 +1,7 @@
 import { type Account, plus, type Reserve, UNLIMITED, type Vote, withEntry } from './escrow-account.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
 
-/** The votes of the witnesses on one reserve, as far as they are known locally. */
+/** The locally known votes that the witnesses have cast on one reserve. */
 export class Tally {
   readonly #ledger: EscrowLedger
   readonly #owner: string
@@ -14,8 +14,8 @@ export class Tally {
   }
 
   /**
-   * How many units the owner may withdraw in total: the highest amount that at least half of the witnesses have
-   * approved.
+   * The total number of units that the owner may withdraw. This is the highest amount approved by at least half of the
+   * witnesses.
    */
   get granted(): number {
     const { witnesses } = this.#reserve
@@ -38,13 +38,16 @@ export class Tally {
     return vote?.reserve === this.#reserve.id ? vote : undefined
   }
 
-  /** Returns whether a witness can still vote for a successor to the reserve's owner. */
+  /** Returns whether a witness can still vote on who inherits the reserve. */
   canVote(witness: string): boolean {
     const { granted, successor } = this.voteOf(witness) ?? {}
     return this.#ledger.isActive(witness) && granted !== UNLIMITED && successor === undefined
   }
 
-  /** Returns the units that `candidate` may inherit, or undefined unless more than half of the witnesses support it. */
+  /**
+   * Returns the units that `candidate` may inherit, if more than half of the witnesses support the candidate. Otherwise
+   * returns undefined.
+   */
   inheritanceOf(candidate: string): number | undefined {
     const { witnesses, deposited } = this.#reserve
     const supporters = witnesses.filter((witness) => this.#choiceOf(witness) === candidate)
@@ -53,7 +56,7 @@ export class Tally {
     return limit === undefined ? undefined : Math.max(0, deposited - limit)
   }
 
-  /** Returns the total that `witness` allows the owner to withdraw from the reserve. */
+  /** Returns the total number of units that the owner may withdraw from the reserve, according to `witness`. */
   grantOf(witness: string): number {
     const choice = this.#choiceOf(witness)
     const { successor, granted } = this.voteOf(choice) ?? {}
@@ -73,8 +76,8 @@ export class Tally {
 }
 
 /**
- * Updates this replica's votes on other replicas' reserves. Also takes over a stopped replica's reserve if this replica
- * has won the vote.
+ * Updates the votes that this replica casts on the reserves of other replicas. If this replica has won the vote on a
+ * stopped replica's reserve, it takes over that reserve.
  */
 export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
@@ -94,13 +97,13 @@ export function castVotes(ledger: EscrowLedger, self: string, before: Account): 
   return account
 }
 
-/** Returns whether the reserve that a vote refers to may still exist. */
+/** Returns whether a vote is still needed, because its reserve may still exist. */
 export function isVoteNeeded(ledger: EscrowLedger, owner: string, vote: Vote): boolean {
   const { version, reserve } = ledger.get(owner)
   return version < vote.reserve || reserve?.id === vote.reserve
 }
 
-/** Returns the new vote of `self` on a reserve, or undefined if the vote is unchanged. */
+/** Returns how `self` now votes on a reserve, or undefined if its vote is unchanged. */
 function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Reserve): Vote | undefined {
   const tally = new Tally(ledger, owner, reserve)
   const vote = tally.voteOf(self) ?? { reserve: reserve.id, granted: 0, successor: undefined, inherited: undefined }

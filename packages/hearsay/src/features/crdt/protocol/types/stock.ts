@@ -6,7 +6,8 @@ import { rebalance, reviewWitnesses, withdraw } from './stock-reserve.ts'
 import { castVotes } from './stock-votes.ts'
 
 /**
- * An escrow counter that is never oversold and recovers most of a crashed replica's rights.
+ * An escrow counter that never spends more units than it has. If a replica crashes, most of its rights (the units that
+ * it may spend) are recovered.
  *
  * A replica keeps at most a quarter of its rights available. The rest is a reserve, guarded by two to five other
  * replicas (witnesses). At least half of the witnesses must approve each withdrawal. When the replica stops, a majority

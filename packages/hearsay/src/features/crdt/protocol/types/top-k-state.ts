@@ -38,8 +38,8 @@ export class TopKState implements WriterState<TopKState> {
   }
 
   /**
-   * Replaces a replica's counters if the given counters are newer. Ties, which only a faulty writer can cause, are
-   * broken deterministically.
+   * Replaces a replica's counters if the given counters are newer. Ties are broken deterministically. Only a faulty
+   * writer can cause a tie.
    */
   replace(replica: string, counters: ItemCounters): boolean {
     const known = this.get(replica)

@@ -2,23 +2,23 @@ import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
 /**
- * How many of this node's previous replica ids are remembered. They are needed because a peer may still send a writer
- * id to a closed replica.
+ * How many of its previous replica ids this node remembers. A peer may still send a writer id to a replica that has
+ * closed.
  */
 const MAX_PREDECESSORS = 64
 
 /** Enables a replica to reuse writer ids. */
 export interface WriterIdReuse {
-  /** The writer id to create if there is none to reuse. Like a replica id, it must be unique. */
+  /** The id for a new writer, used if no existing id can be reused. Like a replica id, it must be unique. */
   readonly newId: string
   /**
-   * Called after each update while the replica has no writer id. The callback must ask a peer to `lend` an id, or call
-   * `publish`.
+   * Called after each update while the replica has no writer id. The callback must either call `publish` or ask a peer
+   * to `lend` an id.
    */
   onDraft(): void
 }
 
-/** The replica to which a {@link WriterIds} belongs. */
+/** The replica that owns a {@link WriterIds} instance. */
 export interface WriterIdsOwner<S> {
   readonly replica: string
   readonly state: S
@@ -27,7 +27,7 @@ export interface WriterIdsOwner<S> {
   readonly reuse: WriterIdReuse | undefined
 }
 
-/** The updates that a replica has made but cannot send yet, because it has no writer id. */
+/** A replica's unsent updates. They are held until the replica has a writer id. */
 interface Draft<S> {
   readonly delta: S & WriterState<S>
   /** The replica's state without the draft's updates. */
@@ -35,21 +35,24 @@ interface Draft<S> {
 }
 
 /**
- * Lets a replica continue under the writer id of a closed replica, so that the state does not grow with restarts.
+ * Lets a replica reuse the writer id of a closed replica, so that restarts do not make the state grow.
  *
  * An id has one holder at a time, and only the holder transfers it. Until a replica has an id, its updates form a local
- * draft that no peer can see. The draft is then sent under a reused id or a new id. The README in this folder explains
- * why no update is lost or counted twice.
+ * draft that no peer can see. Once the replica has a reused or new id, it sends the draft under that id. The README in
+ * this folder explains why no update is lost or counted twice.
  */
 export class WriterIds<S extends CrdtState<S>> {
   readonly #owner: WriterIdsOwner<S>
   /** The replica's state, or undefined if ids are not reused. */
   readonly #state: WriterState<S> | undefined
-  /** The writer id to use if no existing id can be reused. Unsent updates are stored under this id in the meantime. */
+  /**
+   * The fallback writer id, used if no existing id can be reused. Until that is decided, unsent updates are stored
+   * under this id.
+   */
   #newId: string
   /**
-   * The ids of this replica and of the earlier replicas on this node. This replica may reuse a writer id that was
-   * transferred to any of them.
+   * The ids of this replica and of its predecessors on this node. If a writer id was transferred to any of these
+   * replicas, this replica may reuse it.
    */
   #holders: readonly string[]
   #id: string | undefined
@@ -84,7 +87,7 @@ export class WriterIds<S extends CrdtState<S>> {
     return this.#updates
   }
 
-  /** Whether there are updates that wait for an id. */
+  /** Whether any updates are waiting for a writer id. */
   get hasDraft(): boolean {
     return this.#draft !== undefined
   }
@@ -95,8 +98,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * The state that may be sent to peers or persisted. It omits updates that are waiting for a writer id. Their id may
-   * still change, so peers could count them twice.
+   * The state that may be sent to peers or persisted. It omits updates that are waiting for a writer id, because peers
+   * could count an update twice if its id changed.
    */
   get shared(): S {
     return this.#draft?.shared ?? this.#owner.state
@@ -150,8 +153,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Sends any updates that are waiting for a writer id, and transfers all writer ids to `successor`. If this replica is
-   * updated again, it must find a new writer id.
+   * Sends any updates that are waiting for a writer id, and transfers all writer ids to `successor`. This replica then
+   * needs a new writer id for any further update.
    */
   release(successor: string): void {
     this.publish()
@@ -193,8 +196,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Moves the unsent updates to a reusable writer id, and sends them. Skips an id until this replica has received all
-   * updates made under it.
+   * Moves the unsent updates to a reusable writer id, and sends them. An id is reusable only after this replica has
+   * received all updates made with that id.
    */
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]

@@ -5,7 +5,7 @@ import type { CrdtState } from './crdt.ts'
 export interface WriterTransfer {
   /** The number of times that the id has been transferred. Only the current holder may increment it. */
   readonly generation: number
-  /** The replica that may reuse this writer id. Empty while a replica is writing under the id. */
+  /** The replica that may reuse this writer id. Empty while the id is in use. */
   readonly holder: string
   /**
    * The writer's {@link WriterState.progressOf} value at the time of the transfer. The new holder must catch up to this
@@ -14,12 +14,12 @@ export interface WriterTransfer {
   readonly progress: number
 }
 
-/** A state that keeps data per writer id, and lets a replica continue under the id of a closed replica. */
+/** A CRDT state that keeps data per writer id. A replica can reuse the writer id of a closed replica. */
 export interface WriterState<Self> extends CrdtState<Self> {
   readonly writers: WriterTable
   /**
-   * Returns how far this state has caught up with the updates of `writer`. A state that lacks any of those updates must
-   * return a lower number than a complete state.
+   * Returns a number that measures how many of `writer`'s updates this state has. A state that lacks any of those
+   * updates must return a lower number than a complete state.
    */
   progressOf(writer: string): number
   /**
@@ -28,7 +28,8 @@ export interface WriterState<Self> extends CrdtState<Self> {
    */
   rebase(from: string, to: string): Self | undefined
   /**
-   * Erases a writer's updates from this state only. Call it only if no other replica has seen any update by `writer`.
+   * Erases a writer's updates locally, without replicating the change. Call it only if no other replica has seen any
+   * update by `writer`.
    */
   forget(writer: string): void
 }
@@ -39,8 +40,8 @@ export function isWriterState<S extends CrdtState<S>>(state: S): state is S & Wr
 }
 
 /**
- * Records which replica holds each transferred writer id. In a merge, the most recent transfer (highest `generation`)
- * wins.
+ * Tracks writer ids that have been transferred, and which replica now holds each one. In a merge, the most recent
+ * transfer (highest `generation`) wins.
  */
 export class WriterTable {
   /**
@@ -68,7 +69,10 @@ export class WriterTable {
     return true
   }
 
-  /** Merges the transfers of `other`, skipping any that are already in `known`. Returns whether the table changed. */
+  /**
+   * Merges the writer-id transfers from `other` into this table. Skips transfers that are already in `known`. Returns
+   * whether this table changed.
+   */
   merge(other: WriterTable, known?: WriterTable): boolean {
     let isNew = false
     for (const [writer, transfer] of other.entries()) {
@@ -106,8 +110,8 @@ export class WriterTable {
 }
 
 /**
- * Returns whether transfer `a` wins over `b`. Ties, which only a faulty peer can cause, are broken so that replicas
- * still converge.
+ * Returns whether transfer `a` wins over `b`. Only a faulty peer can cause a tie. Ties are still broken, so that
+ * replicas converge.
  */
 function isLater(a: WriterTransfer, b: WriterTransfer | undefined): boolean {
   if (b === undefined) return true

@@ -16,25 +16,28 @@ import type { RemoteRegions } from './regions.ts'
  */
 const SUMMARY_TIMEOUT_MS = 4000
 const PAGE_TIMEOUT_MS = 60_000
-/** If all running comparisons have had no response for this long, a new comparison starts in parallel. */
+/**
+ * A comparison is stalled after this long without a response. If all running comparisons are stalled, another one
+ * starts.
+ */
 const STALLED_MS = 1500
 /** If a comparison takes longer than this, the replica is assumed to be far behind its peer. */
 const BACKLOG_MS = 5000
 /** How often this node requests a peer's deletion history and clock. */
 const HISTORY_INTERVAL_MS = 30_000
-/** A region's coordinator node compares its replica with another region once per this many anti-entropy periods. */
+/** The number of anti-entropy periods between a coordinator's comparisons with another region. */
 const COORDINATOR_PERIODS = 3
 /**
- * In case its coordinator has failed, a region also compares with another region about once per this many anti-entropy
- * periods. A random node of the region runs that comparison.
+ * The average number of anti-entropy periods between backup comparisons with another region. A random node of the
+ * region runs each one, in case the region's coordinator has failed.
  */
 const BACKUP_PERIODS = 30
-/** The maximum number of callbacks that wait for the next comparison with one peer. */
+/** At most this many callbacks can wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
 /**
- * After rejecting a peer's records, this node does not compare with that peer for this long. A comparison would only
- * fetch the rejected records again.
+ * How long to avoid comparing with a peer after rejecting its records. A comparison would only fetch the rejected
+ * records again.
  */
 const REJECTION_BACKOFF_MS = 15_000
 /**
@@ -62,7 +65,7 @@ export interface AntiEntropyHost {
   readonly regions: RemoteRegions
   readonly bandwidth: Bandwidth
   readonly priorities: PriorityRanges
-  /** The timer kind for which the owner must call {@link StoreAntiEntropy.onTimer}. */
+  /** The timer kind. When such a timer fires, the owner must call {@link StoreAntiEntropy.onTimer}. */
   readonly timer: number
   readonly wallMs: () => number
   /** See `RangeServerHost.afterPushes`. */
@@ -100,10 +103,10 @@ export class StoreAntiEntropy {
   readonly #divergences = new BoundedMap<PeerId, Divergence>(MAX_PEERS)
   /** When each peer's deletion history was last merged. */
   readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
-  /** The peers whose records this replica has rejected, each with the time at which to compare again. */
+  /** When to compare again with each peer whose records this replica has rejected. */
   readonly #retryAt = new BoundedMap<PeerId, number>(MAX_PEERS)
   #last: StoreComparison | undefined
-  /** The latest start time among the completed comparisons. */
+  /** Of all completed comparisons, the newest one started at this time. */
   #completeAsOf = Number.NEGATIVE_INFINITY
   #fetched: FetchStats = { records: 0, bytes: 0, movedBytes: 0 }
   #periods = 0
@@ -125,12 +128,12 @@ export class StoreAntiEntropy {
     return [...this.#divergences.values()]
   }
 
-  /** The totals of the records and bytes that all comparisons have fetched. */
+  /** The number of records and the number of bytes fetched by all comparisons. */
   get fetched(): FetchStats {
     return this.#fetched
   }
 
-  /** Returns whether this replica may still lack records that its peers already had at `time`. */
+  /** Returns whether this replica may still be missing records that existed on its peers at `time`. */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
     if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true
@@ -141,8 +144,8 @@ export class StoreAntiEntropy {
   }
 
   /**
-   * Starts a comparison with a peer. A running comparison may miss recent writes, so it is not reused: the new
-   * comparison starts after it.
+   * Starts a comparison with a peer. If a comparison is already running, the new one starts after it. The running
+   * comparison cannot be reused, because it may miss recent writes.
    */
   compareWith(peer: PeerId, callback: OnCompared, listsKeys = false): void {
     const requests = this.#queued.get(peer) ?? { callbacks: [], listsKeys }
@@ -203,7 +206,7 @@ export class StoreAntiEntropy {
     this.onPeerLost(peer as PeerId)
   }
 
-  /** Ends the comparison with a peer that has failed or closed the store, or whose connection has broken. */
+  /** Ends the comparison with a peer. Called when the peer fails, closes the store or loses its connection. */
   onPeerLost(peer: PeerId): void {
     const running = this.#running.get(peer)
     this.#historyAt.delete(peer)

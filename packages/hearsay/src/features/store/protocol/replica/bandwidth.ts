@@ -5,8 +5,8 @@ import type { StoreOptions } from './options.ts'
 import type { RemoteRegions } from './regions.ts'
 
 /**
- * Each kind of traffic is sent only while the remaining bandwidth budget is above its level here. A level is in seconds
- * of sending at the bandwidth limit. A lower level means a higher priority.
+ * The minimum remaining bandwidth budget for each kind of traffic, in seconds of sending at the bandwidth limit.
+ * Traffic is sent only while the budget is above its minimum, so a lower minimum means a higher priority.
  */
 export const MIN_LEVELS = { urgentPush: -1, repair: 0, push: 0.25 } as const
 
@@ -32,7 +32,10 @@ export class Bandwidth {
     this.#total = new TokenBucket(options.bytesPerSecond)
   }
 
-  /** Returns the remaining bandwidth budget for a peer, in seconds of sending at the bandwidth limit. */
+  /**
+   * Returns the remaining bandwidth budget for a peer. The unit is seconds: how long the budget would last at the
+   * bandwidth limit.
+   */
   levelFor(peer: PeerId): number {
     const now = this.#env.now()
     return Math.min(this.#total.level(now), this.#regionBucket(peer)?.level(now) ?? 1)

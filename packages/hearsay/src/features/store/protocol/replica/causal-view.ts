@@ -5,7 +5,7 @@ import type { Change, RecordTable } from './record-table.ts'
 import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
 import { covers, type Version } from './version.ts'
 
-/** Capacity of the cache of satisfied dependencies, about 2 MB. */
+/** How many satisfied dependencies are cached. A full cache uses about 2 MB. */
 const MAX_SATISFIED = 10_000
 
 /** A stored record that is hidden from sessions because one of its dependencies has not arrived. */
@@ -23,7 +23,9 @@ export interface CausalViewOptions {
   readonly wallMs: () => number
   /** Dependencies older than this many milliseconds count as satisfied. */
   readonly causalMs: number
-  /** A dependency counts as satisfied if its timestamp is more than this many milliseconds in the future. */
+  /**
+   * If a dependency's timestamp is more than this many milliseconds in the future, the dependency counts as satisfied.
+   */
   readonly maxClockSkewMs: number
 }
 
@@ -36,7 +38,7 @@ export class CausalView {
   readonly #records: RecordTable
   readonly #options: CausalViewOptions
   readonly #hidden = new Map<string, HiddenRecord>()
-  /** Maps the key of a missing dependency to the keys of the hidden records that wait for it. */
+  /** The keys of the hidden records, grouped by the key of their missing dependency. */
   readonly #waiting = new Map<string, Set<string>>()
   /**
    * Caches satisfied dependencies. For each key and writer clock, it holds the timestamp of the latest visible write.
@@ -72,7 +74,7 @@ export class CausalView {
     this.#recheck(keys)
   }
 
-  /** Returns the record that sessions see for a key. */
+  /** Returns a key's record as sessions see it. */
   read(key: string): EncodedRecord | undefined {
     const hidden = this.#hidden.get(key)
     return hidden === undefined ? this.#records.read(key) : hidden.shown
@@ -96,8 +98,8 @@ export class CausalView {
   }
 
   /**
-   * Returns the dependencies that a new write needs in order to depend on a version. If that version expires within
-   * `causalMs`, the result also includes that version's dependencies.
+   * Returns the dependencies that make a new write depend on the given version. If that version expires within
+   * `causalMs`, its own dependencies are included too.
    * @param keepsAll - Whether the key keeps all concurrent values. If so, the dependency is exact (see `isExact`).
    */
   dependenciesOn(
@@ -112,8 +114,8 @@ export class CausalView {
   }
 
   /**
-   * Returns an equivalent, shorter list of dependencies. Expired dependencies are dropped. Several dependencies on one
-   * key are replaced by dependencies on the key's visible versions.
+   * Returns a shorter but equivalent list of dependencies. Expired dependencies are dropped. If a key has several
+   * dependencies, the result refers to the key's visible versions instead.
    */
   compact(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
     const byKey = new Map<string, CausalDependency[]>()
@@ -127,8 +129,8 @@ export class CausalView {
   }
 
   /**
-   * Returns whether a dependency is no longer enforced. That is the case if it is older than `causalMs`, or its
-   * timestamp came from a wrong clock.
+   * Returns whether a dependency can be ignored, because its timestamp is older than `causalMs` or too far in the
+   * future.
    */
   isExpired({ stamp }: Pick<CausalDependency, 'stamp'>): boolean {
     const { wallMs, causalMs, maxClockSkewMs } = this.#options
@@ -176,7 +178,7 @@ export class CausalView {
     else this.#hidden.set(key, { shown: shown ?? (known ? known.shown : before), stored: after, missing: undefined })
   }
 
-  /** Rechecks the changed keys and the records that wait for them. */
+  /** Rechecks the changed keys, and any records that are waiting for those keys. */
   #recheck(changed: readonly string[]): void {
     const keys = new Set(changed)
     for (const key of changed) {
@@ -194,7 +196,10 @@ export class CausalView {
     }
   }
 
-  /** Reveals a record together with the hidden records that it depends on, unless a dependency is missing. */
+  /**
+   * Makes a hidden record visible, together with the hidden records that it depends on. If a dependency is missing, the
+   * records stay hidden.
+   */
   #reveal(key: string): void {
     const group = new Set([key])
     for (const one of group) {

@@ -8,12 +8,15 @@ interface Watcher {
   readonly onChange: OnKeyChange
 }
 
-/** The size of the range of version numbers that one process uses. Each process picks its range at random. */
+/** How many version numbers one process can use. Each process picks a random range of this size. */
 const MAX_CHANGES = 0x1000000000
 /** The number of recent changes that are remembered, so that a watcher can resume. */
 const LOG_SIZE = 16_384
 
-/** Numbers the changes to a replica, notifies watchers, and remembers the keys of the latest changes. */
+/**
+ * Assigns a number to each change in a replica, and notifies watchers. It also remembers which keys changed most
+ * recently.
+ */
 export class ChangeFeed {
   readonly #watchers = new Set<Watcher>()
   /** The keys of the latest changes, as a ring buffer. */
@@ -41,8 +44,8 @@ export class ChangeFeed {
   }
 
   /**
-   * Returns the keys that have changed after `version`, oldest first, each with the version of its latest change.
-   * Returns undefined if `version` is too old, or came from another process.
+   * Returns the keys that have changed after `version`, oldest first. Each key maps to the version of its latest
+   * change. Returns undefined if `version` is too old or came from another process.
    */
   changedSince(prefix: string, version: number): Map<string, number> | undefined {
     const start = version - this.#first

@@ -14,22 +14,24 @@ export interface FetchStats {
 export interface StoreComparison {
   readonly peer: PeerId
   /**
-   * When the comparison started, in milliseconds since the Unix epoch. This node now has every record that the peer had
-   * at that time.
+   * When the comparison started, in milliseconds since the Unix epoch. After the comparison, this node has every record
+   * that the peer had at the start.
    */
   readonly startedAtMs: number
   /** Records that only the peer had, including newer versions of existing keys. */
   readonly missingLocally: number
-  /** Records that only this node had. The peer fetches them in its own comparison. */
+  /** The number of records that only this node had. The peer fetches them when it runs its own comparison. */
   readonly missingRemotely: number
 }
 
 /**
- * The latest comparison with a peer whose replica keeps differing from this node's. Every comparison since `sinceMs`
- * has found a difference.
+ * Describes a peer whose replica keeps differing from this node's replica. Holds the latest comparison. Every
+ * comparison since `sinceMs` has found a difference.
  */
 export interface Divergence extends StoreComparison {
-  /** When the comparisons with this peer began to find differences, in milliseconds since the Unix epoch. */
+  /**
+   * The time when this replica started to differ from the peer's in comparisons, in milliseconds since the Unix epoch.
+   */
   readonly sinceMs: number
 }
 
@@ -41,7 +43,7 @@ export interface ReplicaDifference extends StoreComparison {
    * Whether the peer still serves a value that expired on this node long ago. If so, one of the two clocks is wrong.
    */
   readonly hasExpiredEarly: boolean
-  /** The keys that differed, sorted. They are listed only on request, and at most 10,000 of them. */
+  /** The keys that differed, sorted. Filled only on request, with at most 10,000 keys. */
   readonly keys: readonly KeyDifference[]
 }
 
@@ -55,7 +57,7 @@ export interface KeyDifference {
 
 /** The last write of a key. */
 export interface LastWrite {
-  /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
+  /** The time of the write according to the writer's clock, in milliseconds since the Unix epoch. */
   readonly writtenAt: number
   readonly isDeletion: boolean
 }

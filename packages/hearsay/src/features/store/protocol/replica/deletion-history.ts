@@ -6,15 +6,15 @@ import { METADATA_KEYS } from './keys.ts'
 import { latestStamp, type StoreRecord } from './record.ts'
 import { includesWrite, type Version } from './version.ts'
 
-/** The maximum number of clocks in a {@link ClockVector}, which then takes about 45 KB. */
+/** The maximum number of clocks in a {@link ClockVector}. A full vector takes about 45 KB. */
 const MAX_CLOCKS = 4096
 
 /**
- * A version vector of bounded size, which maps each writer's clock id to a time in milliseconds. The vector "covers"
- * all writes that a clock made before its time.
+ * A version vector of bounded size. It maps each writer's clock id to a time in milliseconds. A write is "covered" if
+ * it is older than the time stored for its clock.
  */
 class ClockVector {
-  /** The default time for clocks that have no entry. It rises when entries are evicted. */
+  /** The time that is assumed for a clock without an entry. It rises when entries are evicted. */
   #floor = 0
   readonly #times = new Map<number, number>()
 
@@ -26,7 +26,7 @@ class ClockVector {
     return Math.max(this.#floor, this.#times.get(clock) ?? 0)
   }
 
-  /** Raises a clock's time to at least `timeMs`. Returns whether the time has changed. */
+  /** Advances a clock's entry to `timeMs`, unless it is already that late. Returns whether the entry has changed. */
   raise(clock: number, timeMs: number): boolean {
     if (timeMs <= this.timeOf(clock)) return false
     this.#times.set(clock, timeMs)
@@ -34,7 +34,7 @@ class ClockVector {
     return true
   }
 
-  /** Returns this vector's earliest time among the clocks where `other` is ahead. */
+  /** Finds the clocks on which this vector is behind `other`. Returns this vector's earliest time on those clocks. */
   earliestBehind(other: ClockVector): number {
     let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
     for (const [clock, timeMs] of other.#times)
@@ -43,7 +43,7 @@ class ClockVector {
   }
 
   /**
-   * Merges `other` into this vector, skipping the entries that `known` already covers. Returns whether this vector has
+   * Merges `other` into this vector. Skips entries that are no newer than those in `known`. Returns whether this vector
    * changed.
    */
   merge(other: ClockVector, known: ClockVector = this): boolean {
@@ -94,9 +94,9 @@ export interface EncodedHistory {
  * Remembers deletions after their tombstones have been purged. The history is replicated, so it survives the
  * replacement of all nodes. See "Deletions" in README.md.
  *
- * For each writer's clock, the history has one entry: the latest write that was replaced or deleted. The entry covers
- * that write and all earlier writes of the clock. A received record with an unknown key counts as possibly deleted if
- * an entry covers it and a newer tombstone has been purged.
+ * The history has one entry per writer's clock. The entry holds the latest write that was replaced or deleted, and
+ * covers all earlier writes too. When a record arrives for an unknown key, it counts as possibly deleted if both
+ * conditions hold: an entry covers the record, and a tombstone newer than the record has been purged.
  *
  * A new entry takes effect only after two calls of {@link settle}. Otherwise, a replica that is still fetching the
  * covered writes would reject them as deleted.
@@ -115,7 +115,7 @@ export class DeletionHistory {
   #isSettledDirty = false
   #isRecentDirty = false
 
-  /** Loads the history from a storage. A corrupt part is ignored, and restored from peers. */
+  /** Loads the history from storage. Any corrupt part is skipped, and later restored from peers. */
   constructor(storage: RecordStorage, tombstoneMs: number, isStrict = false) {
     const load = (key: string): HistoryPart | undefined => {
       const bytes = storage.get(key)
@@ -128,7 +128,7 @@ export class DeletionHistory {
   }
 
   /**
-   * Adds the values of `loser` to the history, if `winner` has replaced them. Skips values whose TTL is at most
+   * Adds to the history each value of `loser` that `winner` has replaced. Skips values whose TTL is at most
    * `tombstoneMs`.
    */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {
@@ -161,8 +161,8 @@ export class DeletionHistory {
   }
 
   /**
-   * Returns whether a version may have been deleted by a tombstone that is now purged. Call it only for versions that
-   * this replica lacks.
+   * Returns whether a version may have been deleted and its tombstone purged since. Call this method only for versions
+   * that this replica lacks.
    * @param hasKey - Whether this replica has a record of the key. If false, the write that created the key is
    *   checked too.
    */
@@ -173,7 +173,7 @@ export class DeletionHistory {
     return wasReplaced(stamp) || (!hasKey && origin !== undefined && wasReplaced(origin))
   }
 
-  /** Puts the older of the two batches in `#recent` into effect. */
+  /** Merges the older generation in `#recent` into `#settled`, and starts a new generation. */
   settle(): void {
     const [older, newer] = this.#recent
     if (older.replaced.isEmpty && newer.replaced.isEmpty) return
@@ -186,7 +186,10 @@ export class DeletionHistory {
     return { settled: encodePart(this.#settled), recent: this.#encodeRecent() }
   }
 
-  /** Adds a peer's recent entries. Call it before receiving the peer's records. Returns false if they are malformed. */
+  /**
+   * Adds a peer's recent entries, or returns false if the entries are malformed. Call it before receiving the peer's
+   * records.
+   */
   mergeRecent({ recent }: EncodedHistory): boolean {
     if (this.#isStrict) return true
     const theirs = decodePart(recent)

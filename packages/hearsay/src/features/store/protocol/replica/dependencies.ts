@@ -6,18 +6,21 @@ import {
   writeTimestamp,
 } from '../../../../replication/clocks/timestamp.ts'
 
-/** Maximum number of dependencies in a record or token, about 30 KB. Most have one to three. */
+/**
+ * The maximum number of dependencies in a record or token. That many take about 30 KB. Most records and tokens have one
+ * to three.
+ */
 export const MAX_DEPENDENCIES = 1000
 
-/** A write that must be visible before another write becomes visible. It is identified by its key and timestamp. */
+/** Identifies a write by its key and timestamp. That write must become visible before the write that depends on it. */
 export interface CausalDependency {
   readonly key: string
   readonly stamp: HybridTimestamp
-  /** When the dependency expires, in milliseconds since the Unix epoch, or Infinity. */
+  /** When the dependency expires, in milliseconds since the Unix epoch. Infinity means never. */
   readonly untilMs: number
   /**
-   * If false, any later write to the key satisfies the dependency. If true, a concurrent write does not: only this
-   * write does, or a write that has seen it.
+   * Whether the dependency requires this exact write, or a write that has seen it. If false, any later write to the key
+   * is enough, even a concurrent one.
    */
   readonly isExact: boolean
 }

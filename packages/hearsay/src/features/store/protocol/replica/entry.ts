@@ -6,7 +6,7 @@ export interface StoreEntry {
   readonly values: readonly Uint8Array[]
   /** The timestamp of the newest value. */
   readonly stamp: HybridTimestamp
-  /** When the newest value expires, in milliseconds since the Unix epoch, or Infinity. */
+  /** The expiry time of the newest value, in milliseconds since the Unix epoch. Infinity if it never expires. */
   readonly untilMs: number
   /** The causal context of this read. Pass it to a write to replace exactly these values. */
   readonly seen: readonly HybridTimestamp[]
@@ -32,19 +32,24 @@ export interface StoreWrite extends WriteOptions {
   readonly value: Uint8Array | undefined
 }
 
-/** The notifications that the caller of a write wants. */
+/** The callbacks that report a write's progress to its caller. */
 export interface WriteCallbacks {
-  /** Called when the write would survive a crash of this node, possibly synchronously. */
+  /** Called once the write would survive a crash of this node. The call may be synchronous. */
   readonly onDurable?: (() => void) | undefined
   /** Makes the write wait for peers to store it. */
   readonly replication?: Replication | undefined
 }
 
-/** Makes a write wait until peers have stored it durably. A peer that has a newer write to the same keys counts too. */
+/**
+ * Makes a write wait until peers have stored it durably. A peer also counts if it has stored a newer write to the same
+ * keys.
+ */
 export interface Replication {
   /** The number of peers that must store the write. */
   readonly others: number
-  /** Called when the write is durable locally and the wait starts. The argument is a function that cancels the wait. */
+  /**
+   * Called once the write is durable locally and starts to wait for peers. Receives a function that cancels the wait.
+   */
   readonly onWaiting: (cancel: () => void) => void
   /** Called once enough peers have stored the write. It is called at most once. */
   readonly onReplicated: () => void

@@ -9,18 +9,18 @@ import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import type { RecordTable } from './record-table.ts'
 
 /**
- * The maximum number of keys that a difference lists. A full list takes a few megabytes. Further keys are only counted.
+ * The maximum number of differing keys to list. Any further keys are only counted. A full list takes a few megabytes.
  */
 const MAX_LISTED_KEYS = 10_000
 
 /** The number of parts into which a differing range is divided. */
 const BRANCHING = 16
-/** A differing range with at most this many local records is not divided further. */
+/** A range that differs is not split further if it has at most this many local records. */
 const LEAF_RECORDS = 64
-/** Ranges are added to a fetch request until it lists this many record ids. */
+/** A fetch request takes no more ranges once it contains this many record ids. */
 const MAX_FETCH_IDS = 2048
 const MAX_FETCH_BYTES = 4_194_304
-/** During a long comparison, high-priority key ranges are compared again at this interval. */
+/** How often a long comparison goes back to recheck the high-priority key ranges. */
 const REPEAT_MS = 1000
 
 /** How an {@link Exchange} starts. */
@@ -32,16 +32,16 @@ export interface ExchangeOptions {
   readonly listsKeys: boolean
   readonly startedAtMs: number
   /**
-   * The fingerprint of this replica's records when the comparison started. A peer with this fingerprint has nothing
-   * new, even if this replica has changed since.
+   * The fingerprint of this replica's records when the comparison started. A peer with this fingerprint has no new
+   * records, even if this replica has changed in the meantime.
    */
   readonly initial: Fingerprint | undefined
 }
 
 /**
  * The initiating side of one comparison with a peer. It fetches the records that this replica lacks. Key ranges whose
- * fingerprints differ are split until they are small. This replica then lists its record ids in those ranges, and the
- * peer sends all other records. See Meyer, "Range-Based Set Reconciliation", SRDS 2023.
+ * fingerprints differ are split until they are small. This replica then sends the ids of its records in those ranges,
+ * and the peer replies with the records that were not listed. See Meyer, "Range-Based Set Reconciliation", SRDS 2023.
  */
 export class Exchange {
   readonly options: ExchangeOptions
@@ -60,7 +60,7 @@ export class Exchange {
   #isStarted = false
   /** The priority level that the outstanding request belongs to. */
   #level: RangeLevel | undefined
-  /** The local records whose ids were sent in the outstanding fetch request. */
+  /** The local records that are listed by id in the outstanding fetch request. */
   #listed = new Map<number, { readonly key: string; readonly write: LastWrite }>()
   #repeatAt: number | undefined
   #missingLocally = 0
@@ -110,7 +110,7 @@ export class Exchange {
     return this.request
   }
 
-  /** Handles the response to `request`. Returns false if it is invalid. */
+  /** Handles the response to a summary request. Returns false if the response is invalid. */
   onSummary({ ranges }: SummaryRequest, { fingerprints }: Summary): boolean {
     if (fingerprints.length !== ranges.length) return false
     if (this.#level === undefined) {
@@ -130,7 +130,8 @@ export class Exchange {
   }
 
   /**
-   * Handles a page that answers `request`. The caller merges the page's records. Returns false if the page is invalid.
+   * Handles the page of records that answers a fetch request. The caller merges the records. Returns false if the page
+   * is invalid.
    */
   onPage({ ranges }: FetchRequest, { records, missingIds, endKey }: RecordPage, now: number): boolean {
     const level = this.#level as RangeLevel
@@ -185,7 +186,7 @@ export class Exchange {
     level.toCompare = mergeRanges(toCompare, level.toCompare)
   }
 
-  /** Takes the next ranges to fetch from `level`, and lists the ids of the local records in them. */
+  /** Takes the next ranges from `level.toFetch`. Returns each range with the ids of its local records. */
   #list(level: RangeLevel): FetchRange[] {
     const ranges: FetchRange[] = []
     let size = 0

@@ -4,8 +4,8 @@ import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**
- * Remembers, across restarts, that a replica's first sync is incomplete. Until the sync completes, new entries in the
- * deletion history must not take effect. They would make the replica mistake old, unfetched records for deleted ones.
+ * Remembers, across restarts, that a replica's first sync is incomplete. During that sync, new entries in the deletion
+ * history must not take effect. Otherwise, old records that have not been fetched yet would look deleted.
  */
 export class FirstSync {
   readonly #tombstoneMs: number
@@ -21,8 +21,8 @@ export class FirstSync {
   }
 
   /**
-   * The deadline for completing the first sync, at most `tombstoneMs` after it was found incomplete. 0 if no sync is
-   * incomplete.
+   * The deadline for completing the first sync, or 0 if no sync is incomplete. A sync gets at most `tombstoneMs` from
+   * the time that it is found to be incomplete.
    */
   get partialUntilMs(): number {
     return this.#partialUntilMs

@@ -3,7 +3,9 @@ import { utf8Length } from 'hearsay-common'
 /** Maximum key size in bytes, chosen to fit LMDB and similar engines. */
 export const MAX_KEY_BYTES = 512
 
-/** The lowest key of a record. Lower storage keys, which start with U+0000, hold the store's own state. */
+/**
+ * The lowest storage key that a record can have. Keys that start with U+0000 are reserved for the store's own state.
+ */
 export const FIRST_KEY = '\u0001'
 
 /** The storage keys of the store's own state. */
@@ -14,11 +16,11 @@ export const METADATA_KEYS = {
   recentHistory: '\0recent',
   partial: '\0partial',
   mac: '\0mac',
-  /** The prefix of quarantined records. The record's key follows it. */
+  /** The key prefix for quarantined records. The record's own key follows the prefix. */
   quarantine: '\0q/',
 } as const
 
-/** The keys from `from` up to but excluding `to`. An empty `to` means that there is no upper bound. */
+/** A range of keys that includes `from` and excludes `to`. An empty `to` means that there is no upper bound. */
 export interface KeyRange {
   readonly from: string
   readonly to: string

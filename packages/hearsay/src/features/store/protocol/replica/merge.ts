@@ -6,7 +6,7 @@ import { compareVersions, contextOf, covers, hasSeen, includesWrite, latestByClo
 /**
  * Merges two records of the same key. The result is independent of merge order, so nodes that have received the same
  * writes store the same bytes.
- * @returns `ours` or `theirs` itself, if the merged record would be identical to it.
+ * @returns The merged record. If it equals `ours` or `theirs`, that same object is returned.
  */
 export function mergeRecords(ours: EncodedRecord, theirs: EncodedRecord): EncodedRecord {
   if (ours.id === theirs.id && sameBytes(ours.bytes, theirs.bytes)) return ours
@@ -30,8 +30,8 @@ function encodeOrReuse(record: StoreRecord, sources: readonly EncodedRecord[]): 
 }
 
 /**
- * Builds a record from signed versions. A version is dropped only if a remaining, later version replaces it. The `seen`
- * fields of `sources` are ignored, because they are not signed.
+ * Builds a record from signed versions. A version is dropped only if a later version replaces it and is itself kept.
+ * The `seen` fields of `sources` are ignored, because they are not signed.
  */
 export function joinSigned(key: string, candidates: readonly Version[], sources: readonly StoreRecord[]): StoreRecord {
   const replaced = new Map<number, HybridTimestamp>()
@@ -52,8 +52,8 @@ export function joinSigned(key: string, candidates: readonly Version[], sources:
 /**
  * Returns a copy of a record with a new write applied.
  * @param latest - The new version, which must be later than all existing ones.
- * @param keepsAll - Whether the key's conflict policy keeps concurrent values. A record that already keeps them
- *   continues to do so.
+ * @param keepsAll - Whether the key's conflict policy keeps concurrent values. Once a record keeps concurrent values,
+ *   it continues to do so.
  * @param seen - The writes that the new version replaces. Default: all existing ones.
  */
 export function applyWrite(
@@ -111,7 +111,8 @@ export function lastExpiry(versions: readonly Version[]): number {
 
 /**
  * Applies last-writer-wins. If a losing version has dependencies, it is kept as a stub without a value. The stub is
- * needed because dependencies are transitive: records that depend on the loser also wait for its dependencies.
+ * needed because dependencies are transitive: a record that depends on the losing version also waits for that version's
+ * dependencies.
  */
 function withStubs([latest, ...others]: readonly Version[]): Version[] {
   const stubs = others.flatMap(({ stamp, dependencies }) =>
@@ -121,8 +122,8 @@ function withStubs([latest, ...others]: readonly Version[]): Version[] {
 }
 
 /**
- * Returns the timestamps in `seen` that must survive a last-writer-wins merge. Versions without dependencies are left
- * out.
+ * Returns the timestamps in `seen` that must survive a last-writer-wins merge. It omits the timestamps of versions that
+ * have no dependencies.
  */
 function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   if (!hasDependencies({ versions })) return []

@@ -17,7 +17,7 @@ export const STORE_TAGS = {
   unavailable: 9,
 } as const
 
-/** The limits on the lists in one message. */
+/** The maximum length of each list in a message. */
 export const MAX_ITEMS = { ranges: 256, ids: 8192, records: 8192 } as const
 
 /** How the receiver of a push must forward the records after storing them. */
@@ -35,7 +35,7 @@ interface Exchange extends Message {
   readonly requestId: number
 }
 
-/** Pushes records that are new to the sender. `requestId` is 0 unless the sender wants an acknowledgment. */
+/** Pushes records that the sender has just learned of. `requestId` is 0 unless the sender wants an acknowledgment. */
 export interface RecordPush extends Exchange {
   readonly tag: typeof STORE_TAGS.push
   /** One of {@link FORWARDING}. */
@@ -43,7 +43,10 @@ export interface RecordPush extends Exchange {
   readonly records: readonly Uint8Array[]
 }
 
-/** Acknowledges a push once its records are durable, or a {@link PullRequest} once the comparison is over. */
+/**
+ * Acknowledges a push or a {@link PullRequest}. For a push, it is sent once the records are durable. For a pull, it is
+ * sent once the comparison is over.
+ */
 export interface Confirmation extends Exchange {
   readonly tag: typeof STORE_TAGS.pushAck | typeof STORE_TAGS.pulled
   /** Whether the sender now holds all the records, and is not about to leave. */
@@ -76,10 +79,7 @@ export interface FetchRange extends KeyRange {
   readonly ids: readonly number[]
 }
 
-/**
- * Requests the records in some key ranges, except the records that the requester already has. The ranges are sorted and
- * disjoint.
- */
+/** Requests the missing records in some key ranges. The ranges are sorted and disjoint. */
 export interface FetchRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.fetch
   readonly ranges: readonly FetchRange[]
@@ -89,13 +89,16 @@ export interface FetchRequest extends Exchange {
 export interface RecordPage extends Exchange {
   readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /** The record ids that the request listed, but the responder does not have. Only keys before `endKey` are checked. */
+  /** The ids in the request for which the responder has no record. Only keys before `endKey` are checked. */
   readonly missingIds: readonly number[]
   /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
   readonly endKey: string
 }
 
-/** Asks the receiver to compare with the sender now, and to confirm when it has all of the sender's records. */
+/**
+ * Asks the receiver to start a comparison with the sender now. The receiver confirms once it has all of the sender's
+ * records.
+ */
 export interface PullRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.pull
 }

@@ -6,18 +6,21 @@ export interface StoreOptions {
   readonly periodMs: number
   /**
    * The number of peers to which a new record is forwarded. If a region has at most 8 × `fanout` replicas, the writer
-   * sends the record to all of them instead. 0 disables pushing. Default: 4. With the default, pushes miss about 2% of
-   * deliveries, which anti-entropy then repairs.
+   * sends the record to all of them instead. 0 disables pushing. Default: 4. With the default, a push misses about 2%
+   * of the replicas. Anti-entropy delivers the record to those.
    */
   readonly fanout: number
   /** Average outbound bandwidth limit in bytes per second. Default: 128 MiB, about a gigabit link. */
   readonly bytesPerSecond: number
-  /** Average outbound bandwidth limit to each other region, in bytes per second. Default: 8 MiB. */
+  /**
+   * The limit on the average bandwidth for sending to another region, in bytes per second. It applies to each region
+   * separately. Default: 8 MiB.
+   */
   readonly regionBytesPerSecond: number
   /**
-   * How long a deletion is remembered, in milliseconds. A replica that was offline for longer quarantines the keys that
-   * may have been deleted. In strict mode there is no quarantine, so those keys reappear. Default: 31 days, or ten
-   * years (the maximum) in strict mode.
+   * How long a deletion is remembered, in milliseconds. If a replica is offline for longer than this, it quarantines
+   * the keys that may have been deleted. In strict mode there is no quarantine, so those keys reappear. Default: 31
+   * days, or ten years (the maximum) in strict mode.
    */
   readonly tombstoneMs: number
   /** Maximum value size in bytes, up to 4 MiB. Default: 1 MiB. */
@@ -27,20 +30,20 @@ export interface StoreOptions {
   /**
    * How long sessions enforce a causal dependency, in milliseconds. If a partition lasts longer, sessions may see a
    * write before its dependencies. If a dependency is lost, the writes that depend on it stay hidden for this long.
-   * Default: ten minutes, longer than most partitions.
+   * Default: ten minutes, which is longer than most partitions last.
    */
   readonly causalMs: number
-  /** The difference between two nodes' clocks that causes a warning, in milliseconds. Default: 60,000. */
+  /** A warning is emitted if two nodes' clocks differ by more than this many milliseconds. Default: 60,000. */
   readonly maxClockSkewMs: number
 }
 
 const DAY_MS = 86_400_000
 
-/** The largest `tombstoneMs`, and its default in strict mode. */
+/** The upper limit for `tombstoneMs`. In strict mode, it is also the default. */
 export const MAX_TOMBSTONE_MS: number = 3650 * DAY_MS
 /** The largest `maxValueBytes`. */
 export const MAX_VALUE_BYTES = 0x400000
-/** The largest record that a write may create, with all its concurrent values. */
+/** The maximum size of a record after a write, including all of its concurrent values. */
 export const MAX_RECORD_BYTES: number = 3 * MAX_VALUE_BYTES
 /** The maximum size of a merged record. A larger record could not be sent. */
 export const MAX_MERGED_BYTES: number = 2 * MAX_RECORD_BYTES

@@ -4,9 +4,12 @@ import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../..
 /** The signature data of one write in strict mode. It lets each version of a record be verified on its own. */
 export interface WriteProof {
   readonly writer: string
-  /** Whether the write keeps the concurrent versions that it does not replace. */
+  /** Whether concurrent versions are kept, unless this write replaces them. */
   readonly keepsAll: boolean
-  /** The writes that this write replaces, directly or indirectly. Only the latest write of each clock is listed. */
+  /**
+   * The earlier writes that this one replaces, directly or indirectly. The list has only the latest timestamp from each
+   * clock.
+   */
   readonly replaces: readonly HybridTimestamp[]
   /** The hash of the value, or empty for a deletion. The hash is kept even after the value has been dropped. */
   readonly digest: Uint8Array
@@ -14,7 +17,7 @@ export interface WriteProof {
   readonly signature: Uint8Array
 }
 
-/** Writes the fields of a proof that its signature covers. */
+/** Writes the signed fields of a proof. */
 export function writeSignedFields({ writer, keepsAll, replaces, digest }: WriteProof, out: ByteWriter): void {
   out.text(writer)
   out.byte(Number(keepsAll))

@@ -18,7 +18,7 @@ export class PullRequests {
   readonly #timer: number
   readonly #pending = new Map<number, PendingPull>()
 
-  /** @param timer - The timer kind for which the owner must call {@link onTimer}. */
+  /** @param timer - A timer kind. When a timer of this kind fires, the owner must call {@link onTimer}. */
   constructor(env: Env<StoreMessage>, bandwidth: Bandwidth, timer: number) {
     this.#env = env
     this.#bandwidth = bandwidth
@@ -26,8 +26,8 @@ export class PullRequests {
   }
 
   /**
-   * Asks a peer to fetch this replica's records. `callback` gets true once the peer has durably stored them. Only the
-   * writes that are already durable on this node are covered.
+   * Asks a peer to fetch this replica's records. Calls `callback` with true once the peer has durably stored them. The
+   * request covers only writes that are already durable on this node.
    */
   request(peer: PeerId, callback: (isStored: boolean) => void): void {
     const requestId = this.#env.random()
@@ -41,7 +41,8 @@ export class PullRequests {
   }
 
   /**
-   * Restarts the timeout of this node's pull requests to a peer. Call it whenever that peer sends a comparison request.
+   * Restarts the timeout for the pull requests that this node has sent to a peer. Call it whenever that peer sends a
+   * comparison request.
    */
   onActivity(peer: PeerId): void {
     for (const pending of this.#pending.values()) if (pending.peer === peer) pending.activeAt = this.#env.now()

@@ -44,9 +44,9 @@ function addIds(a: number, b: number): number {
 /** The totals for a group of consecutive keys. */
 class Segment extends Totals {
   readonly from: string
-  /** No record in this segment expires or is purged before this time. */
+  /** A lower bound on the time when the next record in this segment expires or is purged. */
   deadline = Number.POSITIVE_INFINITY
-  /** Whether the segment may have to be split, because one of its records may be a segment boundary. */
+  /** Whether the segment may need splitting, because it may contain a boundary record. */
   needsSplit = false
 
   constructor(from: string) {
@@ -64,23 +64,24 @@ export interface RangeIndexHost {
 
 /** One key in 32 starts a segment. */
 const BOUNDARY_BITS = 5
-/** A record above this size starts a new segment, so that no segment holds many large records. */
+/** A record larger than this starts a new segment. This keeps a segment from holding many large records. */
 const LARGE_RECORD_BYTES = 16_384
 /**
- * A segment with a pending split is split once it has this many records, or when it is queried. The delay lets one scan
- * do several splits.
+ * A pending split is delayed until the segment exceeds this many records or is queried. The delay lets one scan do
+ * several splits.
  */
 const SPLIT_RECORDS = 128
 /**
- * A segment is always split when it reaches this many records. Otherwise, crafted keys that never hash to a segment
- * boundary could grow it without limit.
+ * A segment is always split when it reaches this many records. Otherwise, an attacker could grow it without limit by
+ * choosing keys that never hash to a segment boundary.
  */
 const MAX_SEGMENT_RECORDS = 512
 
 /**
- * An index that computes the fingerprint of any key range and finds expiring records, using about 5 bytes of memory per
- * key. It keeps totals for segments of 32 keys on average. If a range covers only part of a segment, the index scans
- * the storage. Such scans are rare, because all replicas derive the same segment boundaries from key hashes.
+ * An index that computes the fingerprint of any key range, and finds expiring records. It uses about 5 bytes of memory
+ * per key. The keys are divided into segments of about 32 keys, and the index keeps totals for each segment. If a range
+ * covers only part of a segment, the index scans the storage. Such scans are rare, because all replicas derive the same
+ * segment boundaries from key hashes.
  *
  * The index is not persisted. It is built by {@link load}, in steps, while the store is already in use.
  */
@@ -89,7 +90,7 @@ export class RangeIndex {
   #segments = [new Segment(FIRST_KEY)]
   /** The first key that has not been indexed yet. Empty once all keys are indexed. */
   #loadedTo = FIRST_KEY
-  /** An upper bound on the keys in the index. */
+  /** No key in the index sorts after this key. */
   #lastKey = ''
   #deadline = Number.POSITIVE_INFINITY
   readonly #oversized = new Set<Segment>()
@@ -193,14 +194,14 @@ export class RangeIndex {
     return this.#deadline <= nowMs
   }
 
-  /** Makes {@link visitDue} look at all records again. */
+  /** Makes the next {@link visitDue} call check all records. */
   resetDeadlines(): void {
     for (const segment of this.#segments) segment.deadline = 0
     this.#deadline = 0
   }
 
   /**
-   * Calls `visit` for each range that has a record whose deadline has passed. Stops after about `budget` records.
+   * Calls `visit` for each range that contains an overdue record. Stops after about `budget` records.
    * @param visit - Returns the range's next deadline. It must ignore the records that are about to be replaced.
    */
   visitDue(nowMs: number, budget: number, visit: (range: KeyRange) => number): void {
@@ -227,7 +228,7 @@ export class RangeIndex {
     return low
   }
 
-  /** Returns the index of the segment that contains `key`, after performing any pending split of that segment. */
+  /** Returns the index of the segment that contains `key`. If that segment has a pending split, splits it first. */
   #splitAt(key: string): number {
     const index = this.#indexOf(key)
     if (!(this.#segments[index] as Segment).needsSplit) return index

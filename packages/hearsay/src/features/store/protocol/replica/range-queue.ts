@@ -1,12 +1,12 @@
 import { ALL_KEYS, FIRST_KEY, type KeyRange } from './keys.ts'
 import { PrefixMap } from './prefix-map.ts'
 
-/** The key ranges that a comparison must still process at one priority. Each list is in key order. */
+/** The key ranges of one priority that a comparison has not processed yet. Each list is in key order. */
 export interface RangeLevel {
   readonly priority: number
   /** Ranges whose fingerprints are unknown. */
   toCompare: KeyRange[]
-  /** The differing ranges that are small enough to fetch without further splitting. */
+  /** The ranges that differ and are small enough to fetch without further splitting. */
   toFetch: KeyRange[]
 }
 
@@ -40,15 +40,15 @@ export class RangeQueue {
     this.#levels = all.map(toLevel)
   }
 
-  /** The level with the highest priority that has work left. */
+  /** The highest-priority level that still has work. */
   get current(): RangeLevel | undefined {
     while (this.#levels[0]?.toCompare.length === 0 && this.#levels[0].toFetch.length === 0) this.#levels.shift()
     return this.#levels[0]
   }
 
   /**
-   * Queues all ranges above `priority` for another comparison, so that new high-priority writes do not wait behind a
-   * backlog.
+   * Queues all ranges with a higher priority than `priority` to be compared again. This keeps new high-priority writes
+   * from waiting behind a backlog.
    */
   repeatAbove(priority: number): void {
     if (this.current?.priority !== priority) return

@@ -17,16 +17,19 @@ import type { RecordTable } from './record-table.ts'
 export interface RangeServerHost {
   readonly records: RecordTable
   readonly bandwidth: Bandwidth
-  /** The timer kind for which the owner must call {@link RangeServer.onTimer}. */
+  /** The timer kind. When such a timer fires, the owner must call {@link RangeServer.onTimer}. */
   readonly timer: number
   readonly wallMs: () => number
-  /** Calls `send` once all earlier writes are durable and have been pushed, or at once if the storage is failing. */
+  /**
+   * Calls `send` after all earlier writes are durable and have been pushed. If the storage is failing, calls `send`
+   * immediately.
+   */
   readonly afterPushes: (send: () => void) => void
   readonly maxPageRecords: number
   readonly onInvalidMessage: (from: PeerId, reason: string) => void
 }
 
-/** The maximum number of bytes to scan for one page, including the records that the requester already has. */
+/** The maximum number of bytes to scan for one page. Records that the requester already has count toward this limit. */
 const MAX_SCANNED_BYTES = 16_777_216
 
 /**
@@ -36,7 +39,7 @@ const MAX_SCANNED_BYTES = 16_777_216
 export class RangeServer {
   readonly #env: Env<StoreMessage>
   readonly #host: RangeServerHost
-  /** Each peer's fetch request that is waiting for bandwidth. A peer has at most one. */
+  /** The fetch requests that are waiting for bandwidth, at most one per peer. */
   readonly #waiting = new Map<PeerId, FetchRequest>()
   #isTimerSet = false
 

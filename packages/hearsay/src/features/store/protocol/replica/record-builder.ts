@@ -34,8 +34,8 @@ export class RecordBuilder {
   readonly #host: RecordBuilderHost
   readonly #clock: WriteClock
   /**
-   * The clock for session writes. Merging assumes that a write has seen all earlier writes from the same clock. A
-   * session may not have seen what this node wrote outside the session, so sessions need a separate clock.
+   * The clock for session writes. Sessions need their own clock, because merging assumes that a write has seen all
+   * earlier writes from the same clock. A session may not have seen this node's other writes.
    */
   readonly #sessionClock: WriteClock
 
@@ -65,7 +65,7 @@ export class RecordBuilder {
 
   /**
    * Builds the changes for a session's batch. Each write depends on the session's reads and on the previous write. The
-   * first write depends on the last. The writes thus form a cycle, and become visible together.
+   * first write also depends on the last one. This cycle makes the writes visible together.
    * @throws {StoreError | RangeError} If a write is invalid.
    */
   buildSessionChanges(writes: readonly StoreWrite[], seen: readonly CausalDependency[]): SessionChange[] {
@@ -101,7 +101,7 @@ export class RecordBuilder {
   }
 
   /**
-   * Merges a session's write with the key's stored record, if that record is still hidden from sessions. The write must
+   * If the key's stored record is still hidden from sessions, merges that record into a session's write. The write must
    * not replace a record that the session could not see.
    */
   #withHidden(shown: EncodedRecord): EncodedRecord {
@@ -186,8 +186,8 @@ export class RecordBuilder {
   }
 
   /**
-   * Returns a write's dependencies, plus those of the versions that it replaces. The write stands in for those
-   * versions, so it must not become visible before their dependencies do.
+   * Returns the dependencies of a write and of the versions that it replaces. The write inherits those versions'
+   * dependencies, so it must not become visible before them.
    */
   #allDependencies(
     before: EncodedRecord | undefined,
@@ -214,8 +214,8 @@ function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefine
 
 /**
  * Issues the timestamps of local writes. The deletion history requires that timestamps with the same clock id always
- * increase. So this class switches to a new id if the wall clock is set back. It also uses a separate id to overwrite
- * keys whose timestamps are in the future.
+ * increase. This class therefore switches to a new id if the wall clock is set back. It also uses a separate id when it
+ * overwrites a key whose timestamp is in the future.
  */
 class WriteClock {
   readonly #wallMs: () => number

@@ -1,4 +1,4 @@
-/** A buffer that records are appended to. It is never overwritten, so a view of a record never changes. */
+/** An append-only buffer of records. Its bytes are never overwritten, so a view of a record never changes. */
 interface Page {
   readonly bytes: Uint8Array
   /** Cached, because the `buffer` getter of a typed array is slow. */
@@ -27,7 +27,7 @@ const MIN_LIVE_SHARE = 0.7
 export class RecordHeap {
   readonly #pages: (Page | undefined)[] = []
   readonly #freeNumbers: number[] = []
-  /** The number of the page that receives small records. */
+  /** The index of the page where small records are added. */
   #current = -1
   #liveBytes = 0
 

@@ -9,19 +9,22 @@ import type { RemoteRegions } from './regions.ts'
 import type { AckWaiter, ReplicationAcks } from './replication-acks.ts'
 
 /**
- * In a region with at most `DIRECT_PUSH_FACTOR * fanout` peers, a writer pushes to every peer instead of gossiping
- * ("direct mail": Demers et al. 1987, section 1.2).
+ * If a region has at most `DIRECT_PUSH_FACTOR * fanout` peers, a writer pushes to all of them instead of gossiping.
+ * This is "direct mail" in Demers et al. 1987, section 1.2.
  */
 const DIRECT_PUSH_FACTOR = 8
 /** A batch is sent as soon as it reaches this size. A smaller batch is sent when the current callback returns. */
 const BATCH_BYTES = 60_000
-/** Pushes to a peer stop while this many bytes are unacknowledged, so that a slow peer cannot fill the send queues. */
+/**
+ * The maximum number of unacknowledged bytes per peer. Pushing pauses at this limit, so that a slow peer cannot fill
+ * the send queues.
+ */
 const WINDOW_BYTES = 4_194_304
 /** A peer is asked for an acknowledgment after this many bytes. */
 const ACK_INTERVAL_BYTES = 262_144
-/** After this long, an acknowledgment counts as lost. */
+/** How long to wait for an acknowledgment before it counts as lost. */
 const ACK_TIMEOUT_MS = 5000
-/** A write asks this many more peers for an acknowledgment than it needs, so that one slow peer does not delay it. */
+/** How many extra peers are asked to acknowledge a write, so that one slow peer does not delay it. */
 const SPARE_ACKS = 2
 
 /** The dependencies of a {@link RecordPusher}. */
@@ -34,7 +37,7 @@ export interface RecordPusherHost {
   readonly fanout: number
   /** Returns whether a key has a positive priority. */
   readonly isUrgent: (key: string) => boolean
-  /** Calls `action` when the current callback has returned. */
+  /** Calls `action` after the currently running callback has returned. */
   readonly defer: (action: () => void) => void
 }
 
@@ -53,8 +56,8 @@ interface Push {
 }
 
 /**
- * Pushes new records to peers in batches, both in this region and through one gateway per other region. A push is
- * skipped if the peer is slow or the bandwidth budget is used up. Anti-entropy delivers the skipped records later.
+ * Pushes new records in batches to peers in this region, and to one gateway in each remote region. A push is skipped if
+ * the peer is slow or the bandwidth budget is used up. Anti-entropy delivers the skipped records later.
  */
 export class RecordPusher {
   readonly #env: Env<StoreMessage>
@@ -109,7 +112,9 @@ export class RecordPusher {
     this.#sendAll(regions.gateways, records, { id, forwarding: FORWARDING.region, wanted })
   }
 
-  /** Forwards the new records of a received push. `requested` is the push's `forwarding` mode. */
+  /**
+   * Forwards the records in a received push that were new to this node. `requested` is the push's `forwarding` mode.
+   */
   forward(records: readonly EncodedRecord[], requested: number): void {
     if (records.length === 0 || requested === FORWARDING.none || this.#host.fanout === 0) return
     const { peers, forwarding } = this.#localTargets(requested === FORWARDING.gossip)
@@ -142,8 +147,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes records to `peers`, and tries to ask `wanted` of them for an acknowledgment. Returns how many more peers
-   * must still be asked.
+   * Pushes records to `peers`, and asks up to `wanted` of them for an acknowledgment. Returns how many more peers must
+   * still be asked.
    */
   #sendAll(
     peers: readonly PeerId[],

@@ -9,8 +9,8 @@ import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } fro
 import { hasSeen } from './version.ts'
 
 /**
- * A replica accepts keys from peers up to this multiple of `maxKeys`. Each side of a partition may reach `maxKeys`, so
- * the merged store can exceed that limit.
+ * A replica accepts keys from peers until it holds this many times `maxKeys`. Each side of a partition may reach
+ * `maxKeys`, so the merged store can exceed that limit.
  */
 const RECEIVED_KEYS_FACTOR = 4
 
@@ -21,7 +21,7 @@ export interface Reception {
   readonly changes: readonly Change[]
   /** The records that were ignored because they may have been deleted long ago. */
   readonly obsolete: readonly EncodedRecord[]
-  /** The earliest expiry time among the received values that had already expired on arrival. Infinity if none had. */
+  /** The earliest expiry time of any value that arrived already expired. Infinity if there was no such value. */
   readonly firstExpiryMs: number
   /** The records that were corrupt, invalid or over a limit. */
   readonly rejected: readonly (Rejection & { readonly key: string | undefined })[]
@@ -84,7 +84,7 @@ function merge(
   return table.asOf(merged, nowMs)
 }
 
-/** Returns whether any of a record's values may have been deleted by a tombstone that is now purged. */
+/** Returns whether a purged tombstone may have deleted any of the record's values. */
 export function mayBeDeleted(
   table: RecordTable,
   ours: EncodedRecord | undefined,

@@ -28,7 +28,7 @@ export class RecordSignatures {
   readonly #signatures: Signatures
   readonly #store: string
   readonly #writer: string
-  /** The results of {@link prepare}, by the bytes of the record. */
+  /** Caches the results of {@link prepare}, keyed by the record's bytes. */
   readonly #prepared = new WeakMap<Uint8Array, EncodedRecord | Rejection>()
 
   /** @param writer - This node's name. */
@@ -92,8 +92,8 @@ export class RecordSignatures {
   }
 
   /**
-   * Verifies the signatures of a record's versions. It then rebuilds the record from those versions, so that forged
-   * unsigned fields have no effect.
+   * Verifies the signatures of a record's versions. It then rebuilds the record from those versions, so that tampering
+   * with unsigned fields has no effect.
    * @param expiredMs - A value may be missing only if it expires at or before this time.
    */
   *verifyInSteps(record: StoreRecord, expiredMs: number = Number.MAX_SAFE_INTEGER): Steps<EncodedRecord | Rejection> {

@@ -19,18 +19,23 @@ import {
 import type { StorageMac } from './storage-mac.ts'
 import { MemoryStorage } from './storage.ts'
 
-/** A change to one key's record. `before` or `after` is undefined if there is no record. */
+/**
+ * A change to one key's record. `before` is undefined if the record is new, and `after` is undefined if it is removed.
+ */
 export interface Change {
   readonly key: string
   readonly before: EncodedRecord | undefined
   readonly after: EncodedRecord | undefined
-  /** The record that sessions see until the dependencies of `after` have arrived. Set only for a session write. */
+  /**
+   * Set only for a session write. Sessions see this record instead of `after` until the write's dependencies have
+   * arrived.
+   */
   readonly shown?: EncodedRecord
 }
 
 /** The result of verifying a storage in strict mode. */
 export interface VerifiedStorage {
-  /** The keys whose stored records count as corrupt. */
+  /** The keys whose stored records failed signature verification. These records count as corrupt. */
   readonly unverified: readonly string[]
   /** The MAC of all stored records except those in `unverified`. */
   readonly mac: StorageMac
@@ -47,12 +52,12 @@ export interface RecordTableOptions {
   readonly onDamage: (key: string, reason: string) => void
 }
 
-/** The limits of one page of {@link storedKeys}. */
+/** The size limits for one page of results from {@link storedKeys}. */
 const PAGE_RECORDS = 64
 const PAGE_BYTES = 262_144
 /** How many records one call to {@link RecordTable.expire} reads, which takes about 10 ms. */
 const EXPIRY_BUDGET = 8192
-/** How long to wait before retrying a tombstone purge that the deletion history has refused. */
+/** If the deletion history refuses to let a tombstone be purged, the purge is retried after this delay. */
 const PURGE_RETRY_MS = 5000
 
 /** This node's records: their storage, their index and their deletion history. */
@@ -65,12 +70,10 @@ export class RecordTable {
   readonly #damaged: Set<string>
   /** Damaged keys that the index still counts. */
   readonly #newlyDamaged: string[] = []
-  /**
-   * The totals of all records. They are persisted with each write, so that they are known before the index is loaded.
-   */
+  /** The totals of all records. Each write saves them, so they are available before the index has loaded. */
   #totals: Totals
   #unflushed = 0
-  /** The time of the retry that was last scheduled for a tombstone purge. */
+  /** When the most recently postponed tombstone purge will be retried. */
   #retryAtMs = 0
 
   constructor(options: RecordTableOptions) {
@@ -99,7 +102,7 @@ export class RecordTable {
     return range.from <= FIRST_KEY && range.to === '' ? this.#totals : this.index.totalsOf(range)
   }
 
-  /** Indexes about `budget` more bytes of the stored records, and calls `visit` for each. */
+  /** Indexes the next stored records, about `budget` bytes in total. Calls `visit` for each record. */
   load(budget: number, visit: (record: EncodedRecord) => void): void {
     this.index.load(budget, visit)
     if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
@@ -125,7 +128,9 @@ export class RecordTable {
     }
   }
 
-  /** Like {@link scan}, but only verifies the checksums, which is several times faster than decoding the records. */
+  /**
+   * Like {@link scan}, but verifies only the checksums and does not decode the records. This is several times faster.
+   */
   *scanBytes({ from, to }: KeyRange): Generator<readonly [key: string, bytes: Uint8Array]> {
     for (const entry of this.#entries(from, to)) {
       const key = entry[0]
@@ -148,8 +153,8 @@ export class RecordTable {
   }
 
   /**
-   * Writes changes atomically. They are readable at once.
-   * @param rows - Further rows to write in the same transaction.
+   * Writes changes atomically. They can be read immediately.
+   * @param rows - Other rows to write in the same transaction.
    */
   write(changes: readonly Change[], onDurable: () => void, rows: StorageWrite[] = []): void {
     this.dropDamaged()
@@ -179,7 +184,7 @@ export class RecordTable {
     this.index.finishUpdates()
   }
 
-  /** Calls `callback` once all earlier writes are durable, possibly synchronously. */
+  /** Calls `callback` once all earlier writes are durable. The call may be synchronous. */
   whenFlushed(callback: () => void): void {
     if (this.#unflushed === 0) callback()
     else this.storage.write([], callback)
@@ -194,7 +199,7 @@ export class RecordTable {
     return this.index.hasDue(nowMs)
   }
 
-  /** Returns a batch of the changes that are due: value expirations and tombstone purges. */
+  /** Returns a batch of changes for values that have expired and tombstones that are due to be purged. */
   expire(nowMs: number): Change[] {
     const changes: Change[] = []
     this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
@@ -212,7 +217,10 @@ export class RecordTable {
     return changes
   }
 
-  /** Adds a record's expiry or purge to `changes` if it is due. Returns when to check the record again. */
+  /**
+   * If a record is due to expire or to be purged, adds that change to `changes`. Returns when to check the record
+   * again.
+   */
   #expireRecord(before: EncodedRecord | undefined, nowMs: number, changes: Change[]): number {
     const deadline = before === undefined ? Number.POSITIVE_INFINITY : deadlineOf(before, this.#options.tombstoneMs)
     if (before === undefined || deadline > nowMs) return deadline
@@ -222,7 +230,7 @@ export class RecordTable {
     return Number.POSITIVE_INFINITY
   }
 
-  /** Returns a record without the values that have expired by `nowMs`, or undefined if nothing remains of it. */
+  /** Returns the record with its expired values removed, as of `nowMs`. Returns undefined if nothing remains. */
   asOf(record: EncodedRecord, nowMs: number): EncodedRecord | undefined {
     if (neededUntil(record) <= nowMs) return undefined
     const current = withoutExpired(record, nowMs)
@@ -301,7 +309,7 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
   )
 }
 
-/** Returns the earliest expiry time of a record's values. For a tombstone, returns when it can be purged. */
+/** Returns when the first of a record's values expires. For a tombstone, returns when it can be purged. */
 function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
   if (!hasValue(record)) return purgeTime(record, tombstoneMs)
   let first = Number.POSITIVE_INFINITY
@@ -317,7 +325,7 @@ function purgeTime(record: StoreRecord, tombstoneMs: number): number {
   return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)
 }
 
-/** Returns a record without the values that have expired, or the record itself if there are none. */
+/** Returns the record with its expired values removed. Returns the same object if nothing has expired. */
 function withoutExpired(record: EncodedRecord, nowMs: number): EncodedRecord {
   if (!record.versions.some(({ value, untilMs }) => value !== undefined && untilMs <= nowMs)) return record
   const versions = record.versions.map((one) => (one.untilMs <= nowMs ? { ...one, value: undefined } : one))

@@ -26,8 +26,8 @@ export interface StoreRecord {
   /** The concurrent versions, newest first. There is at least one. */
   readonly versions: readonly Version[]
   /**
-   * The causal context: the latest timestamp from each clock that has written this key. Replaced writes count too.
-   * Sorted by clock id.
+   * The causal context: the latest timestamp from each clock that has written this key, even if the write was later
+   * replaced. Sorted by clock id.
    */
   readonly seen: readonly HybridTimestamp[]
   /**
@@ -36,13 +36,13 @@ export interface StoreRecord {
    */
   readonly keepsAll: boolean
   /**
-   * When the last replaced version expires, or 0 if no replaced version outlives `versions`. Deleting the record before
-   * this time would let another replica bring a replaced version back.
+   * The latest expiry time of any replaced version, or 0 if none outlives `versions`. The record must be kept until
+   * then, or another replica could bring a replaced version back.
    */
   readonly replacedUntilMs: number
 }
 
-/** A record together with its encoding and id. The values of its versions are views of `bytes`. */
+/** A record together with its encoding and id. Each version's value shares memory with `bytes`. */
 export interface EncodedRecord extends StoreRecord {
   /** The stored and transmitted form, which ends with a checksum. */
   readonly bytes: Uint8Array
@@ -76,7 +76,7 @@ export function isSigned({ versions }: Pick<StoreRecord, 'versions'>): boolean {
   return true
 }
 
-/** Returns whether any version has a value. Otherwise the record is a tombstone. */
+/** Returns whether any version has a value. A record with no value is a tombstone. */
 export function hasValue({ versions }: Pick<StoreRecord, 'versions'>): boolean {
   for (const { value } of versions) if (value !== undefined) return true
   return false
@@ -155,7 +155,7 @@ export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRe
   return { key, versions, seen, keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
 }
 
-/** Returns the key of a possibly corrupt record, if it is readable. */
+/** Returns the key of a record that may be corrupt. Returns undefined if the key is unreadable. */
 export function peekKey(bytes: Uint8Array): string | undefined {
   const from = new VarintReader(bytes, 1)
   const key = from.take(from.next())

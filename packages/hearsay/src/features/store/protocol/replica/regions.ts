@@ -1,10 +1,13 @@
 import type { PeerId } from '../../../../core/env.ts'
 
-/** The replicas in other regions, to which traffic is slow and expensive. */
+/** The replicas in other regions. Traffic to them is slow and expensive. */
 export interface RemoteRegions {
   /** All known live replicas in other regions. */
   readonly remotePeers: readonly PeerId[]
-  /** One replica in each remote region. It receives this node's writes and forwards them to the rest of its region. */
+  /**
+   * The gateways: one replica in each remote region. A gateway receives this node's writes and forwards them within its
+   * region.
+   */
   readonly gateways: readonly PeerId[]
   /** Whether this node is its region's coordinator. The coordinator regularly syncs with other regions. */
   readonly isCoordinator: boolean

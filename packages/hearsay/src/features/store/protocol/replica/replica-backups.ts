@@ -12,7 +12,7 @@ import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
 
-/** The limits of one page of a backup, which takes a few milliseconds to read or restore. */
+/** The limits of one backup page. They are small enough that reading or restoring a page takes a few milliseconds. */
 const PAGE_RECORDS = 1024
 const PAGE_BYTES = 262_144
 
@@ -20,8 +20,8 @@ const PAGE_BYTES = 262_144
 export type RestoreMode = 'merge' | 'overwrite'
 
 /**
- * The effect of restoring one record. `rewritten`: the key gets the value that it already had. `superseded`: the store
- * has a later write or deletion, and keeps it.
+ * The effect of restoring one record. `rewritten` means that the key already had the same value. `superseded` means
+ * that the store keeps a later write or deletion instead.
  */
 export type RestoreOutcome = 'added' | 'replaced' | 'rewritten' | 'deleted' | 'quarantined' | 'superseded' | 'skipped'
 
@@ -31,7 +31,7 @@ export interface ReplicaBackupsHost {
   readonly policies: ConflictPolicies
   readonly options: StoreOptions
   readonly wallMs: () => number
-  /** Frees space by removing expired keys, if `keys` new keys would not fit in the store. */
+  /** Removes expired keys if the store has no room for new keys. `keys` is the number of new keys. */
   readonly makeRoom: (keys: number) => void
   readonly write: (writes: readonly StoreWrite[], callbacks: WriteCallbacks) => void
   /** Stores changes, and pushes them to peers. */
@@ -56,7 +56,7 @@ export class ReplicaBackups {
   /**
    * Returns one page of records, including tombstones, starting at the key `from`. Also returns the key at which the
    * next page starts.
-   * @throws {StoreError} `ERR_CORRUPT`, because a backup must be complete.
+   * @throws {StoreError} `ERR_CORRUPT` if a record is corrupt. Skipping it would make the backup incomplete.
    */
   readPage(from: string = FIRST_KEY): { readonly records: EncodedRecord[]; readonly next: string | undefined } {
     const table = this.#host.records
@@ -76,7 +76,7 @@ export class ReplicaBackups {
   }
 
   /**
-   * Checks that records fit in the store.
+   * Checks that the given records fit in the store.
    * @param earlierKeys - The result of the previous call, if a backup is checked page by page.
    * @returns `earlierKeys` plus the number of keys that `records` would add.
    * @throws {StoreError} `ERR_TOO_LARGE` or `ERR_STORE_FULL`.
@@ -141,7 +141,7 @@ export class ReplicaBackups {
   }
 
   /**
-   * Stores records as new writes. A key's concurrent values are written oldest first, and do not replace each other.
+   * Stores records as new writes. If a key has concurrent values, all of them are kept. The oldest is written first.
    */
   #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const nowMs = this.#host.wallMs()
@@ -169,7 +169,7 @@ export class ReplicaBackups {
     return this.#liveVersions(record, this.#host.policies.keepsAll(record.key) ? undefined : 1)
   }
 
-  /** @param count - The number of newest versions to consider. */
+  /** @param count - Only this many versions are considered, newest first. */
   #liveVersions({ versions }: EncodedRecord, count?: number): Version[] {
     const nowMs = this.#host.wallMs()
     return versions.slice(0, count).filter(({ value, untilMs }) => value !== undefined && untilMs > nowMs)

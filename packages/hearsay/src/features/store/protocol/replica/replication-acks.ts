@@ -12,7 +12,7 @@ export interface AckWaiter {
 
 /** The dependencies of {@link ReplicationAcks}. */
 export interface ReplicationAcksHost {
-  /** The timer kind for which the owner must call {@link ReplicationAcks.onTimer}. */
+  /** The timer kind. When such a timer fires, the owner must call {@link ReplicationAcks.onTimer}. */
   readonly timer: number
   /** Returns all live peers. */
   readonly peers: () => readonly PeerId[]
@@ -20,14 +20,14 @@ export interface ReplicationAcksHost {
   readonly requestPull: (peer: PeerId, callback: (isStored: boolean) => void) => void
 }
 
-/** How long a pushed write waits for acknowledgments. After this time, peers are asked to pull the write. */
+/** How long to wait for acknowledgments of a pushed write before asking peers to pull it. */
 const RETRY_MS = 400
 /** The number of recent pushes that are tracked. Acknowledgments of older pushes are ignored. */
 const MAX_PUSHES = 4096
 
 /**
- * Tracks writes that wait for acknowledgments from peers. If too few peers acknowledge a write in time, more peers are
- * asked to pull it.
+ * Tracks writes that wait for acknowledgments from peers. If too few peers acknowledge a write in time, it asks more
+ * peers to pull that write.
  */
 export class ReplicationAcks {
   readonly #env: Pick<Env, 'now' | 'random' | 'setTimer'>
@@ -54,7 +54,7 @@ export class ReplicationAcks {
     this.#waiting.delete(waiter)
   }
 
-  /** Associates a push with the waiting writes that it contains. Returns how many peers must acknowledge the push. */
+  /** Records which pending writes a push contains. Returns how many peers must acknowledge the push. */
   expect(pushId: number, waiters: readonly AckWaiter[]): number {
     this.#byPush.set(pushId, waiters)
     return waiters.reduce((max, { others }) => Math.max(max, others), 0)
@@ -67,7 +67,7 @@ export class ReplicationAcks {
     if (!waiters.some((waiter) => this.#waiting.has(waiter))) this.#byPush.delete(pushId)
   }
 
-  /** Asks further peers to confirm the writes that have waited too long. */
+  /** Finds the writes that have waited too long for confirmation, and asks more peers to confirm them. */
   onTimer(): void {
     this.#isTimerSet = false
     const late = [...this.#waiting].filter(({ startedAt }) => this.#env.now() - startedAt >= RETRY_MS)

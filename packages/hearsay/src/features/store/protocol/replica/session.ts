@@ -42,15 +42,16 @@ export interface CausalSessionHost {
 
 /**
  * A causally consistent session for one client, created by `StoreReplica.session`. The session reads its own writes,
- * and its reads are monotonic. Its {@link token} resumes it on another node. See README.md for guarantees and limits.
+ * and its reads are monotonic. Use {@link token} to resume the session on another node. See README.md for guarantees
+ * and limits.
  */
 export class CausalSession {
   readonly #host: CausalSessionHost
   /** The dependencies of the session's next write: its last write, and everything that it has read since. */
   readonly #dependencies = new Map<string, CausalDependency>()
-  /** The writes that the session's token depends on and that this node has not received yet. */
+  /** The writes that this node must still receive to satisfy the session's token. */
   #awaited: readonly CausalDependency[]
-  /** The newest dependency that was dropped because the session had too many dependencies. */
+  /** The newest of the dependencies that were dropped to stay within the session's limit. */
   #overflow: CausalDependency | undefined
 
   /** @throws {DecodeError} If the token is invalid. */
@@ -61,8 +62,8 @@ export class CausalSession {
   }
 
   /**
-   * Whether this node has received every write that the session's token depends on. Reads and writes throw while this
-   * is false, which usually lasts a second or two at most.
+   * Whether this node has received every write that the session's token depends on. Until then, reads and writes throw.
+   * Catching up usually takes at most a second or two.
    */
   get isCaughtUp(): boolean {
     if (!this.#host.view.isLoaded) return false
@@ -71,7 +72,8 @@ export class CausalSession {
   }
 
   /**
-   * Calls `callback` once {@link isCaughtUp} is true, possibly synchronously. Returns a function that cancels the wait.
+   * Calls `callback` once {@link isCaughtUp} is true. The call may be synchronous. Returns a function that cancels the
+   * wait.
    */
   onceCaughtUp(callback: () => void): () => void {
     return this.#host.once(() => this.isCaughtUp, callback)
@@ -79,8 +81,8 @@ export class CausalSession {
 
   /**
    * An encoding of the session's dependencies. Pass it to `StoreReplica.session` to resume the session on another node.
-   * Right after a write, its size is 16 bytes plus one key. Reads make it larger. Do not take the token until the last
-   * write is durable.
+   * Right after a write, the token holds 16 bytes plus one key. It grows as the session reads. Do not get the token
+   * until the last write is durable.
    * @throws {StoreError} `ERR_TOO_MANY_DEPENDENCIES`.
    */
   get token(): Uint8Array {
@@ -111,7 +113,8 @@ export class CausalSession {
 
   /**
    * Like `StoreReplica.set`.
-   * @throws {StoreError} Also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing is written.
+   * @throws {StoreError} The errors of `StoreReplica.set`, and also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`.
+   *   With these two errors, nothing is written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
     this.batch([{ ...options, key, value }], { onDurable })

@@ -4,7 +4,7 @@ import { METADATA_KEYS } from './keys.ts'
 /** The domain separation bytes. They keep record hashes and the stored MAC independent of each other. */
 const DOMAINS = { record: 0, sum: 1 } as const
 /**
- * The number of 16-bit words in a record's hash. The hashes are summed word by word, which is exact for up to 2^37
+ * The number of 16-bit words in a record's hash. The hashes are summed word by word. The sums stay exact for up to 2^37
  * records.
  */
 const WORDS = 16

@@ -12,7 +12,7 @@ interface Block {
   readonly addresses: number[]
 }
 
-/** Keeps records in memory for the lifetime of the process, indexed by sorted blocks of keys. */
+/** Keeps records in memory for the lifetime of the process. The index consists of sorted blocks of keys. */
 export class MemoryStorage implements RecordStorage {
   readonly #heap = new RecordHeap()
   readonly #blocks: Block[] = [{ keys: [], addresses: [] }]
@@ -79,7 +79,7 @@ export class MemoryStorage implements RecordStorage {
     this.#heap.compact(this.#block(this.#compacted).addresses)
   }
 
-  /** Replaces one or two blocks with a single block, or with two halves if a single block would be too large. */
+  /** Rebuilds `count` blocks as one block. Splits the result in half if it is too large. */
   #rebalance(first: number, count: 1 | 2): void {
     const [left, right] = [this.#block(first), count === 2 ? this.#block(first + 1) : undefined]
     const [keys, addresses] = [left.keys.concat(right?.keys ?? []), left.addresses.concat(right?.addresses ?? [])]
@@ -96,8 +96,8 @@ export class MemoryStorage implements RecordStorage {
 }
 
 /**
- * Returns the index of the last element of `keys` that is not greater than `key`, or -1. `keys` must be sorted. A
- * lookup at the end of the array takes a fast path.
+ * Returns the index of the last element that is at most `key`, or -1 if there is none. `keys` must be sorted. Lookups
+ * at the end of the array take a fast path.
  */
 function floorIndex(keys: readonly string[], key: string): number {
   let low = 0

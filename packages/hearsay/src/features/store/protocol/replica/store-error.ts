@@ -5,8 +5,8 @@
  * - `ERR_TOO_LARGE`: the value exceeds `maxValueBytes`.
  * - `ERR_STORE_FULL`: the store has reached `maxKeys`.
  * - `ERR_CORRUPT`: the key's stored record is corrupt and is being fetched from peers.
- * - `ERR_NOT_CAUGHT_UP`: this node does not yet have all writes that the session saw on another node.
- * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on more recent writes than a record can list.
+ * - `ERR_NOT_CAUGHT_UP`: the session saw writes on another node that this node does not have yet.
+ * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on too many recent writes to list in one record.
  */
 export type StoreErrorCode =
   | 'ERR_BAD_KEY'

@@ -35,14 +35,14 @@ import type { SignedVersion, Version } from './version.ts'
 const TIMER = { period: 0, comparison: 1, server: 2, pull: 3, acks: 4, load: 5, expiry: 6, flush: 7 } as const
 
 /**
- * How many bytes of records the store indexes immediately on opening, which takes about 100 ms. Any remaining records
- * are indexed later, `LOAD_BYTES` at a time (about 10 ms per step).
+ * On opening, the store indexes this many bytes of records at once, which takes about 100 ms. It indexes the rest
+ * later, in steps of `LOAD_BYTES` (about 10 ms each).
  */
 const FIRST_LOAD_BYTES = 16_777_216
 const LOAD_BYTES = 1_048_576
 /** The maximum number of records per page in strict mode, where each record takes longer to merge. */
 const MAX_SIGNED_PAGE_RECORDS = 512
-/** The interval at which the deletion history settles. */
+/** How often the deletion history puts its older pending entries into effect. */
 const SETTLE_MS = 30_000
 
 /** The dependencies and per-prefix configuration of a {@link StoreReplica}. */
@@ -55,11 +55,11 @@ export interface StoreReplicaSetup {
   readonly defer?: (action: () => void) => void
   /** Conflict resolution, per key prefix. Should be the same on all nodes. Default: last writer wins. */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
-  /** Repair priority, per key prefix. A backlog is fetched in the order of descending priority. Default: 0. */
+  /** Repair priority, per key prefix. Keys with a higher priority are fetched first from a backlog. Default: 0. */
   readonly priorities?: Readonly<Record<string, number>>
   /** The replicas in other regions. Default: none. */
   readonly regions?: RemoteRegions
-  /** Enables strict mode. The caller must already have verified the storage, if there is one. */
+  /** Enables strict mode. If the replica has storage, the caller must verify the storage first. */
   readonly strict?: ({ readonly signatures: RecordSignatures } & Partial<VerifiedStorage>) | undefined
 }
 
@@ -93,7 +93,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly #server: RangeServer
   readonly #antiEntropy: StoreAntiEntropy
   readonly #conditions = new ConditionWaiters()
-  /** The action passed to `#deferByTimer`, which runs when the flush timer fires. */
+  /** The action to run when the flush timer fires. Set by `#deferByTimer`. */
   #deferred = (): void => {}
   #settledAt: number
   #isExpiring = false
@@ -186,7 +186,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     return count - live
   }
 
-  /** A hex digest that is equal on all replicas with the same records. */
+  /** A hex digest of the records. Replicas with the same records have the same digest. */
   get digest(): string {
     const { count, sum } = this.#records.totals
     return (count % 0x1000).toString(16).padStart(3, '0') + sum.toString(16).padStart(13, '0')
@@ -201,8 +201,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * False if this replica may lack records: it received only part of a peer's records, or synced only with an
-   * incomplete peer.
+   * False if this replica may lack records. That happens if it received only part of a peer's records, or synced only
+   * with an incomplete peer.
    */
   get isComplete(): boolean {
     return this.#records.firstSync.partialUntilMs <= this.#wallMs()
@@ -235,7 +235,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     return record?.versions.length === 1 ? this.#entryOf(record) : undefined
   }
 
-  /** In strict mode, returns the member that made the latest write to a key, which may be a deletion. */
+  /** In strict mode, returns the member that last wrote or deleted a key. */
   writerOf(key: string): string | undefined {
     return this.signatures && this.#records.read(key)?.versions[0]?.proof?.writer
   }
@@ -249,7 +249,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     }
   }
 
-  /** Yields the keys that start with `prefix` and have a value or a tombstone, in order. */
+  /** Yields the keys that start with `prefix`, in order. Includes keys that have a tombstone. */
   keys(prefix: string): Iterable<string> {
     return this.#records.keys(prefix)
   }
@@ -263,13 +263,17 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.batch([{ ...options, key, value }], { onDurable })
   }
 
-  /** Writes a tombstone for a key, even if this replica does not have the key. Otherwise like {@link set}. */
+  /**
+   * Writes a tombstone for a key, even if this replica does not have the key. In other respects, it behaves like {@link
+   * set}.
+   */
   delete(key: string, onDurable?: () => void): void {
     this.batch([{ key, value: undefined }], { onDurable })
   }
 
   /**
-   * Applies several writes, atomically on this node. Peers receive the records one by one. Otherwise like {@link set}.
+   * Like {@link set}, but for several writes. The batch is atomic on this node, but peers receive the records one by
+   * one.
    */
   batch(writes: readonly StoreWrite[], callbacks: WriteCallbacks = {}): void {
     this.#makeRoom(writes.length)
@@ -319,7 +323,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   /**
    * Removes keys from the quarantine, and applies some writes in the same transaction.
    * @param keys - Distinct keys that are in the quarantine.
-   * @throws {StoreError | RangeError} If a write is invalid. Nothing is changed.
+   * @throws {StoreError | RangeError} If a write is invalid. In that case, nothing changes.
    */
   releaseQuarantined(keys: readonly string[], writes: readonly StoreWrite[], callbacks: WriteCallbacks): void {
     const changes = this.#builder.buildChanges(writes)
@@ -333,8 +337,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Asks a peer to fetch the records that it lacks. `callback` gets true once the peer has durably stored every write
-   * made before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
+   * Asks a peer to fetch its missing records. `callback` gets true once the peer has durably stored all writes made
+   * before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
     this.#afterPushes(() => this.#pulls.request(peer, callback))
@@ -452,7 +456,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.#isExpiring) this.#env.setTimer(1, TIMER.expiry, 0)
   }
 
-  /** Frees space by removing expired keys, if `keys` new keys would not fit in the store. */
+  /** Removes expired keys if the store has no room for the given number of new keys. */
   #makeRoom(keys: number): void {
     const records = this.#records
     if (this.size + keys <= this.options.maxKeys) return
@@ -624,7 +628,9 @@ function recordsOf(changes: readonly Change[]): EncodedRecord[] {
 class ConditionWaiters {
   readonly #open = new Map<() => boolean, () => void>()
 
-  /** Calls `callback` once the condition is true, possibly synchronously. Returns a function that cancels the wait. */
+  /**
+   * Calls `callback` once the condition is true. The call may be synchronous. Returns a function that cancels the wait.
+   */
   once(condition: () => boolean, callback: () => void): () => void {
     if (condition()) callback()
     else this.#open.set(condition, callback)

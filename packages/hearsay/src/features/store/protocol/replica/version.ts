@@ -14,8 +14,8 @@ export interface Version {
   /** Undefined for a tombstone, including the tombstone of an expired value. */
   readonly value: Uint8Array | undefined
   /**
-   * The timestamp of the write that first created the key. Set only if this version overwrote a value. It lets a
-   * replica recognize an update to a key that the replica has already deleted.
+   * The timestamp of the write that first created the key. Set only if this version overwrote a value. A replica uses
+   * this timestamp to recognize updates to a key that it has already deleted.
    */
   readonly origin?: HybridTimestamp | undefined
   /** The write's causal dependencies. Present if it was made through a session, or replaced a session's write. */
@@ -26,7 +26,10 @@ export interface Version {
 /** A version that was written in strict mode. */
 export type SignedVersion = Version & { readonly proof: WriteProof }
 
-/** Returns the timestamps of a version and of the writes that it replaced, as listed in its signature proof. */
+/**
+ * Returns a version's timestamp, plus the timestamps of the writes that it replaced. Those come from its signature
+ * proof.
+ */
 export function contextOf({ stamp, proof }: Version): HybridTimestamp[] {
   return [stamp, ...(proof?.replaces ?? [])]
 }
@@ -54,7 +57,7 @@ export function latestByClock(stamps: readonly HybridTimestamp[]): readonly Hybr
   return [...latest.values()].sort((a, b) => a.node - b.node)
 }
 
-/** Returns whether `versions`, which must be sorted newest first, include `write`. */
+/** Returns whether `versions` includes `write`. The list must be sorted newest first. */
 export function includesWrite(versions: readonly Version[], write: HybridTimestamp): boolean {
   let [low, high] = [0, versions.length]
   while (low < high) {

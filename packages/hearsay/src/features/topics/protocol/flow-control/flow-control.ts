@@ -10,22 +10,22 @@ const RENEW_MS = 1000
 /** The maximum pause. Longer pauses are shortened to this duration. */
 const MAX_PAUSE_MS = 10_000
 /**
- * Limits on the number of paused topics and on the number of pausing subscribers per topic. Further pause requests are
- * ignored.
+ * This node tracks at most `MAX_TOPICS` paused topics, and `MAX_SUBSCRIBERS` subscribers for each. It ignores pause
+ * requests beyond these limits.
  */
 const MAX_TOPICS = 1000
 const MAX_SUBSCRIBERS = 1000
 
 /**
- * Backpressure for topics: a subscriber that falls behind sends time-limited pause requests directly to publishers,
- * like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still relays other nodes' messages.
+ * Backpressure for topics. A subscriber that falls behind asks the publishers directly to pause for a limited time. The
+ * requests work like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still relays other nodes' messages.
  */
 export class TopicFlowControl implements Layer<Pause> {
   readonly eventTypes: readonly string[] = []
   readonly #env: Env<Pause>
   /** The publishers that this node has paused, by topic. */
   readonly #pausedPublishers = new Map<string, Set<PeerId>>()
-  /** For each topic, the subscribers that have paused this node, with the time at which each pause expires. */
+  /** For each topic, the subscribers that have asked this node to pause, and when each pause expires. */
   readonly #pausedBy = new Map<string, Map<PeerId, number>>()
   readonly #stalls: StallBudget | undefined
   #isTicking = false
@@ -103,7 +103,7 @@ export class TopicFlowControl implements Layer<Pause> {
     this.#env.emit(event)
   }
 
-  /** Ends the pauses requested by other members, if this node has been paused for too long in total. */
+  /** If this node has been paused for too long in total, ends all pauses that other members have requested. */
   #limitPauses(): void {
     if (this.#stalls === undefined) return
     const { self } = this.#env

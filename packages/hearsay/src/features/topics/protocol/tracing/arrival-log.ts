@@ -17,7 +17,7 @@ export interface SequenceRange {
 export interface Arrival {
   /** The arrival time on the recording node's clock, in milliseconds. */
   readonly at: number
-  /** The peer from which the message was received, or the local node for its own messages. */
+  /** The peer that delivered the message. If this node published the message, it is this node's own id. */
   readonly from: PeerId
   /** The hop count, or `undefined` if the message was retransmitted. */
   readonly hops: number | undefined
@@ -62,7 +62,7 @@ export class ArrivalLog {
     this.#next = (this.#next + 1) % MAX_ARRIVALS
   }
 
-  /** Counts another copy of the batch that contains a message. */
+  /** Counts a duplicate of the batch that contains the message `id`. */
   addDuplicate(id: MessageId): void {
     const row = this.#findRow(id, MAX_LOOKBACK)
     if (row !== undefined) this.#cells[row + CELL.duplicates] = this.#cell(row, CELL.duplicates) + 1

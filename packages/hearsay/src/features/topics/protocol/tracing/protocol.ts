@@ -23,11 +23,13 @@ export interface TraceRequest extends Message {
 export interface TraceResponse extends Message {
   readonly tag: typeof TRACE_TAGS.response
   readonly number: number
-  /** How the message arrived. Omitted if it has not arrived, or its entry has been evicted. */
+  /**
+   * How the message arrived. Omitted if the message has not arrived, or if the record of its arrival has been evicted.
+   */
   readonly arrival?: ReportedArrival | undefined
 }
 
-/** An arrival as sent to another node. The time is relative, because clocks are not synchronized. */
+/** An arrival, in the form that is sent to other nodes. Its time is relative, because clocks are not synchronized. */
 export interface ReportedArrival {
   readonly agoUs: number
   readonly from: PeerId
@@ -54,16 +56,16 @@ export const TRACE_PROTOCOL: Protocol<TraceMessage, TracedEvent> = {
   trafficClass: () => 'control',
 }
 
-/** How a publication arrived at one node, as estimated by the tracing node. */
+/** The tracing node's estimate of how a publication arrived at one node. */
 export interface TracedArrival {
   readonly peer: PeerId
-  /** How long before this event the message arrived, in milliseconds. */
+  /** The time from the message's arrival to this event, in milliseconds. */
   readonly agoMs: number
   /** The maximum error of `agoMs` in either direction, in milliseconds. It is half the request's round-trip time. */
   readonly errorMs: number
-  /** The node from which the peer received the message, or the peer itself if it is the publisher. */
+  /** The node that sent the message to the peer. If the peer is the publisher, this is the peer itself. */
   readonly from: PeerId
-  /** The hop count, or `undefined` if the publication was recovered by repair. */
+  /** The hop count, or `undefined` if the publication was lost and then repaired. */
   readonly hops: number | undefined
   readonly duplicates: number
 }

@@ -34,10 +34,10 @@ interface PendingRequest {
 }
 
 /**
- * Records how publications arrive, and collects these records from all nodes on request.
+ * Records how publications arrive at this node. On request, collects the arrival records of all nodes.
  *
- * Each node reports how long ago the publication arrived. The tracer corrects this time by half the request's
- * round-trip time, which is also the error bound (Cristian, "Probabilistic Clock Synchronization", Distributed
+ * Each node reports how long ago the publication arrived. The tracer corrects this time by half of the request's
+ * round-trip time. The error is at most that same amount (Cristian, "Probabilistic Clock Synchronization", Distributed
  * Computing 3, 1989).
  */
 export class Tracer implements Layer<TraceMessage> {
@@ -64,12 +64,14 @@ export class Tracer implements Layer<TraceMessage> {
     this.#arrivals.add(origin, range, { at: this.#now(), from, hops })
   }
 
-  /** Records that a stream's messages have arrived again. */
+  /** Records that duplicates of a stream's messages have arrived. */
   onDuplicate(origin: number, { first }: SequenceRange): void {
     this.#arrivals.addDuplicate({ origin, sequence: first })
   }
 
-  /** Asks all nodes, including this one, about a publication. Returns the id of the resulting {@link TracedEvent}. */
+  /**
+   * Asks all nodes, including this one, about a published message. Returns the id of the resulting {@link TracedEvent}.
+   */
   trace(publication: MessageId, timeoutMs: number): number {
     const id = ++this.#lastNumber
     const { self } = this.#env

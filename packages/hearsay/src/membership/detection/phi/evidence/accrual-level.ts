@@ -3,10 +3,10 @@ import { NetworkQuality, type ProbeCounters } from '../../adaptive-threshold/net
 import type { AdaptiveLevel } from '../heartbeats/options.ts'
 import { type AccrualOptions, adaptiveSettings } from './options.ts'
 
-/** At this rate of probe loss, an adaptive threshold is doubled. */
+/** An adaptive threshold doubles when the probe loss rate reaches this value. */
 const DOUBLING_LOSS = 0.2
 
-/** The measurements of the membership layer that affect the threshold. */
+/** The membership layer's measurements that affect the threshold. */
 export interface ProbeMeasurements {
   readonly health: number
   readonly counters: ProbeCounters
@@ -16,13 +16,13 @@ export interface ProbeMeasurements {
  * The φ threshold at which this node suspects a member. The threshold is multiplied by (1 + local health score), so an
  * unhealthy node is slower to suspect others (Lifeguard, section IV-A).
  *
- * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}. It is multiplied by up to 2 while
- * the network is poor.
+ * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}. Poor network quality can raise
+ * that value by a factor of up to 2.
  */
 export class AccrualLevel implements AdaptiveLevel {
   /**
-   * The layer that measures network quality. Add it above the membership layer. Undefined unless the threshold is
-   * adaptive.
+   * The layer that measures network quality. It exists only if the threshold is adaptive. Add it above the membership
+   * layer.
    */
   readonly network: NetworkQuality | undefined
   readonly #options: AccrualOptions

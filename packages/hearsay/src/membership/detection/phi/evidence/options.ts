@@ -5,8 +5,8 @@ import type { HeartbeatOptions } from '../heartbeats/options.ts'
 import { MAX_THRESHOLD, MIN_THRESHOLD, POSITIVE_MS, SIZE, THRESHOLD } from '../limits.ts'
 
 /**
- * Options for heartbeat monitoring, which feeds suspicions to SWIM. Each peer is monitored with an
- * {@link AkkaPhiAccrual} detector.
+ * Options for heartbeat monitoring. An {@link AkkaPhiAccrual} detector monitors each peer, and suspicions are passed to
+ * SWIM.
  */
 export interface AccrualOptions {
   /**
@@ -19,35 +19,38 @@ export interface AccrualOptions {
    */
   readonly intervalMs: number
   /**
-   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. This is lower than
-   * Akka's 3000, because a late heartbeat here causes only a suspicion, not a failure.
+   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. Akka uses 3000, but
+   * in hearsay a late heartbeat causes only a suspicion, not a failure.
    */
   readonly acceptablePauseMs: number
-  /** The minimum standard deviation of the intervals, in milliseconds. Default: 100, as Akka's `min-std-deviation`. */
+  /**
+   * The minimum standard deviation of the intervals, in milliseconds. Default: 100, the same as Akka's
+   * `min-std-deviation`.
+   */
   readonly minDeviationMs: number
   /**
-   * The number of members that monitor each member. Default: 3, so that one can raise a suspicion and two can confirm
-   * it.
+   * The number of members that monitor each member. Default: 3, so that one member can raise a suspicion and the other
+   * two can confirm it.
    */
   readonly watchers: number
   /**
    * Whether the threshold adapts, starting from `threshold`. False suspicions raise the threshold. Confirmed failures
-   * and quiet periods lower it. On a network with probe loss or round-trip jitter, the threshold is multiplied by up to
-   * 2. Default: `false`.
+   * and quiet periods lower it. On a network with probe loss or round-trip jitter, the threshold is also scaled up, to
+   * at most twice its value. Default: `false`.
    */
   readonly adaptive: boolean | Overrides<AdaptiveAccrualOptions>
 }
 
 /** Overrides for {@link AccrualOptions.adaptive}. */
 export interface AdaptiveAccrualOptions {
-  /** The target time between false suspicions of one monitored member, in milliseconds. Default: one hour. */
+  /** The desired interval between false suspicions of the same member, in milliseconds. Default: one hour. */
   readonly targetIntervalMs: number
   /** The lowest threshold. Default: half of `threshold`. */
   readonly min: number
   /** The highest threshold, before it is scaled by local health. Default: four times `threshold`. */
   readonly max: number
   /**
-   * How much each false suspicion raises the threshold. Each confirmed failure lowers it by a quarter of this step.
+   * How much each false suspicion raises the threshold. Each confirmed failure lowers the threshold by `step / 4`.
    * Default: 1.
    */
   readonly step: number
@@ -92,7 +95,7 @@ export function adaptiveSettings({ threshold, adaptive }: AccrualOptions): Adapt
   return { ...limits, start: threshold }
 }
 
-/** Derives the options of {@link Heartbeats}, except `levels`. */
+/** Returns all {@link Heartbeats} options except `levels`, derived from the accrual options. */
 export function heartbeatSettings(options: AccrualOptions): Omit<HeartbeatOptions, 'levels'> {
   const { threshold, intervalMs, acceptablePauseMs, minDeviationMs, watchers } = options
   const detector = { threshold, acceptablePauseMs, minDeviationMs, firstIntervalMs: intervalMs }

@@ -13,20 +13,20 @@ const TIMER = { beat: 0, check: 1 } as const
 export interface MemberSource {
   /** This node's name. */
   readonly node: string
-  /** The other live members that send and monitor heartbeats. */
+  /** The set of heartbeat peers: all other live members that send and monitor heartbeats. */
   readonly peers: Pick<Peers, 'neighbors' | 'nameOf'>
 }
 
 /**
- * Where the peers for heartbeats come from: a cluster's members, or a fixed list of peers that all monitor each other.
- * The caller must keep the peers of a fixed list pinned in the address book.
+ * The source of the peers that exchange heartbeats: either a cluster's members or a fixed list. In a fixed list, all
+ * peers monitor each other, and the caller must keep them pinned in the address book.
  */
 export type PeerSource = MemberSource | readonly PeerId[]
 
 /**
  * A protocol layer that sends heartbeats and runs one accrual failure detector per monitored peer. It emits an event
- * when a peer's φ reaches a threshold, and another when the peer recovers. In a cluster, a few members monitor each
- * member. In a fixed list of peers, every peer monitors all the others.
+ * when a peer's φ reaches a threshold, and another when the peer recovers. In a cluster, each member is monitored by a
+ * few others. With a fixed peer list, every peer monitors all the others.
  *
  * @example
  * const peers = [0, 1, 2] as PeerId[]
@@ -147,7 +147,9 @@ export class Heartbeats implements Layer<Heartbeat> {
     this.#trust(peer, before, false)
   }
 
-  /** Adds `ms` of monitoring time to each adaptive threshold, once for every peer that is not suspected. */
+  /**
+   * Reports monitoring time to each adaptive threshold: `ms` multiplied by the number of peers that are not suspected.
+   */
   #observe(ms: number): void {
     for (const [i, level] of this.#options.levels.entries()) {
       if (typeof level === 'number') continue
@@ -196,8 +198,8 @@ export class Heartbeats implements Layer<Heartbeat> {
 }
 
 /**
- * A member's neighbors on the monitoring ring. As in Akka, members are ordered by the hash of their names, and each is
- * monitored by the next few members.
+ * A member's neighbors on the monitoring ring. As in Akka, members are ordered by the hash of their names. Each member
+ * is monitored by the next few members.
  */
 export interface RingNeighbors {
   /** The members that monitor this member and receive its heartbeats. */

@@ -5,19 +5,19 @@ import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'
 
 /** The numeric options of {@link Heartbeats}. */
 export interface HeartbeatNumericOptions {
-  /** The heartbeat interval, in milliseconds. Default: 1000, as Akka's `heartbeat-interval`. */
+  /** The heartbeat interval, in milliseconds. Default: 1000, the same as Akka's `heartbeat-interval`. */
   readonly intervalMs: number
-  /** How often φ is evaluated, in milliseconds. Default: 100, which adds little to the detection time. */
+  /** How often φ is evaluated, in milliseconds. Default: 100. This interval adds little to the detection time. */
   readonly checkIntervalMs: number
   /**
    * How long to wait for a peer's first heartbeat, in milliseconds. After this time the detector acts as if a heartbeat
-   * had arrived, so that a peer that never sends one is still suspected. Default: 1000, as Akka's
+   * had arrived, so that a peer that never sends one is still suspected. Default: 1000, the same as Akka's
    * `expected-response-after`.
    */
   readonly firstHeartbeatWithinMs: number
   /**
-   * The number of members that monitor each member. It does not apply to a fixed list of peers. Default: 9, as Akka's
-   * `monitored-by-nr-of-members`.
+   * How many members monitor each member. This option does not apply if the list of peers is fixed. Default: 9, like
+   * Akka's `monitored-by-nr-of-members`.
    */
   readonly watchers: number
 }
@@ -25,7 +25,7 @@ export interface HeartbeatNumericOptions {
 /** A φ threshold that changes over time, such as an `AdaptiveThreshold`. */
 export interface AdaptiveLevel {
   readonly value: number
-  /** Records time spent monitoring live peers, in milliseconds, summed over all peers. */
+  /** Records time spent monitoring live peers. `ms` is the sum over all peers, in milliseconds. */
   observe(ms: number): void
   /** Records a false suspicion. */
   onFalseAlarm(): void

@@ -2,7 +2,7 @@ import type { AccrualDetector } from '../accrual-detector.ts'
 import type { Heartbeat } from './protocol.ts'
 
 /**
- * The maximum number of consecutive heartbeats that are ignored as outdated. After that, one is accepted anyway,
+ * The maximum number of consecutive heartbeats that are ignored as outdated. The next heartbeat is accepted anyway,
  * because the stored instance id or sequence number may be wrong.
  */
 const MAX_IGNORED = 8

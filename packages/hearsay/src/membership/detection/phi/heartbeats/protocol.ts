@@ -37,11 +37,14 @@ export interface AccrualSuspectEvent extends LayerEvent {
   readonly peer: PeerId
   /** The current φ, which is at least `threshold`. */
   readonly phi: number
-  /** The threshold that was reached. For an adaptive level, its current value. */
+  /** The threshold that was reached. If the level is adaptive, this is the threshold's current value. */
   readonly threshold: number
 }
 
-/** Emitted when a heartbeat arrives from a suspected peer, once for each threshold at which it was suspected. */
+/**
+ * Emitted when a heartbeat arrives from a suspected peer. There is one event for each threshold that the peer had
+ * exceeded.
+ */
 export interface AccrualTrustEvent extends LayerEvent {
   readonly type: 'accrual-trust'
   readonly peer: PeerId

@@ -30,9 +30,9 @@ export interface HyParViewViews {
  * The HyParView overlay (Leitão, Pereira, Rodrigues, "HyParView: A Membership Protocol for Reliable Gossip-Based
  * Broadcast", DSN 2007, sections 4.1–4.4).
  *
- * Each node has a small symmetric active view of neighbors, which carries broadcasts and detects failures through its
- * connections. A larger passive view of backup peers is refreshed by random walks. See README.md for
- * deviations from the paper.
+ * Each node has two views. The small, symmetric active view holds its neighbors. Connections to neighbors carry
+ * broadcasts and detect failures. The larger passive view holds backup peers, and random walks refresh it. See
+ * README.md for deviations from the paper.
  *
  * @example
  * const overlay = new HyParView(env, {}, swim) // SWIM supplies the contacts
@@ -54,16 +54,19 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   #shuffleTimer: TimerId = 0
   /** The current shuffle interval in milliseconds. It grows while the active view is stable. */
   #intervalMs: number
-  /** The peers that this node listed in its last shuffle message. A full passive view evicts these peers first. */
+  /**
+   * The peers that this node listed in its last shuffle message. When the passive view is full, these peers are evicted
+   * first.
+   */
   #offered: readonly PeerId[] = []
   /** Whether a rejoin was attempted recently. */
   #isRejoining = false
   #hasLeft = false
-  /** The newly joined members that have yet to be considered as neighbors. */
+  /** New members that this node has not yet considered as possible neighbors. */
   #newMembers: Set<PeerId> | undefined
 
   /**
-   * @param views - Saved views to start from, instead of joining. Their neighbors are not checked.
+   * @param views - Saved views that replace the join. The neighbors in these views are used without being checked.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -202,10 +205,10 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Probes all neighbors after a sign that some node has failed.
+   * Probes all neighbors when there is evidence that a node has failed.
    *
-   * After a mass failure, idle neighbors may be dead without this node knowing. Probing is skipped if a membership
-   * layer reports failures.
+   * After a mass failure, this node may not notice that idle neighbors are dead. A node with a membership layer skips
+   * the probes, because that layer detects failures.
    */
   #probeNeighbors(): void {
     if (this.#hasProbed || this.#contacts !== undefined) return
@@ -332,7 +335,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Asks one passive peer at a time to become a neighbor while the active view has free slots.
+   * Fills free slots in the active view. Asks one passive peer at a time to become a neighbor.
    * @param isIsolated - Whether this node seems to be cut off from most of the overlay. If so, the request is urgent.
    */
   #promote(isIsolated = false): void {
@@ -357,8 +360,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Rejoins the overlay through a random cluster member. Used when this node has no neighbor and no passive peer to
-   * ask.
+   * Rejoins the overlay through a random cluster member. This is the last resort when there are no neighbors and no
+   * passive peers to ask.
    */
   #rejoin(): void {
     const contact = this.#contacts?.randomLive()
@@ -373,7 +376,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
    * of the overlay, even if no node needs more neighbors.
    *
    * The probability falls as the cluster grows, so the decision waits until a whole batch of joins has been reported.
-   * Deciding earlier would underestimate the cluster size and open too many connections.
+   * Otherwise this node would underestimate the cluster size and open too many connections.
    */
   protected onMember(peer: PeerId): void {
     if (this.#hasLeft || this.#contacts?.includes?.(peer) === false) return

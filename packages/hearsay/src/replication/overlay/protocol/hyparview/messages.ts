@@ -29,8 +29,8 @@ export interface ForwardJoin extends Message {
 export interface NeighborRequest extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.neighbor
   /**
-   * Whether this is a high-priority request, which is never rejected. Set, for example, when the sender has no other
-   * neighbor.
+   * Whether this is a high-priority request, which is never rejected. For example, the sender sets this flag when it
+   * has no other neighbor.
    */
   readonly isUrgent: boolean
 }
@@ -57,7 +57,7 @@ export interface Shuffle extends Message {
   readonly peers: readonly PeerId[]
 }
 
-/** The peers returned in exchange for a shuffle. */
+/** The reply to a shuffle. It carries a list of peers. */
 export interface ShuffleReply extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.shuffleReply
   readonly peers: readonly PeerId[]

@@ -1,18 +1,21 @@
 import { DURATION, integers, invalidOption, resolveOptions } from 'hearsay-common'
 
 /**
- * Options for HyParView. The default sizes come from the paper (section 5.1). The default times do not, because the
- * paper measures time in cycles.
+ * Options for HyParView. The default sizes come from the paper (section 5.1). The default durations are hearsay's own,
+ * because the paper measures time in cycles.
  */
 export interface HyParViewOptions {
   /**
-   * The size of the active view. The paper recommends the broadcast fan-out plus one, or ln n + c. Default 5, for
-   * 10,000 nodes.
+   * The size of the active view. The paper recommends the broadcast fan-out plus one, or ln n + c. Default: 5, which
+   * suits 10,000 nodes.
    */
   readonly activeSize: number
   /** The passive view size, typically several times `activeSize`. Default 30. */
   readonly passiveSize: number
-  /** The active random walk length (ARWL). A new node becomes a neighbor of the node where the walk ends. Default 6. */
+  /**
+   * The active random walk length (ARWL). A join request takes a random walk of this length, and the last node accepts
+   * the new node as a neighbor. Default 6.
+   */
   readonly activeWalk: number
   /**
    * The passive random walk length (PRWL). A join request is forwarded from node to node. When this many hops remain,

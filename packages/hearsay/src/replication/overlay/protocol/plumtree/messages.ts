@@ -9,8 +9,8 @@ export const PLUMTREE_TAGS = {
 } as const
 
 /**
- * Tells a peer that a message exists, without sending the payload. `hops` is the length of the message's route through
- * the announcing node.
+ * Tells a peer that a message exists, without sending the payload. `hops` is the hop count that the message would have
+ * if the peer fetched it from the announcer.
  */
 export interface Announcement {
   readonly id: number

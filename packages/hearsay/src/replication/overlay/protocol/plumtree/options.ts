@@ -1,13 +1,13 @@
 import { choices, COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 import type { Channel } from '../../../../core/env.ts'
 
-/** Options for Plumtree. Defaults are not from the paper unless stated. */
+/** Options for Plumtree. A default comes from the Plumtree paper only where its description says so. */
 export interface PlumtreeOptions {
   /**
    * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, all nodes
-   * choose the same message, and prune only for its duplicates (see {@link PruneScheduler}). With 0, every duplicate
-   * causes a prune at once, as in the paper. Use 0 only with a single sender, or with one message at a time. Default:
-   * 200.
+   * choose the same message. Only duplicates of that message cause prunes (see {@link PruneScheduler}). With 0, every
+   * duplicate causes an immediate prune, as in the paper. Use 0 only with a single sender, or with one message at a
+   * time. Default: 200.
    */
   readonly settleMs: number
   /** How long announcements are batched (the paper's lazy push policy), in milliseconds. Default: 50. */
@@ -22,35 +22,37 @@ export interface PlumtreeOptions {
    */
   readonly graftRetryMs: number
   /**
-   * A tree link is replaced by a link that saves at least this many hops (section 3.8). Default: 7, as in the paper.
+   * Another link replaces a tree link if it saves at least this many hops (section 3.8). Default: 7, as in the paper.
    */
   readonly optimizationThreshold: number
   /**
-   * How long a sender's message ids are remembered after its last message, in milliseconds. After that time, a
-   * duplicate is delivered as a new message. This option also limits how long an outgoing message is queued while the
-   * node has no neighbor. Default: 120000.
+   * How long a node remembers a sender's message ids, in milliseconds. The time counts from the sender's last message.
+   * After that, a duplicate is delivered as a new message. This option also limits how long outgoing messages stay
+   * queued on a node without neighbors. Default: 120000.
    */
   readonly seenTtlMs: number
-  /** How long payloads are retained for grafts, in milliseconds. Capped at `seenTtlMs`. Default: 120000. */
+  /**
+   * How long payloads are retained to answer graft requests, in milliseconds. Capped at `seenTtlMs`. Default: 120000.
+   */
   readonly retentionMs: number
   /**
-   * The maximum number of sources tracked for deduplication. It also limits the number of retained payloads. Default:
-   * 100000.
+   * The maximum number of sources to track for deduplication. The same limit applies to the number of retained
+   * payloads. Default: 100000.
    */
   readonly maxSeenIds: number
   /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
   readonly maxRetainedBytes: number
   /**
-   * The channel for Plumtree's messages. Default: `'datagram'`. The paper uses TCP (`'stream'`), which reveals a failed
-   * neighbor at once.
+   * The channel for Plumtree's messages. Default: `'datagram'`. The Plumtree paper uses TCP (`'stream'`), which reveals
+   * a failed neighbor at once.
    */
   readonly channel: Channel
   /**
    * Which messages are announced. Default: `'all'`.
    *
    * - `'all'`: every message, to every lazy neighbor, as in the paper.
-   * - `'few'`: only the messages that {@link PruneScheduler} chooses, and only to three lazy neighbors. This is enough
-   *   to repair a broken tree. Another layer must recover the missed messages.
+   * - `'few'`: only the messages chosen by {@link PruneScheduler}, and only to three lazy neighbors. This is enough to
+   *   repair a broken tree. Another layer must recover the missed messages.
    */
   readonly announces: 'all' | 'few'
   /**

@@ -11,7 +11,9 @@ import { PruneScheduler } from './prune-scheduler.ts'
 
 /** The minimum interval between tree rebuilds, in milliseconds. More frequent rebuilds would undo each other. */
 const MIN_MS = 1000
-/** The maximum interval between tree rebuilds, in milliseconds. It is reached under constant churn. */
+/**
+ * The maximum interval between tree rebuilds, in milliseconds. The interval grows to this value under constant churn.
+ */
 const MAX_MS = 300_000
 /** The rebuild backoff resets after this many intervals without a rebuild. */
 const RESET_INTERVALS = 3
@@ -19,8 +21,8 @@ const RESET_INTERVALS = 3
 /**
  * Limits how often the tree is rebuilt. The interval between rebuilds grows for as long as links keep changing.
  *
- * Not from the paper. In a large cluster, some link is almost always changing. Without a backoff, the cluster would
- * broadcast rebuilds constantly.
+ * The Plumtree paper has no such backoff. In a large cluster, some link is almost always changing. Without a backoff,
+ * the cluster would broadcast rebuilds constantly.
  */
 export class RebuildBackoff {
   #since = Number.NEGATIVE_INFINITY
@@ -48,8 +50,8 @@ interface Missing {
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
   /**
-   * Whether an older message from the same source has arrived since this message was announced. If so, the tree is slow
-   * but not broken.
+   * Whether this node has received an older message from the same source after this message was announced. If so, the
+   * tree is slow but not broken.
    */
   isBehindBacklog: boolean
 }
@@ -68,9 +70,9 @@ export interface PlumtreeCounters {
 /**
  * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
  *
- * Payloads travel over the links of a spanning tree and announcements over all other links. A link that delivers a
- * duplicate is pruned from the tree. A link that announces a message the tree failed to deliver is grafted onto it. See
- * README.md for deviations from the paper.
+ * Payloads travel over the links of a spanning tree. All other links carry announcements. A link that delivers a
+ * duplicate is pruned from the tree. If the tree fails to deliver a message, a link that announced the message is
+ * grafted onto the tree. See README.md for deviations from the paper.
  *
  * @example
  * const stack = new Stack(env)
@@ -95,11 +97,11 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /** The number of members in the overlay, including this node, if known. */
   readonly #participants: { readonly liveCount: number } | undefined
   readonly #pruneScheduler: PruneScheduler
-  /** The message whose duplicates decide which links are pruned next. See {@link PruneScheduler}. */
+  /** The message chosen by {@link PruneScheduler}. Links that deliver duplicates of it are pruned next. */
   #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
   /** When the newest unused link was added. Undefined if every link has carried a message. */
   #untriedSince: number | undefined
-  /** Whether a message has taken more hops than necessary since the last rebuild. */
+  /** Whether any message since the last rebuild has taken more hops than necessary. */
   #hasLongPaths = false
   /** Whether any message has been sent or received. */
   #isUsed = false
@@ -107,7 +109,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   readonly #missing = new Map<number, Missing>()
   /** Queued announcements, by neighbor. */
   readonly #announcements = new Map<PeerId, Announcement[]>()
-  /** This node's own messages that wait to be sent because there is no neighbor yet. */
+  /** This node's own messages that are waiting for a first neighbor. */
   readonly #unsent: MessageHistory
   readonly #counters: PlumtreeCounters = { payloads: 0, duplicates: 0, announcements: 0, grafts: 0, prunes: 0 }
 
@@ -198,7 +200,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     else this.#removeNeighbor(neighborEvent.peer)
   }
 
-  /** Adds a new neighbor to the broadcast tree, and sends it any messages that were waiting for a neighbor. */
+  /** Adds a neighbor to the broadcast tree. Sends it the messages that were queued while this node had no neighbor. */
   #addNeighbor(peer: PeerId): void {
     this.#eager.add(peer)
     for (const id of [...this.#unsent.payloadIds()]) {
@@ -227,7 +229,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Schedules a tree rebuild after a message has taken too many hops. This applies only if every member is a direct
+   * Schedules a tree rebuild after a message has taken too many hops. Does nothing unless every member is a direct
    * neighbor of this node.
    */
   #onLongPath(): void {
@@ -264,7 +266,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Stops waiting for a message that has arrived. Returns a peer that announced a much shorter route, if there is one.
+   * Call when a message arrives, to stop waiting for it. Returns a peer that announced a much shorter route, if any.
    */
   #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
@@ -381,8 +383,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Asks a neighbor to remove the link to this node from its tree. It asks even if the link is already removed locally,
-   * because the neighbor may still use the link.
+   * Asks a neighbor to prune its tree link to this node. Asks even if this node has already pruned the link, because
+   * the neighbor may still use it.
    */
   #pruneIfNeighbor(peer: PeerId): void {
     if (this.#isNeighbor(peer)) this.#prune(peer)
@@ -455,8 +457,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Sends a message to a peer. With the `'connection'` channel, announcements are sent as packets instead, so that they
-   * keep no connection open.
+   * Sends a message to a peer. Announcements are sent as packets even if the channel is `'connection'`, so that they do
+   * not keep a connection open.
    */
   #send(peer: PeerId, message: PlumtreeMessage): void {
     const { channel } = this.#options
@@ -471,27 +473,27 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
 /**
- * Returns a message's rank. {@link PruneScheduler} chooses the message with the lowest rank, and rebuild messages rank
- * lowest.
+ * Returns a message's rank for {@link PruneScheduler}, which chooses the lowest rank. A message that rebuilds the tree
+ * has a lower rank than any other message.
  */
 function rankOf(id: number, payload: Uint8Array): number {
   return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id
 }
 
 /**
- * The maximum random delay before a rebuild, in milliseconds. It keeps nodes with new links from all rebuilding at
+ * The maximum random delay before a rebuild, in milliseconds. Without it, all nodes with new links would rebuild at
  * once.
  */
 const REBUILD_JITTER_MS = 2000
 /** The longest path in a star-shaped tree, in hops. */
 const STAR_HOPS = 2
-/** Number of lazy neighbors that get an announcement with `announces: 'few'`. */
+/** With `announces: 'few'`, this many lazy neighbors get each announcement. */
 const LAZY_FANOUT = 3
 /** Maximum announcements per message (about 1000 bytes). */
 const MAX_ANNOUNCED = 64
 /** Maximum announcers tracked per missing message. */
 const MAX_ANNOUNCERS = 16
-/** Maximum messages that wait for a first neighbor. */
+/** The maximum number of messages to buffer until this node has a neighbor. */
 const MAX_UNSENT = 1000
 /** Maximum missing messages tracked at once. */
 const MAX_MISSING = 10_000

@@ -5,8 +5,8 @@ import type { PeerId } from '../../../../core/env.ts'
  * prunes only the links that delivered duplicates of that message.
  *
  * A duplicate reveals a cycle, which must be cut exactly once. Pruning for two messages could cut the same cycle twice,
- * and split the tree. All nodes therefore choose the same message: the one with the lowest rank. The choice is final
- * once no lower rank has arrived for `settleMs`.
+ * and split the tree. All nodes therefore choose the same message: the one with the lowest rank. The choice becomes
+ * final when `settleMs` passes without a lower-ranked message.
  */
 export class PruneScheduler {
   readonly #settleMs: number
@@ -21,7 +21,7 @@ export class PruneScheduler {
     this.#settleMs = settleMs
   }
 
-  /** The id of the message that is currently chosen for pruning. */
+  /** The id of the chosen message. Links that deliver duplicates of it are pruned. */
   get id(): number {
     return this.#id
   }
@@ -36,7 +36,7 @@ export class PruneScheduler {
     return this.#from
   }
 
-  /** Records a new message. Returns whether it is now the message chosen for pruning. */
+  /** Records a new message. Returns whether it has become the message on which pruning is based. */
   add(rank: number, id: number, from: PeerId, now: number): boolean {
     if (rank >= this.#rank) return false
     this.#rank = rank
@@ -57,7 +57,7 @@ export class PruneScheduler {
     return this.#since + this.#settleMs - now
   }
 
-  /** Makes the choice of message final, and returns the peers that sent duplicates of that message. */
+  /** Finalizes the chosen message, and returns the peers that sent duplicates of it. */
   settle(): readonly PeerId[] {
     this.#rank = Number.POSITIVE_INFINITY
     const senders = [...this.#duplicateSenders]
