@@ -84,7 +84,7 @@ export class AgentServers {
     return this.#api?.address
   }
 
-  /** The `host:port` of the HTTPS port, or undefined if there is none. */
+  /** The `host:port` of the HTTPS server, or undefined if there is none. */
   get httpsAddress(): string | undefined {
     return this.#https?.address
   }

@@ -35,8 +35,8 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 /**
- * The codec of the agent's stores, which passes bytes through unchanged. It must be an object, because peers compare
- * codec names. With the name `'bytes'`, a peer that uses another codec would report a mismatch.
+ * The codec of the agent's stores. It passes bytes through unchanged. Peers compare codec names, so this codec is
+ * passed as an unnamed object. If it were passed as `'bytes'`, a peer with another codec would report a mismatch.
  */
 const ANY_CODEC = resolveCodec('bytes') as Codec<Uint8Array>
 
@@ -56,7 +56,10 @@ interface Slot {
   users: number
 }
 
-/** Manages the agent's stores. They come from the configuration, from the data directory or from client requests. */
+/**
+ * Manages the agent's stores. A store is defined in the configuration, found in the data directory, or requested by a
+ * client.
+ */
 export class AgentStores {
   readonly #node: HearsayNode & StoreApi
   readonly #dataDir: string | undefined
@@ -155,7 +158,7 @@ export class AgentStores {
   }
 
   /**
-   * Waits for a store's first sync. Until then, the store may lack keys that its peers have.
+   * Waits for a store's first sync. Before that sync, the store might lack keys that its peers have.
    * @throws {HearsayError} The same errors as `store.ready()`.
    */
   async synced(store: ReplicatedStore, timeoutMs = 1000): Promise<void> {
@@ -192,8 +195,8 @@ export class AgentStores {
   }
 
   /**
-   * Ends a request's use of a store. If the store is temporary and has records, it becomes permanent. If it is
-   * temporary and empty, it is removed when its last request ends.
+   * Ends a request's use of a store. A temporary store becomes permanent if it has records. An empty temporary store is
+   * removed when its last request ends.
    */
   async #release(slot: Slot, store: ReplicatedStore): Promise<void> {
     const { name } = store
@@ -224,8 +227,8 @@ export class AgentStores {
   }
 
   /**
-   * Throws if `name` is an internal store, such as the catalog's or a plugin's. Only the code that opened an internal
-   * store may use it.
+   * Throws if `name` is an internal store, such as the store of the catalog or of a plugin. An internal store is
+   * private to the code that opened it.
    */
   #refuseInternal(name: string, status: number, code: 'ERR_BUSY' | 'ERR_NO_SUCH_STORE'): void {
     if (this.#opened.has(name) || this.#removing.has(name) || this.#infoOf({ name }) === undefined) return

@@ -267,8 +267,8 @@ export class Agent implements AsyncDisposable {
    * Reloads the certificate files in `httpsTls`. Then reloads the configuration by calling the `reload` option.
    *
    * @returns The settings that were applied, and those that need a restart.
-   * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set; `ERR_BAD_CERTIFICATE`. Errors from
-   *   `reload` are passed on.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set; `ERR_BAD_CERTIFICATE`. Errors from the
+   *   `reload` function are rethrown.
    * @example
    * const { applied, needRestart } = await agent.reload()
    */
@@ -306,8 +306,8 @@ export class Agent implements AsyncDisposable {
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
    * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs` instead of being
-   *   removed. With that option, an agent that has a snapshot also rejoins its previous peers when it starts again. Add
-   *   `keepServices: false` if the services stop along with the agent, as in a reboot.
+   *   removed. If the agent has a snapshot, `restart: true` also makes it rejoin its previous peers when it starts
+   *   again. Add `keepServices: false` if the services stop along with the agent, as in a reboot.
    * @returns The same result as `node.leave()`: the data that no peer acknowledged within `leaveTimeoutMs`. The result
    *   is also logged.
    * @example
@@ -387,7 +387,7 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Leaves the cluster for an API request. Closes the agent after a short delay, so that the response can be sent
+   * Handles an API request to leave the cluster. Closes the agent after a short delay, so that the response can be sent
    * first.
    */
   async #leaveThenClose(): Promise<LeaveResult> {

@@ -14,8 +14,8 @@ export function bootId(): string {
 }
 
 /**
- * Returns the host's monotonic time in milliseconds. All processes share it until the next reboot, and changes to the
- * system clock do not affect it.
+ * Returns the host's monotonic time in milliseconds. All processes on the host share this clock until the next reboot.
+ * Changes to the system clock do not affect it.
  */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n)

@@ -13,8 +13,8 @@ import { listStoreFolders, storeFolder } from './store-folders.ts'
 const FORMAT = 1
 
 /**
- * Creates the data directory if it is missing, and locks it. If any part of the directory is unusable, fails without
- * changing any data.
+ * Creates the data directory if it is missing, and locks it. If any part of the directory is unusable, the call fails
+ * without changing any data.
  *
  * @returns The lock.
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_UNSUPPORTED`.

@@ -1,6 +1,6 @@
 /**
- * Default ports, by setting. `http`, `https` and `dns` use Consul's ports, so that Consul clients can find the agent;
- * `rpc` uses Serf's.
+ * Default ports, by setting. `http`, `https` and `dns` use Consul's ports, so that Consul clients can find the agent.
+ * `rpc` uses Serf's port.
  */
 export const DEFAULT_PORTS = { http: 8500, https: 8501, dns: 8600, monitor: 8590, rpc: 7373 } as const
 

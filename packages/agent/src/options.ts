@@ -44,7 +44,7 @@ export interface ReloadResult {
 /** The running agent, as passed to the `reload` callback. The callback uses it to apply new settings. */
 export interface Reconfigurable {
   /**
-   * Replaces the agent's reloadable options. An omitted option returns to its default.
+   * Replaces the agent's reloadable options. An omitted option is reset to its default.
    *
    * @param onAccepted - Called after the options are validated and before they take effect, so that the caller can
    *   apply changes of its own. If it throws, the options are not applied.
@@ -62,12 +62,14 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly insecureGossip?: boolean | undefined
   /** Serves the HTTP API without authentication, on any address. Ignored if `token` is set. Default: `false`. */
   readonly insecureHttp?: boolean | undefined
-  /** Serves Serf RPC without authentication, on any address. Ignored if `rpcAuthKey` is set. Default: `false`. */
+  /**
+   * Whether to serve Serf RPC without authentication, on any address. Ignored if `rpcAuthKey` is set. Default: `false`.
+   */
   readonly insecureRpc?: boolean | undefined
   /**
    * A token that clients may present instead of the generated `agent.token`. It must be 22 to 1024 random ASCII
-   * characters. With a token, the `http` option may be a non-loopback address. The HTTP traffic is still unencrypted.
-   * Default: none.
+   * characters. Setting this token allows a non-loopback address in the `http` option. The HTTP traffic is still
+   * unencrypted. Default: none.
    */
   readonly token?: string | undefined
   /**
@@ -109,9 +111,9 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    */
   readonly rpc?: string | false | undefined
   /**
-   * The key that RPC clients must present, like Serf's `rpc_auth`. With this key, `rpc` may be a non-loopback address.
-   * The key does not encrypt RPC traffic. Without it, a client must present a token, or (on Linux only) run as the
-   * agent's OS user.
+   * The key that RPC clients must present, like Serf's `rpc_auth`. If a key is set, `rpc` is allowed to be a
+   * non-loopback address. The key does not encrypt RPC traffic. If no key is set, a client must present a token, or (on
+   * Linux only) run as the agent's OS user.
    */
   readonly rpcAuthKey?: string | undefined
   /**
@@ -121,7 +123,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly wan?: WanOptions | undefined
   /** How the agent uses the services of other datacenters. */
   readonly federation?: AgentFederationOptions | undefined
-  /** Also exports metrics under these naming schemes, in addition to hearsay's own names. */
+  /** Extra naming schemes under which to export metrics, in addition to hearsay's own names. */
   readonly metricsCompat?: readonly CompatibleMetrics[] | undefined
   /**
    * The directory in which stores are persisted. It is created if necessary, but its parent must exist. The directory
@@ -132,8 +134,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   /** Stores to open at startup, by name. Other stores are opened on first use. */
   readonly stores?: Readonly<Record<string, AgentStoreOptions>> | undefined
   /**
-   * The store for compare-and-swap, locks, transactions and consistent reads. Default: none, so these operations are
-   * refused.
+   * The store for compare-and-swap, locks, transactions and consistent reads. Default: none. Without a store, these
+   * operations are refused.
    */
   readonly strongStore?: StrongStoreOptions | undefined
   /** How long a leaving agent waits for peers to confirm that they have its data, in milliseconds. Default: 10,000. */

@@ -6,15 +6,15 @@ import { fileError, writeFileAtomically } from 'hearsay-common/io'
 import { NODE_FILES } from 'hearsay-common/node'
 import { sha256 } from 'hearsay/core'
 
-/** The store names that are safe as folder names on every file system. */
+/** Matches store names that are safe as folder names on every file system. */
 const SAFE_NAME = /^[a-z0-9_-][a-z0-9._-]{0,99}$/
 const HASHED_NAME = /^~[0-9a-f]{64}$/
 const DATABASE_FILE = 'records.mdb'
 /** The file that holds a store's real name, if the store's folder is named after a hash. */
 const NAME_FILE = 'name'
 /**
- * The file that marks a store as provisional (temporary). A store is provisional if it was opened on demand and had no
- * records.
+ * The file that marks a store as provisional (temporary). A store is provisional if it was empty when it was opened on
+ * demand.
  */
 const PROVISIONAL_FILE = 'provisional'
 
@@ -24,8 +24,8 @@ export function storeFolder(dataDir: string, store: string): string {
 }
 
 /**
- * Writes the store's name to a file in its folder, unless the folder is already named after the store. @throws
- * {HearsayError}
+ * Writes a file with the store's name into the store's folder, unless the folder is already named after the store.
+ * @throws {HearsayError}
  */
 export async function labelStoreFolder(dataDir: string, store: string): Promise<void> {
   const path = join(storeFolder(dataDir, store), NAME_FILE)

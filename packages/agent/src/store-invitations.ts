@@ -9,8 +9,8 @@ const TAKE_METHOD = 'hearsay.agent.take-store'
 const INTERVAL_MS = 2000
 const FANOUT = 8
 /**
- * The timeout of a request that invites another agent to open a store. The invited agent opens the store even if the
- * request times out.
+ * The timeout for inviting another agent to open a store. The invited agent opens the store even if the invitation
+ * times out.
  */
 const TIMEOUT_MS = 2000
 
@@ -57,7 +57,9 @@ export class StoreInvitations {
     context.hook('close', () => clearInterval(this.#timer))
   }
 
-  /** Registers a callback that opens `store`. It is called when another agent sends an invitation for that store. */
+  /**
+   * Registers a callback that opens `store`. The callback runs when another agent sends an invitation for that store.
+   */
   accept(store: string, open: () => Promise<unknown>): void {
     this.#openers.set(store, open)
   }
@@ -67,7 +69,7 @@ export class StoreInvitations {
     this.#onStart()
   }
 
-  /** Starts inviting the other agents to open `store`, which must be open on this agent. */
+  /** Starts inviting the other agents to open `store`. This agent must already have opened it. */
   spread(store: string): void {
     if (this.#spreading.has(store) || this.#node.isClosed) return
     this.#spreading.add(store)
@@ -76,16 +78,16 @@ export class StoreInvitations {
   }
 
   /**
-   * Marks `store` so that this agent offers it to other agents when leaving. Does nothing if another agent has the
-   * store open.
+   * Marks `store` to be offered to other agents when this agent leaves. Does nothing if another agent has the store
+   * open.
    */
   offer(store: string): void {
     if (this.peers(store).length === 0) this.#offered.add(store)
   }
 
   /**
-   * Invites random members to open the store, skipping those that are known to have it already. Resolves to whether any
-   * member accepted.
+   * Invites random members to open the store. Skips members that are known to have the store already. Resolves to
+   * whether any member accepted.
    */
   invite(store: string, count: number = FANOUT): Promise<boolean> {
     const peers = new Set([this.#node.name, ...this.peers(store)])
@@ -94,7 +96,7 @@ export class StoreInvitations {
     return this.#send(store, names)
   }
 
-  /** Returns the members that are known to have the store open. */
+  /** Returns the members that have the store open, as far as this agent knows. */
   peers(store: string): readonly string[] {
     return (this.#node as HearsayNode & StoreApi).stores().find(({ name }) => name === store)?.peers ?? []
   }
@@ -112,7 +114,7 @@ export function storeInvitations(): Plugin<{ readonly invitations: StoreInvitati
   return { name: 'store-invitations', setup: (context) => ({ invitations: new StoreInvitations(context) }) }
 }
 
-/** Returns the invitations of a node that has the {@link storeInvitations} plugin. */
+/** Returns a node's `StoreInvitations`. The node must have the {@link storeInvitations} plugin. */
 export function invitationsOf(node: object): StoreInvitations {
   return (node as { readonly invitations: StoreInvitations }).invitations
 }

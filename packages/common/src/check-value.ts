@@ -28,7 +28,10 @@ export function integer(value: unknown, min: number, field: string): number {
   throw new RangeError(`${field}: ${formatValue(value)} is not an integer of at least ${min}`)
 }
 
-/** Returns `value` if it is an integer from `min` to `max`. Otherwise throws a RangeError that names the field. */
+/**
+ * Returns `value` if it is an integer from `min` to `max`. Otherwise throws a RangeError with the field's name in its
+ * message.
+ */
 export function integerInRange(value: unknown, min: number, max: number, field: string): number {
   if (isNumber(value) && Number.isSafeInteger(value) && value >= min && value <= max) return value
   throw new RangeError(`${field}: ${formatValue(value)} is not an integer from ${min} to ${max}`)

@@ -9,7 +9,7 @@ export interface DurationStats {
   readonly buckets: readonly (readonly [upperBoundMs: number, count: number])[]
 }
 
-/** Durations of the push-pull exchanges that a node started, by outcome. */
+/** The durations of the push-pull exchanges started by a node, grouped by outcome. */
 export type ExchangeStats = Readonly<Record<'answered' | 'failed', DurationStats>>
 
 /** The histogram's bucket bounds, from a LAN round trip up to a timeout. */

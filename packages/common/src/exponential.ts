@@ -13,7 +13,10 @@ export function exp(x: number): number {
 }
 
 const LN2 = 0.6931471805599453
-/** The first 32 bits of ln 2. The remaining bits are zero, so multiplying it by a small integer is exact. */
+/**
+ * ln 2, truncated to its first 32 bits. Because the remaining bits are zero, multiplying this constant by a small
+ * integer is exact.
+ */
 const LN2_HIGH = 0.6931471803691238
 /** The low-order part of ln 2. */
 const LN2_LOW = 1.9082149292705877e-10

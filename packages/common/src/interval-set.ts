@@ -1,6 +1,6 @@
 /** A set of integers stored as sorted, non-adjacent runs, such as 1…5 and 8…8. */
 export class IntervalSet {
-  /** The bounds of the runs, as a flat list: first, last, first, last, and so on. */
+  /** The bounds of the runs, as a flat list: `[first, last, first, last, ...]`. */
   readonly #ends: number[] = []
 
   /** The number of runs. */

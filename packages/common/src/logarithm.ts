@@ -64,7 +64,7 @@ export function ceilLog2(x: number): number {
   return exponent
 }
 
-/** Returns n if x is 10^n, or -1 otherwise. n is at most 22, because higher powers of ten are not exact. */
+/** Returns n if x is 10^n and n is at most 22. Otherwise returns -1. Higher powers of ten are not exact in a double. */
 function exactPowerOfTen(x: number): number {
   let power = 1
   for (let exponent = 0; exponent <= 22 && power <= x; exponent++) {

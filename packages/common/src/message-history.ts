@@ -31,7 +31,7 @@ export class MessageHistory {
     return this.#hops.has(id)
   }
 
-  /** Returns the hop count of a message, or `undefined` if it is unknown. */
+  /** Returns the hop count of a message, or `undefined` for an unknown message. */
   hops(id: number): number | undefined {
     return this.#hops.get(id)
   }

@@ -97,7 +97,7 @@ export const DURATION: Constraint = numbers(1, MAX_DELAY_MS)
 export const DELAY: Constraint = numbers(0, MAX_DELAY_MS)
 /** The timeout of a call, in milliseconds. */
 export const TIMEOUT: Constraint = positiveNumbers(MAX_DELAY_MS)
-/** A limit on the number or the size of something. */
+/** The constraint for options that limit a count or a size. */
 export const COUNT: Constraint = integers(1, MAX_COUNT)
 /** An `AbortSignal`. */
 export const SIGNAL: Constraint = withMethods(
@@ -192,7 +192,7 @@ export function checkText(kind: string, text: string, maxLength: number): void {
 /**
  * Throws if arguments were passed to a plugin that has no options. Without this check, the arguments would be silently
  * ignored.
- * @param target - The call that does accept the options. The error message suggests it.
+ * @param target - The call where the options belong. The error message suggests this call.
  */
 export function checkNoOptions(plugin: string, given: readonly unknown[], target: string): void {
   if (given.length > 0) throw badOption(`${plugin}() takes no options: pass them to ${target}`)

@@ -3,7 +3,7 @@
  *
  * Uses a Feistel network (Luby and Rackoff, SIAM J. Comput. 17, 1988) with eight keyed rounds. The network's width is
  * rounded up to an even number of bits, and cycle walking (Black and Rogaway, CT-RSA 2002) keeps the results in range.
- * There are only 2^64 keys, so permutations are not equally likely. It is meant for simulations and is not
+ * There are only 2^64 keys, so permutations are not equally likely. The class is meant for simulations and is not
  * cryptographically secure.
  */
 export class Permutation {

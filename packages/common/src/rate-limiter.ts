@@ -11,8 +11,8 @@ const MAX_PEERS_PER_CODE = 64
 const MAX_CODES = 256
 
 /**
- * Rate-limits warnings. It allows one warning a minute for each combination of code, peer and subject. It also limits
- * the number of peers per code.
+ * Allows one warning per minute for each combination of code, peer and subject. Also limits how many peers are reported
+ * per code.
  */
 export class WarningRateLimiter {
   /** When the last warning was emitted for each code and peer. The oldest entries come first. */

@@ -119,7 +119,7 @@ class SeedMixer {
     this.absorb(seed)
   }
 
-  /** Mixes in a number's 53 integer bits and its sign. Different numbers produce different states. */
+  /** Mixes a number's sign and 53 integer bits into the state. Different numbers produce different states. */
   absorb(value: number): void {
     const whole = Math.floor(Math.abs(value))
     this.#absorbWord(whole % 0x100000000)

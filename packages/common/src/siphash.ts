@@ -33,7 +33,7 @@ export class SipHash {
     return low + (high & 0xffff) * 0x100000000
   }
 
-  /** Returns the 128-bit variant as four words, least significant first. */
+  /** Returns the 128-bit SipHash of the input as four words, least significant first. */
   hash128(input: Uint8Array): readonly [number, number, number, number] {
     this.#begin()
     this.#mark(2, 0xee)

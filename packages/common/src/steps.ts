@@ -1,15 +1,15 @@
 const MAX_STEP = 0x100000000
 
 /**
- * Limits how far one message can advance a counter. Otherwise, a single message could raise the counter to its maximum
- * and leave it stuck there.
+ * Limits how far one message can advance a counter. Without a limit, a single message could raise the counter to its
+ * maximum, where it would stay.
  */
 export class StepLimit {
   #highest = 0
 
   /**
-   * Returns whether `value` is at most 2^32 above the highest value so far. Each rejection raises the limit by 2^32, so
-   * a node that is far behind eventually catches up.
+   * Returns false if `value` is more than 2^32 above the highest value so far. Each rejection raises this limit by
+   * 2^32, so a node that is far behind eventually catches up.
    */
   admits(value: number): boolean {
     const limit = this.#highest + MAX_STEP
@@ -20,7 +20,7 @@ export class StepLimit {
 
 /**
  * A generator that splits slow work into steps, so that the event loop can run in between. If a step yields `true`,
- * overload detection ignores that step. Use this for work that the local node requested.
+ * overload detection ignores that step. Yield `true` for work that the local node requested.
  */
 export type Steps<R = void> = Generator<true | undefined, R, void>
 

@@ -75,7 +75,7 @@ export function trimFloatNoise(value: number): number {
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
 const DURATION = /^(.*?)(ms|s|m|h)?$/s
 
-/** The unit of the result of {@link parseDuration}. Input without a suffix is also read in this unit. */
+/** The unit in which {@link parseDuration} returns its result. It is also the unit of any input that has no suffix. */
 export type DurationUnit = 'ms' | 's'
 
 /** Parses a duration such as `500ms`, `2s`, `5m` or `1h`. Returns undefined for any other text. */

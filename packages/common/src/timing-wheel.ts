@@ -82,7 +82,7 @@ export class TimingWheel {
     return (this.#words[entry * ENTRY_WORDS + GENERATION] as number) * HANDLE_BASE + entry
   }
 
-  /** Returns the entry for a handle, or -1 if it is not pending. */
+  /** Returns the entry for a handle, or -1 if the entry is not pending. */
   entryOf(handle: number): number {
     const generation = Math.floor(handle / HANDLE_BASE)
     const entry = handle - generation * HANDLE_BASE // floating-point modulo would be slow
@@ -101,9 +101,8 @@ export class TimingWheel {
   }
 
   /**
-   * Removes the earliest entry due at or before `limit`, and advances to that entry's tick. If no entry is due,
-   * advances to `limit` unless `limit` is infinite. The entry's fields remain readable until the wheel is next
-   * modified.
+   * Removes the earliest entry due at or before `limit`, and advances to that entry's tick. If no entry is due and
+   * `limit` is finite, advances to `limit`. A removed entry's fields remain readable until the wheel is next modified.
    * @returns The entry, or -1.
    */
   pop(limit: number): number {
@@ -168,8 +167,8 @@ export class TimingWheel {
   }
 
   /**
-   * Advances to `tick`. Entries in the coarse slots reached on the way move down to finer levels. The caller must
-   * ensure that no entry is due before `tick`.
+   * Advances to `tick`. When the wheel reaches a coarse slot, it moves that slot's entries to finer levels. The caller
+   * must ensure that no entry is due before `tick`.
    */
   #advanceTo(tick: number): void {
     if (tick - this.#base >= TURN) {

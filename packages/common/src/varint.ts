@@ -74,7 +74,7 @@ export class VarintReader {
     this.at = this.at + length <= this.#end ? this.at + length : Number.NaN
   }
 
-  /** Skips `bytes` if the input continues with them. Returns whether they were skipped. */
+  /** Skips the next input bytes if they equal `bytes`. Returns whether they were skipped. */
   skipIf(bytes: Uint8Array): boolean {
     if (!(this.at + bytes.length <= this.#end)) return false
     for (let i = 0; i < bytes.length; i++) if (this.#bytes[this.at + i] !== bytes[i]) return false
@@ -95,7 +95,7 @@ export class VarintReader {
   }
 
   /**
-   * Returns a view of the input as a plain Uint8Array, never a Buffer, so that `slice()` on the result makes a copy.
+   * Returns a view of the input. The view is a plain Uint8Array, because a Buffer's `slice()` would not make a copy.
    */
   #view(start: number, end: number): Uint8Array {
     const { buffer, byteOffset } = this.#bytes

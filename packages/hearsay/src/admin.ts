@@ -1,6 +1,6 @@
 /**
- * APIs for programs that operate a cluster, such as `hearsay-agent`: configuration validation, a node's files,
- * diagnostic queries, and copies of the catalog. Applications do not need this module.
+ * APIs for programs that operate a cluster, such as `hearsay-agent`. They validate configuration, access a node's
+ * files, run diagnostic queries and keep copies of the catalog. Applications do not need this module.
  */
 import { randomInt } from 'node:crypto'
 import { NODE_FILES } from 'hearsay-common/node'
@@ -121,8 +121,8 @@ export const LIMITS: {
 }
 
 /**
- * The names of the diagnostic queries (`node.diagnosis.ask()`) and request methods that every node supports. The
- * answers are JSON.
+ * The names of the built-in diagnostic queries (`node.diagnosis.ask()`) and request methods. Every node supports them.
+ * The answers are JSON.
  */
 export const DIAGNOSTICS: {
   /** The query that returns a node's status and a digest of its member list. The digest has `viewGroups` parts. */
@@ -130,7 +130,7 @@ export const DIAGNOSTICS: {
   /** The query that fetches one page of a node's member list. Build its payload with {@link viewRequest}. */
   readonly view: typeof VIEW
   readonly viewGroups: number
-  /** The query for a node's records about one member. The payload is that member's name. */
+  /** The query that asks a node what it has recorded about one member. The payload is that member's name. */
   readonly opinion: typeof OPINION
   /**
    * The request method that returns a node's latest probe results. The payload is a JSON array of up to `maxMembers`
@@ -139,7 +139,7 @@ export const DIAGNOSTICS: {
   readonly members: string
   readonly maxMembers: number
   /**
-   * The name of the request method for topic reports. The method returns up to `maxTopics` {@link TopicReport}s. Its
+   * The name of the RPC method for topic reports. The method returns up to `maxTopics` {@link TopicReport}s. Its
    * request payload is a topic name, or empty for all topics.
    */
   readonly topics: string

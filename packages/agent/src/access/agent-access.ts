@@ -11,14 +11,14 @@ import { removeTokenFile, type TokenFile, writeTokenFile } from './token-files.t
 import { channelOf, isOneOf, randomToken, tokenProof } from './tokens.ts'
 
 /**
- * The format of a valid token. Anyone can ask the agent for a hash of the token, so a short token could be cracked
- * offline.
+ * The format of a valid token. Tokens must be long, because anyone can get the token's hash from the agent and try to
+ * crack it offline.
  */
 const VALID_TOKEN = /^[!-~]{22,1024}$/
 
 /**
- * Validates the token and the listen addresses. To listen beyond loopback, plain HTTP needs `token` or `insecureHttp`,
- * and RPC needs `rpcAuthKey` or `insecureRpc`.
+ * Validates the token and the listen addresses. On a non-loopback address, plain HTTP requires `token` or
+ * `insecureHttp`, and RPC requires `rpcAuthKey` or `insecureRpc`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_CERTIFICATE` or `ERR_INSECURE_BIND`.
  */
@@ -44,13 +44,16 @@ export class AgentAccess {
   readonly isHttpOpen: boolean
   /** Whether Serf RPC is served without authentication. */
   readonly isRpcOpen: boolean
-  /** A token that allows only the dashboard's read requests. It survives a restart if the `token` option is set. */
+  /**
+   * A token that allows only the dashboard's read requests. If the `token` option is set, the read-only token stays the
+   * same across restarts.
+   */
   readonly readOnlyToken: string
   readonly #options: AgentOptions
   readonly #tokens: readonly string[]
   #file: TokenFile | undefined
   /**
-   * One session token per role. A dashboard receives one when it signs in. Session tokens work only over HTTP, and
+   * One session token per role. A dashboard receives a token when it signs in. Session tokens work only over HTTP, and
    * expire when the agent stops.
    */
   readonly sessions: Record<Role, string> = { owner: randomToken(), reader: randomToken() }

@@ -37,7 +37,7 @@ export async function isSameUser(socket: Socket): Promise<boolean> {
   return false
 }
 
-/** Returns the id of the user who has the socket open, or undefined if the socket is closed. */
+/** Returns the id of the user who owns the socket, or undefined if the socket is closed. */
 async function findOwner(table: 'tcp' | 'tcp6', ends: string): Promise<number | undefined> {
   const text = await readTable(table)
   const at = text.indexOf(ends)

@@ -14,7 +14,10 @@ export interface TokenFile {
 
 /** The `RuntimeDirectory` of the systemd unit. */
 const SERVICE_DIRECTORY = '/run/hearsay'
-/** Matches a token file's name: a hash of the host and PID namespace, the process id, and a random part. */
+/**
+ * Matches a token file's name. The name has three parts: a hash, the process id and a random suffix. The hash covers
+ * the host and the PID namespace.
+ */
 const FILE_NAME = /^([0-9a-f]{8})-(\d{1,10})-[0-9a-f]{16}\.token$/
 /**
  * This process's user id. Undefined on Windows, where the user profile's access control list protects the token files.
@@ -58,7 +61,8 @@ export async function removeStaleTokenFiles(configured: string | undefined): Pro
 }
 
 /**
- * Reads a token file. `name` comes from a server. Ignores any file that another user could have planted.
+ * Reads a token file. `name` is untrusted, because it comes from a server. A file is ignored if another user could have
+ * planted it.
  *
  * @param configured - A directory to search before the default ones.
  * @returns Undefined if this user has no such file.
@@ -74,8 +78,8 @@ export async function readTokenFile(name: string, configured: string | undefined
 }
 
 /**
- * Returns the directories that can hold token files: one under the user's home directory, and a fallback in case that
- * is not writable. The fallback does not depend on `TMPDIR`, because `TMPDIR` differs between sessions.
+ * Returns the directories that can hold token files: one under the user's home directory, and a fallback in case the
+ * first is not writable. The fallback does not depend on `TMPDIR`, because `TMPDIR` differs between sessions.
  */
 function userDirectories(): string[] {
   const shared = USER === undefined ? [] : [`/tmp/hearsay-${USER}`]

@@ -22,8 +22,8 @@ export function tokenProof(token: string, challenge: string, channel: string): s
 }
 
 /**
- * Returns an identifier for a connection. It is derived from the TLS keys (RFC 9266) or, without TLS, from the server's
- * address.
+ * Returns an identifier for a connection. With TLS, the identifier is derived from the TLS keys (RFC 9266). Without
+ * TLS, it is the server's address.
  */
 export function channelOf(socket: Socket | TLSSocket, server: 'local' | 'remote'): string {
   if ('encrypted' in socket)

@@ -5,8 +5,8 @@ import type { PageQuery } from './requests.ts'
 import type { KeyPageResponse, KeyRow } from './responses.ts'
 
 /**
- * Yields the keys that match the query's prefix and come after the key `after`, in sorted order. A source may leave out
- * the values.
+ * Yields, in sorted order, the keys that match the query's prefix and are greater than `after`. A source is allowed to
+ * omit the values.
  */
 export type KeySource = (after: string | undefined) => Iterable<KeyValue> | AsyncIterable<KeyValue>
 type KeyValue = readonly [key: string, value: Uint8Array | undefined]
@@ -17,7 +17,9 @@ export const PAGE_ROWS = 50
 const MAX_READ_BYTES = 16 << 20
 const LAST_CHARACTER = '\u{10ffff}'
 
-/** Reads one page of keys. Like a directory listing, it groups keys into folders at the next `/` after the prefix. */
+/**
+ * Reads one page of keys, like a directory listing. Keys with another `/` after the prefix are grouped into folders.
+ */
 export async function readPage(
   source: KeySource,
   { prefix, after }: PageQuery,

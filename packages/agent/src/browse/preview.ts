@@ -1,7 +1,7 @@
 import type { Preview } from './responses.ts'
 
 /**
- * How many bytes of a value are shown. `list` applies to key listings, and `value` applies to the view of a single key.
+ * How many bytes of a value are shown: `list` bytes in a key listing, and `value` bytes when a single key is viewed.
  */
 export const PREVIEW_BYTES = { list: 120, value: 65_536 } as const
 

@@ -24,13 +24,13 @@ export interface CheckSummary {
   readonly status: HealthStatus
   /** Whether this check result is out of date because its node has failed or is restarting. */
   readonly isStale: boolean
-  /** The check's output, or its notes if it has no output. */
+  /** The output of the check. If there is no output, this holds the check's notes. */
   readonly output: string
 }
 
 /**
- * The response to `GET services`. Each service instance takes the worst status among its own checks and its node's
- * checks.
+ * The response to `GET services`. An instance's status is the worst status of any check on that instance or on its
+ * node.
  */
 export interface ServicesResponse extends Versioned {
   /** Whether the agent has received its first copy of the catalog. */
@@ -75,7 +75,7 @@ export interface TopicsResponse extends Versioned {
   readonly topics: readonly TopicSummary[]
   /** The report of each member that uses the topic. Empty unless the request has a `name` parameter. */
   readonly members: readonly (TopicReport & { readonly member: string })[]
-  /** The number of members that answered. `silent` has the names of the members that did not answer. */
+  /** The number of members that answered. The others are listed by name in `silent`. */
   readonly answered: number
   readonly silent: readonly string[]
   /** Whether there may be more topics than are listed. */

@@ -5,7 +5,7 @@ import type { AgentNode } from '../options.ts'
 import type { CheckSummary, ServiceResponse, ServicesResponse } from './responses.ts'
 
 const MAX_FAILING_CHECKS = 200
-/** The maximum length of a check's output in a list that covers many nodes. */
+/** When a list covers many nodes, each check's output is cut to this length. */
 const SHORT_OUTPUT = 200
 
 /**

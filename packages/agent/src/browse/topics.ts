@@ -14,10 +14,7 @@ const counts = { published: count, subscriptions: count, received: count, gaps: 
 const report = v.object({ name: v.pipe(v.string(), v.maxLength(128)), isBlocked: v.boolean(), ...counts })
 const reportList = v.pipe(v.array(report), v.maxLength(DIAGNOSTICS.maxTopics))
 
-/**
- * Asks all live hearsay members for their topic statistics. If `only` is not empty, asks only about the topic with that
- * name.
- */
+/** Asks all live hearsay members for their topic statistics. To ask about a single topic, pass its name as `only`. */
 export async function surveyTopics(node: HearsayNode, only = ''): Promise<TopicsResponse> {
   const live = node
     .members()

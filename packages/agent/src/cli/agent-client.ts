@@ -99,9 +99,12 @@ export type Query = Readonly<Record<string, string | readonly string[] | undefin
 export interface ConsulRequestOptions extends RequestOptions {
   /** The query parameters. For a flag such as `recurse`, pass an empty string. */
   readonly query?: Query
-  /** Error statuses to return instead of throwing, such as 404 for a missing key. */
+  /** HTTP error statuses that do not cause an exception, such as 404 for a missing key. */
   readonly accept?: readonly number[]
-  /** How long the agent may block the request, in milliseconds. This time is added to the client's timeout. */
+  /**
+   * How long the agent is allowed to wait before it responds, in milliseconds. This time is added to the client's
+   * timeout.
+   */
   readonly waitMs?: number
 }
 
@@ -179,7 +182,7 @@ export class AgentClient {
     return this.#request('GET', withQuery('dns', { name, type }))
   }
 
-  /** Applies `change`, if it is given, and returns the quarantined members. */
+  /** Returns the quarantined members. If `change` is given, it is applied first. */
   reputation(change?: object): Promise<ReputationResponse> {
     return this.#request(change === undefined ? 'GET' : 'POST', 'quarantine', change)
   }
@@ -365,7 +368,7 @@ export class AgentClient {
   }
 
   /**
-   * Calls a Consul-compatible route. The timeout applies even if there is a signal.
+   * Calls a Consul-compatible route. The timeout applies even if the caller passes an abort signal.
    * @param path - The whole path, percent-encoded, such as `/v1/catalog/services`.
    */
   consul(path: string, options: ConsulRequestOptions = {}): Promise<ConsulReply> {
@@ -426,7 +429,7 @@ export class AgentClient {
     return value as T
   }
 
-  /** Sends a request. Resolves with the response as soon as its headers arrive with a success status. */
+  /** Sends a request. If the status indicates success, resolves with the response as soon as the headers arrive. */
   async #send(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
     const response = await this.#connect(method, path, body, signal)
     const { statusCode = 0 } = response

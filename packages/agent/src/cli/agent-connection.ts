@@ -17,7 +17,7 @@ export interface ClientAccess {
   readonly token?: string | undefined
   /** An extra directory to search for generated tokens. It is searched before the default directories. */
   readonly tokenDir?: string | undefined
-  /** Whether the client withholds the token until the server proves that it already knows the token. */
+  /** Whether the server must prove that it knows the token before the client sends the token. */
   readonly verify: boolean
   /** The TLS options. They are used if the address starts with `https://`. */
   readonly tls?: ClientTls
@@ -61,7 +61,8 @@ export function accessFromEnvironment(): ClientAccess {
  * One TCP connection to an agent, for one API request.
  *
  * When the agent is not running, any local user can listen on its port. The client therefore sends nothing sensitive
- * until the server has proven that it knows the token. After the proof, the client never reconnects.
+ * until the server has proven that it knows the token. The client never reconnects, because the proof holds only for
+ * this connection.
  */
 export class AgentConnection {
   readonly #address: string
@@ -92,8 +93,8 @@ export class AgentConnection {
   }
 
   /**
-   * Returns the token to send. Verifies the server first, unless verification is off. Returns undefined if verification
-   * is off and no token is configured.
+   * Returns the token to send. If server verification is on, verifies the server first. If verification is off and no
+   * token is configured, returns undefined.
    * @throws {CliError} If the server cannot prove that it has one of this user's tokens.
    */
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {

@@ -21,8 +21,8 @@ const MAX_DELAY_MS = 2000
  * Yields the current result of a blocking query, and then the new result after each change.
  *
  * Each request is sent only when the consumer asks for the next result, so one result may cover several changes. If the
- * first request fails, its error is thrown. Later failures are retried with backoff, so the loop survives a restart of
- * the agent.
+ * first request fails, its error is thrown. Later requests that fail are retried with backoff, so the loop survives a
+ * restart of the agent.
  *
  * @throws The abort reason, when the signal aborts.
  */

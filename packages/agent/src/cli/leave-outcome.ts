@@ -1,11 +1,11 @@
 import type { LeaveResult } from 'hearsay'
 
-/** How long a leaving agent has to notify the cluster and stop. Notifying takes up to 15 s. */
+/** The time that a leaving agent gets to notify the cluster and stop. The notification takes up to 15 s. */
 const ANNOUNCE_MS = 17_000
 /** The longest delay of a Node.js timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1
 
-/** Returns the time after which a leave is considered stuck, in milliseconds. */
+/** Returns how long a leave can take before it is considered stuck, in milliseconds. */
 export function maxLeaveMs(leaveTimeoutMs: number): number {
   return Math.min(MAX_DELAY_MS, Math.ceil(leaveTimeoutMs) + ANNOUNCE_MS)
 }

@@ -24,7 +24,10 @@ export function durationIn(
   }
 }
 
-/** Node.js timers are limited to 2^31 − 1 ms (about 24 days), and fire immediately for a longer delay. */
+/**
+ * The longest delay that a Node.js timer supports (2^31 − 1 ms, about 24 days). A timer with a longer delay fires
+ * immediately.
+ */
 const MAX_TIMER_SECONDS = 2_147_483
 
 /**

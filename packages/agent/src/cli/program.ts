@@ -8,7 +8,10 @@ type CommandLoader = () => Promise<Command>
 
 const OTHER_GROUP = 'Other commands:'
 
-/** The commands, by their heading in `--help`. Each is imported on demand, so that the CLI starts quickly. */
+/**
+ * The commands, grouped by their heading in `--help`. Each command is imported on demand, so that the CLI starts
+ * quickly.
+ */
 const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoader>>>> = {
   'Run agents:': {
     up: async () => (await import('./commands/up.ts')).upCommand(),

@@ -5,7 +5,7 @@ import { CliError, EXIT } from './exit-codes.ts'
 const MAX_MESSAGE_BYTES = 73_728
 /** The largest message on a topic. */
 const MAX_TOPIC_MESSAGE_BYTES = 0x1000000
-/** The largest value that any store can be configured to accept. */
+/** No store accepts a larger value than this, whatever its configuration. */
 const MAX_VALUE_BYTES = 0x400000
 
 /**

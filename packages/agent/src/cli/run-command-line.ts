@@ -23,7 +23,8 @@ export function exitOnClosedOutput(): void {
 }
 
 /**
- * Makes commander throw instead of calling `process.exit()`, which would skip cleanup and use commander's exit codes.
+ * Makes commander throw instead of calling `process.exit()`. Exiting there would skip cleanup, and would use
+ * commander's own exit codes.
  */
 function throwInsteadOfExit(command: Command): void {
   command.exitOverride().configureOutput({ outputError: (text, write) => write(withoutValue(text)) })
@@ -31,7 +32,8 @@ function throwInsteadOfExit(command: Command): void {
 }
 
 /**
- * Removes an option's value from commander's error message, because the value of a misspelled option may be a secret.
+ * Removes an option's value from an error message of the commander package. A misspelled option's value might be a
+ * secret.
  */
 function withoutValue(message: string): string {
   return message.replace(/^(error: unknown option '[^=]*)=.*'/s, "$1'")

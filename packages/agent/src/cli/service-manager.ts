@@ -5,7 +5,7 @@ import { inheritedEnvironment, runProgram } from 'hearsay-common/node'
  *
  * Node.js cannot write to Unix datagram sockets, so this function runs `systemd-notify`. The systemd unit needs
  * `NotifyAccess=all`.
- * @returns The reason for the failure, or undefined if there was none.
+ * @returns The reason for the failure, or undefined if nothing failed.
  */
 export async function notifyServiceManager(states: readonly string[]): Promise<string | undefined> {
   const { NOTIFY_SOCKET = '' } = process.env

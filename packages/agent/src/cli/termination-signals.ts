@@ -4,8 +4,9 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SI
 const TERMINATION_SIGNALS = [...STOP_SIGNALS, 'SIGHUP'] as const
 
 /**
- * Makes the process ignore SIGUSR1 and SIGUSR2. By default, SIGUSR1 opens the inspector and SIGUSR2 kills the process.
- * An agent also ignores SIGHUP. If an agent gets a stop signal early in its startup, it exits with code 0.
+ * Makes the process ignore SIGUSR1 and SIGUSR2, because by default SIGUSR1 opens the inspector and SIGUSR2 kills the
+ * process. If `isAgent` is true, the process also ignores SIGHUP, and a stop signal during early startup makes it exit
+ * with code 0.
  */
 export function guardSignals(isAgent: boolean): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2', ...(isAgent ? ['SIGHUP'] : [])]) process.on(signal, () => {})
@@ -14,7 +15,7 @@ export function guardSignals(isAgent: boolean): void {
   setImmediate(closeInspector)
 }
 
-/** Closes the inspector, which a SIGUSR1 may have opened before any JavaScript ran. */
+/** Closes the Node.js inspector. A SIGUSR1 may have opened it before any JavaScript ran. */
 function closeInspector(): void {
   const isWanted = /--inspect(?!-port|-publish)/.test([...process.execArgv, process.env['NODE_OPTIONS']].join(' '))
   if (!isWanted && process.features.inspector) process.getBuiltinModule('node:inspector').close()

@@ -10,13 +10,13 @@ const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
 const PIECE_BYTES = 4096
 /**
- * The maximum number of bytes that one request counts against the memory budget. A larger request is streamed, so it is
+ * The most that one request is charged against the memory budget, in bytes. A larger request is streamed, so it is
  * never fully in memory.
  */
 const MAX_INPUT_CHARGE = MIB
 /**
- * One response counts for at most this many bytes in the memory budget, so that a single large response cannot exceed
- * the whole budget.
+ * The maximum number of bytes that one response is charged against the memory budget. The cap keeps a single large
+ * response from exceeding the whole budget.
  */
 const MAX_OUTPUT_CHARGE = 24 * MIB
 
@@ -48,8 +48,8 @@ export function logEvictions(logger: Logger | undefined): OnEvicted {
 }
 
 /**
- * Wraps a client's socket and tracks its memory use. When sockets or memory run out, one connection of the heaviest
- * client is closed.
+ * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the client that uses the most
+ * loses one connection.
  */
 export class ClientConnection {
   /** Identifies the client, either by its address or by the name of its token. */
@@ -109,7 +109,7 @@ export class ClientConnection {
     return !this.#socket.destroyed
   }
 
-  /** Records that all requests read so far have been answered, so they no longer count against the memory budget. */
+  /** Marks all requests received so far as answered. They no longer count against the memory budget. */
   onAnswered(): void {
     this.#inputBytes = 0
     this.#charge()

@@ -21,15 +21,15 @@ interface Queue {
 
 const queues = new Map<string, Queue>()
 /**
- * The average CPU time used per active client, accumulated over time. A new client's `usedMs` starts at this value
- * instead of 0, so that the new client cannot starve existing clients.
+ * The running total of the average CPU time per active client. A new client's `usedMs` starts at this value instead of
+ * 0, so that the new client cannot starve existing clients.
  */
 let fairShareMs = 0
 let isRunning = false
 
 /**
- * Waits for a client's turn on the event loop, or until the signal aborts. The client that has used the least time goes
- * first (weighted fair queueing). A turn ends when the caller next waits for I/O.
+ * Waits until it is a client's turn on the event loop, or until the signal aborts. The client that has used the least
+ * time goes first (weighted fair queueing). A turn ends when the caller next waits for I/O.
  *
  * @param isResuming - Whether the caller is resuming a task. Resumed tasks run before the client's new tasks.
  */
@@ -75,7 +75,7 @@ async function runNext(): Promise<void> {
 }
 
 /**
- * Lets the event loop run until it is idle, for at most `maxMs`. Node.js accepts only one new connection per loop
+ * Lets the event loop run until it is idle or `maxMs` has passed. Node.js accepts only one new connection per loop
  * iteration, so yielding just once would leave connections waiting.
  */
 async function yieldToLoop(maxMs: number): Promise<void> {

@@ -9,7 +9,7 @@ import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config
 const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'acl', 'aclOpenLoopback', 'services', 'checks', 'nodeMeta']
 
 /**
- * The configuration of a running agent, which can be reloaded from its sources.
+ * The configuration of a running agent. The configuration can be reloaded from its sources.
  *
  * @example
  * const { config, settings } = await LiveConfig.load({ flags: {}, environment: process.env, file: 'hearsay.yaml' })
@@ -73,7 +73,7 @@ function changedKeys(before: SettingsMap, after: SettingsMap): string[] {
   return [...keys].filter((key) => serialize(before, key) !== serialize(after, key)).sort()
 }
 
-/** Returns a copy of `before`, with the settings named in `keys` taken from `after`. */
+/** Returns a copy of the old settings (`before`). The settings listed in `keys` get their new values from `after`. */
 function withKeys(before: SettingsMap, after: SettingsMap, keys: readonly string[]): SettingsMap {
   const kept = [...before].filter(([key]) => !keys.includes(key))
   return new Map([...kept, ...[...after].filter(([key]) => keys.includes(key))])

@@ -25,8 +25,8 @@ export interface LoadedConfig {
 }
 
 /**
- * Loads and merges the agent's settings. Flags override environment variables, which override the file. An overridden
- * setting is replaced as a whole; lists and maps are not merged.
+ * Loads and merges the agent's settings. The order of precedence is flags, then environment variables, then the file.
+ * An overridden setting is replaced as a whole; lists and maps are not merged.
  *
  * @throws {ConfigError} The message gives the location of the error. For an unknown key, it also suggests the closest
  *   known key.

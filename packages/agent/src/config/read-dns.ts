@@ -4,8 +4,8 @@ import type { DnsOptions } from '../dns/dns-options.ts'
 import { parseDuration } from 'hearsay-common'
 
 /**
- * Reads the DNS settings. DNS is off by default if the HTTP address is customized. In that case, several agents
- * probably share the host and would compete for the DNS port.
+ * Reads the DNS settings. DNS is off by default if the HTTP address is customized. A custom address suggests that
+ * several agents share the host, and they would compete for the DNS port.
  */
 export function readDns(settings: SettingsMap): DnsOptions {
   const hasDefaultHttp = (settingValue(settings, 'http') ?? DEFAULT_HTTP_ADDRESS) === DEFAULT_HTTP_ADDRESS

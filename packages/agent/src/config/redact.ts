@@ -16,7 +16,7 @@ export function redactCommand([program = '', ...args]: readonly string[]): strin
   return args.length === 0 ? [program] : [program, HIDDEN]
 }
 
-/** Returns a seed with any arguments of an `exec:` command removed. */
+/** Hides the arguments of a seed that is an `exec:` command. Returns any other seed unchanged. */
 export function redactSeed(seed: string): string {
   return seed.replace(/^(exec:\s*\S+)\s+\S.*$/s, `$1 ${HIDDEN}`)
 }

@@ -11,8 +11,8 @@ export type Role = 'owner' | 'reader'
 
 /**
  * The access rules of the Consul-compatible API. A rule has the form `RESOURCE:NAME:ACCESS`, such as
- * `service:web:write`. An empty `NAME` matches everything. A `NAME` is a prefix if it ends with `*`, or if the resource
- * is `kv`.
+ * `service:web:write`. An empty `NAME` matches everything. A `NAME` that ends with `*` matches by prefix. For the `kv`
+ * resource, every `NAME` matches by prefix.
  */
 export interface AclOptions {
   /**
@@ -27,10 +27,13 @@ export interface AclOptions {
   readonly anonymous?: readonly string[] | undefined
   /** The rules that apply to every request from any address, with or without a token. Default: none. */
   readonly anonymousRemote?: readonly string[] | undefined
-  /** Allows every request from loopback and ignores its token, as Consul does by default. Default: `false`. */
+  /**
+   * Whether to allow every request from a loopback address, ignoring the request's token. Consul behaves this way by
+   * default. Default: `false`.
+   */
   readonly openLoopback?: boolean | undefined
   /**
-   * The host names under which clients may reach the agent without a token. `localhost` is always allowed. Default:
+   * The host names that clients can use to reach the agent without a token. `localhost` is always allowed. Default:
    * none.
    */
   readonly hosts?: readonly string[] | undefined
@@ -88,8 +91,8 @@ export class RulePermissions implements Permissions {
 }
 
 /**
- * Rejects a request for a list if the client has no read access at all to `resource`. If it got an empty list instead,
- * the client would assume an outage.
+ * Rejects a list request if the client has no read access at all to `resource`. An empty list would look like an outage
+ * to the client.
  * @throws ConsulError 403
  */
 export function requireSomeRead(permissions: Permissions, resource: AclResource): void {
@@ -141,8 +144,8 @@ export class Acl {
   readonly #anonymous: ByOrigin
   readonly #isLoopbackOpen: boolean
   /**
-   * The permissions of each token, keyed by the hash of its secret. Hashing keeps lookup timing from revealing the
-   * secret.
+   * The permissions of each token, keyed by the hash of its secret. Without hashing, the duration of a lookup could
+   * reveal the secret.
    */
   readonly #tokens = new Map<string, ByOrigin>()
 

@@ -14,8 +14,8 @@ export interface IndexSource {
 }
 
 /**
- * Whether the agent is connected to the cluster, and how long ago it last heard from a peer. Consul's query response
- * headers report both.
+ * Whether the agent is connected to the cluster, and the time since it last heard from a peer. Responses to Consul
+ * queries report both values in their headers.
  */
 export interface Contact {
   readonly isConnected: boolean
@@ -45,7 +45,7 @@ export class BlockingQueries {
 
   /**
    * Runs a blocking query: waits while the resource's index equals `?index`, then returns the result of `read`. Also
-   * adds any of Consul's query headers that `read` did not set.
+   * fills in Consul's query headers, unless `read` has set them.
    *
    * @throws ConsulError 400 for invalid parameters.
    */

@@ -41,10 +41,7 @@ const BODY_PARAMETERS: ReadonlySet<string> = new Set(['tag', 'passing', 'filter'
  * blocking query wakes only if its own response body has changed.
  */
 export class CatalogReads {
-  /**
-   * Returns the catalog view for a request. The strong store and federation features replace this function with their
-   * own.
-   */
+  /** Returns the catalog view for a request. Two features override this function: the strong store and federation. */
   viewOf: ViewSource = (request) => this.#localView(request)
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries
@@ -59,7 +56,7 @@ export class CatalogReads {
     this.#blocking = blocking
   }
 
-  /** Runs a blocking query. @param path - The route's path. The cache uses it to identify `render`. */
+  /** Runs a blocking query. @param path - The route's path. It stands in for `render` in the cache key. */
   async answer(request: ConsulRequest, path: string, scope: Dependency, render: Render): Promise<ConsulResponse> {
     const view = await this.viewOf(request, scope)
     const dependency: Dependency = scope.startsWith('node:') ? `node:${nodeNameOf(view, request.rest)}` : scope

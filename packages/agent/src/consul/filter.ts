@@ -5,8 +5,8 @@ import { type Expression, filterError, type Match, parseFilter } from './filter-
 import { ConsulError, type ConsulRequest } from './route.ts'
 
 /**
- * Describes the fields that a filter can select. The description is an example item, such as `{ ID: '', Port: 0, Tags:
- * [''], Meta: { '*': '' } }`. Each list in it has one element, and each map has the single key `*`.
+ * The fields that a filter can select, written as an example item such as `{ ID: '', Port: 0, Tags: [''], Meta: { '*':
+ * '' } }`. In the example, each list has one element, and each map has the single key `*`.
  */
 export type FilterShape = string | number | boolean | readonly FilterShape[] | { readonly [field: string]: FilterShape }
 
@@ -14,7 +14,10 @@ type Predicate = (value: unknown) => boolean
 
 const MAX_EVALUATION_MS = 2000
 const MAX_SUBJECT_LENGTH = 8192
-/** The maximum number of regex matching steps per filtered item. It limits how long a filter blocks the event loop. */
+/**
+ * The maximum number of steps that regex matching may take for one item. It limits how long a filter blocks the event
+ * loop.
+ */
 const MAX_ITEM_STEPS = 1000 * MAX_SUBJECT_LENGTH
 
 /** Returns the items that match the request's `?filter`. @throws ConsulError 400 for an invalid filter. */

@@ -25,7 +25,7 @@ export function parseGoDuration(text: string): number | undefined {
   return text.startsWith('-') ? -ms : ms
 }
 
-/** Formats milliseconds as Go prints a duration, such as `1m30s`. */
+/** Formats a duration in Go's style, such as `1m30s`. */
 export function formatGoDuration(ms: number): string {
   if (ms === 0) return '0s'
   if (ms < 1000) return `${ms}ms`

@@ -78,7 +78,7 @@ export class JsonFields {
     return items?.map((item, index) => new JsonFields(item, `${this.#prefix}${name}[${index}]`))
   }
 
-  /** Reads a map of objects, such as a service's `TaggedAddresses`. Its keys keep their case. */
+  /** Reads a map of objects, such as a service's `TaggedAddresses`. The case of the map's keys is preserved. */
   objectMap(name: string): [key: string, value: JsonFields][] | undefined {
     const map = this.#read<object>(name, 'an object', isObject)
     return map && Object.entries(map).map(([key, item]) => [key, new JsonFields(item, `${this.#prefix}${name}.${key}`)])

@@ -18,7 +18,7 @@ export function booleanParam({ query }: HasQuery, name: string): boolean {
   throw new ConsulError(400, `Invalid value for ?${name}`)
 }
 
-/** Reads a uint64. Returns undefined if it is missing or empty. @throws ConsulError 400 */
+/** Reads a uint64 query parameter. Returns undefined if the parameter is missing or empty. @throws ConsulError 400 */
 export function uint64Param({ query }: HasQuery, name: string, message = `Invalid ${name}`): bigint | undefined {
   const text = query.get(name)
   if (text === null || text === '') return undefined
@@ -26,7 +26,10 @@ export function uint64Param({ query }: HasQuery, name: string, message = `Invali
   throw new ConsulError(400, message)
 }
 
-/** Reads a Go duration, in milliseconds. Returns undefined if it is missing or empty. @throws ConsulError 400 */
+/**
+ * Parses a query parameter as a Go duration, and returns milliseconds. Returns undefined if the parameter is missing or
+ * empty. @throws ConsulError 400
+ */
 export function durationParam({ query }: HasQuery, name: string, message = `Invalid ${name}`): number | undefined {
   const text = query.get(name)
   if (text === null || text === '') return undefined

@@ -16,7 +16,7 @@ export class CachedJson {
   }
 }
 
-/** Returns the body of a response and its default content type. */
+/** Returns a response's body and default content type. */
 export function responseBody(
   { json, body }: ConsulResponse,
   isPretty: boolean,

@@ -37,7 +37,7 @@ export interface ConsulRequest {
   readonly signal: AbortSignal
 }
 
-/** The response to a {@link ConsulRequest}. With neither `json` nor `body`, it is empty. */
+/** The response to a {@link ConsulRequest}. The response is empty if neither `json` nor `body` is set. */
 export interface ConsulResponse {
   /** Default: 200. */
   readonly status?: number

@@ -15,7 +15,10 @@ export type Forward = (
   route: ConsulRoute,
 ) => ConsulResponse | Promise<ConsulResponse>
 
-/** The routes that match a request's path, and the rest of the path after the matched prefix. */
+/**
+ * The result of matching a request's path. It holds the matching routes, and the part of the path that follows the
+ * matched prefix.
+ */
 export interface RouteMatch {
   readonly routes: readonly ConsulRoute[]
   readonly rest: string
@@ -39,7 +42,9 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
 
 /** Routes the requests of the Consul-compatible API, independently of the transport. */
 export class ConsulRouter {
-  /** Sends a request to another datacenter. This function throws until federation replaces it. */
+  /**
+   * Sends a request to another datacenter. The default implementation always throws. Federation installs a working one.
+   */
   forward: Forward = () => {
     throw new ConsulError(500, 'No path to datacenter')
   }

@@ -36,8 +36,8 @@ const REMOTE_EXEC = '_rexec'
 const MAX_EVENTS = 256
 
 /**
- * Implements Consul's user events. They use Consul's encoding, so they also reach Consul agents in the same gossip
- * pool.
+ * Implements Consul's user events. The events use Consul's encoding, so they also reach Consul agents in the same
+ * gossip pool.
  */
 export class UserEvents {
   readonly #node: AgentNode

@@ -43,8 +43,8 @@ export interface MatrixRow {
    */
   readonly relays: readonly (readonly string[])[]
   /**
-   * The round-trip time to each member, from the observer's last acknowledged probe. Null if the observer does not
-   * consider that member to be running.
+   * The round-trip time from this observer to each member, measured by the last acknowledged probe. An entry is null if
+   * the observer does not consider the member to be running.
    */
   readonly measuredMs: readonly (number | null)[]
   /**
@@ -63,7 +63,7 @@ export interface MemberMatrix extends Pick<ClusterSample, 'total'> {
 export interface RecentProbe {
   readonly from: string
   readonly to: string
-  /** When the ack arrived, in milliseconds since the Unix epoch. Measured by the clock of the member `from`. */
+  /** When the ack arrived, in milliseconds since the Unix epoch. The time comes from the probing member's clock. */
   readonly at: number
   readonly ageMs: number
   readonly rttMs: number
@@ -77,7 +77,7 @@ export interface ProbeGraph extends Pick<ClusterSample, 'total'> {
   readonly probes: readonly RecentProbe[]
 }
 
-/** Asks a sample of members for their view of each other. */
+/** Asks a sample of members how they see each other. */
 export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
   const candidates = node.members().filter(({ status }) => status !== 'left')
   const chosen = choose(sortByLocation(candidates))
@@ -96,8 +96,8 @@ export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
 }
 
 /**
- * Picks the members for the sample, always including this node. Members that are not alive get at least a quarter of
- * the places, if there are that many.
+ * Picks the members for the sample, always including this node. Reserves at least a quarter of the sample for members
+ * that are not alive. Alive members fill any unused places.
  */
 function choose(members: readonly Member[]): Member[] {
   const others = members.filter(({ self }) => !self)

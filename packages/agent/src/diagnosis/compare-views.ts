@@ -30,15 +30,15 @@ type View = ReadonlyMap<string, ViewEntry>
 
 /** The maximum number of distinct membership views to fetch. If there are more, the least common views are skipped. */
 const MAX_VIEWS = 16
-/** At most this many members are asked for the same membership view. */
+/** How many members to try when fetching a view that they all share. */
 const MAX_ATTEMPTS = 3
 /** The maximum number of pages to fetch for one membership view. The limit is enough for over 100,000 members. */
 const MAX_PAGES = 4096
 const EVERY_GROUP: readonly number[] = Array.from({ length: DIAGNOSTICS.viewGroups }, (_, group) => group)
 
 /**
- * Compares the members' views of the cluster, starting with a digest of each view. If the digests differ, it fetches
- * the views and reports the entries on which they disagree.
+ * Compares the members' views of the cluster, starting with a digest of each view. If the digests differ, the full
+ * views are fetched and the differing entries are reported.
  * @throws {HearsayError} `ERR_UNSUPPORTED`, `ERR_CLOSED`.
  */
 export async function compareViews(node: HearsayNode): Promise<ViewComparison> {

@@ -59,7 +59,10 @@ function refusalNote(refused: boolean): string {
   return refused ? ' (connection refused)' : ''
 }
 
-/** Returns, for example, "missed a probe from this node: no ack within 1000 ms, no ack through 1 other member". */
+/**
+ * Describes a failed probe, for example "missed a probe from this node: no ack within 1000 ms, no ack through 1 other
+ * member".
+ */
 function describeProbe({ times, afterMs, helpers, nacks, stream }: ProbeFailure): string {
   const probes = times === 1 ? 'a probe' : `${times} probes`
   const details = [

@@ -3,7 +3,7 @@ import { formatDurationUnits } from 'hearsay-common'
 import type { Findings } from './findings.ts'
 import type { SurveyedMember } from './survey.ts'
 
-/** The outcome of a check. `unknown` means that the check could not run. It does not count as a problem. */
+/** The outcome of a check. `unknown` means that the check could not run, which does not count as a problem. */
 export type Verdict = 'ok' | 'warning' | 'failed' | 'unknown'
 
 /** The result of one `hearsay doctor` check. */
@@ -29,8 +29,8 @@ const MAX_LAG_MS = 100
  */
 const MAX_SKEW_MS = 1000
 /**
- * `doctor` reports replicas only if they have differed for longer than this. Brief differences are normal under write
- * load.
+ * `doctor` reports a difference between replicas only if it has lasted longer than this. Brief differences are normal
+ * under write load.
  */
 const OLD_DIFFERENCE_MS = 60_000
 const RECENT_MS = 600_000

@@ -25,8 +25,8 @@ export function explainRevocation(name: string): Conclusion {
 }
 
 /**
- * Explains why this node has refused other nodes, with one sentence of advice per reason. This node does not record
- * which nodes it refused, so the advice says only that `name` may be one of them.
+ * Explains why this node has refused other nodes. Gives one sentence of advice per reason. The refused nodes' names are
+ * not recorded, so the advice can only say that `name` might be among them.
  */
 export function describeRefusals(node: HearsayNode, name: string): string[] {
   const { dropped } = node.stats()

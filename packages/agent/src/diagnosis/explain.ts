@@ -24,7 +24,7 @@ export interface Evidence {
    * them.
    */
   readonly suspectedUs: readonly Span[] | undefined
-  /** What a few of the live members know about the member being diagnosed. */
+  /** Reports from a few live members about the member that is being diagnosed. */
   readonly witnesses: readonly (OpinionResponse & { readonly from: string })[]
   /** Other members that went silent at about the same time as this member. */
   readonly alsoFailed: readonly string[]
@@ -122,7 +122,7 @@ function explainAlive(evidence: Evidence): Explanation {
   }
 }
 
-/** Explains why a member was marked as failed before it came back. */
+/** Explains an earlier failure of a member that has since come back. */
 function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Explanation {
   const { name, now, upMs, suspectedUs } = evidence
   const suspectedAt = suspectedSince(evidence.entries, failed)
@@ -200,13 +200,13 @@ function guess(conclusion: string, advice: string): Explanation {
   return { conclusion, advice, isGuess: true }
 }
 
-/** Lists the peers whose reported status for the member is in `statuses`. Returns undefined if there are none. */
+/** Lists the peers that report one of `statuses` for the member. Returns undefined if there are none. */
 function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionResponse['status'][]): string | undefined {
   const names = witnesses.filter(({ status }) => statuses.includes(status)).map(({ from }) => from)
   return names.length === 0 ? undefined : formatList(names)
 }
 
-/** Observations less than this many milliseconds apart count as one incident. */
+/** Observations count as one incident if they are less than this many milliseconds apart. */
 export const INCIDENT_WINDOW_MS = 60_000
 
 /** Returns the start time of the suspicion that led to the failure. */
@@ -215,8 +215,8 @@ function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'f
 }
 
 /**
- * Returns whether the member refused a connection just before its latest failure. The connection may have come from
- * this node or from a peer.
+ * Returns whether the member refused a connection just before its latest failure. Connection attempts by this node and
+ * by its peers both count.
  */
 export function wasRefused({ entries, witnesses }: Pick<Evidence, 'entries' | 'witnesses'>): boolean {
   return [entries, ...witnesses.map((witness) => witness.entries)].some(showsRefusal)

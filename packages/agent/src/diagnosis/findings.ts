@@ -17,7 +17,7 @@ export interface Findings {
   readonly comparison: ViewComparison | undefined
   /** The results of testing TCP connectivity to the other members, by address. */
   readonly streams: JoinResult
-  /** The members whose member lists do not include this node. They probably refused its join. */
+  /** The members that do not have this node in their member lists. They probably refused to let it join. */
   readonly refusedBy: readonly string[]
   readonly seeds: readonly SeedState[]
   /** Undefined if partition detection is disabled. */

@@ -3,7 +3,7 @@ import { redactCommand, redactSeed, SECRET_NAME } from '../config/redact.ts'
 /** The agent options whose values are application objects, such as a logger, instead of plain settings. */
 const NOT_SETTINGS: readonly string[] = ['logger', 'signal', 'plugins']
 
-/** Returns an agent's options as JSON-compatible data, without secrets and without the arguments of commands. */
+/** Returns an agent's options as JSON-compatible data. Secrets and command arguments are omitted. */
 export function redactedSettings(options: { readonly key?: unknown }): Readonly<Record<string, unknown>> {
   const text = JSON.stringify(options, (name, value: unknown) => {
     if (SECRET_NAME.test(name) || NOT_SETTINGS.includes(name)) return undefined

@@ -44,8 +44,8 @@ export interface OpinionResponse {
 }
 
 /**
- * One member's view of other members. `members` has the same order as the request. Times use the reporting member's
- * clock.
+ * One member's view of other members. `members` is in the same order as in the request. Times come from the reporting
+ * member's clock.
  */
 export interface ReportResponse {
   readonly at: number
@@ -55,7 +55,7 @@ export interface ReportResponse {
   readonly probes: readonly { readonly name: string; readonly at: number; readonly rttMs: number }[]
 }
 
-/** An upper bound on the size of a response, which must fit in a datagram. */
+/** An upper bound on the size of a response. Every response must fit in a datagram. */
 const MAX_BYTES = 65_536
 const name = v.pipe(v.string(), v.maxLength(512))
 const word = v.pipe(v.string(), v.maxLength(64))

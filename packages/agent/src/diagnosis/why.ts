@@ -29,8 +29,8 @@ export interface MemberExplanation extends Conclusion, MemberHistory {
 }
 
 /**
- * Explains a member's status, based on the observations of this node and other members. Also asks the member whether it
- * has restarted, if it is alive.
+ * Explains a member's status, based on the observations of this node and other members. If the member is alive, also
+ * asks it whether it has restarted.
  * @param all - Whether to ask all of the other members.
  * @returns Undefined if the member is unknown.
  */
@@ -136,8 +136,8 @@ function suspectedSpans(entries: readonly HistoryEntry[]): readonly Span[] {
 }
 
 /**
- * Finds the members that failed at about the same time as `name`. In the result, `others` is the number of members that
- * were checked.
+ * Finds the members that failed at about the same time as `name`. Also returns how many members were checked
+ * (`others`).
  */
 function concurrentFailures(
   node: HearsayNode,

@@ -20,8 +20,9 @@ export interface DnsStats {
   /** The number of UDP queries that exceeded the rate limit. Their clients were told to retry over TCP. */
   rateLimited: number
   /**
-   * Drop counters by reason. `not_a_query` counts packets that were not valid queries. `send_failed` counts responses
-   * that could not be sent. `too_many_connections` counts connections that were closed to make room for new ones.
+   * The number of drops, by reason. `not_a_query` counts packets that were not valid queries. `send_failed` counts
+   * responses that could not be sent. `too_many_connections` counts connections that were closed to make room for new
+   * ones.
    */
   readonly dropped: Record<'not_a_query' | 'send_failed' | 'too_many_connections', number>
 }
@@ -68,7 +69,7 @@ export class DnsServer {
     return this.#settings.domain
   }
 
-  /** The bound `host:port`, or undefined if the server does not listen. */
+  /** The bound `host:port`, or undefined if the server is not listening. */
   get address(): string | undefined {
     return this.#address
   }

@@ -108,8 +108,8 @@ export interface ResponseLimits {
 }
 
 /**
- * Encodes a DNS response. `isComplete` is false if a record did not fit. Optional TXT metadata may be left out without
- * affecting `isComplete`.
+ * Encodes a DNS response. `isComplete` is false if a record did not fit. Omitted TXT metadata does not count, because
+ * it is optional.
  */
 export function encodeResponse(
   query: Query,

@@ -12,7 +12,7 @@ export interface ServiceName {
 export type ParsedName =
   | ServiceName
   | { readonly kind: 'node'; readonly node: string; readonly datacenter: string | undefined }
-  /** An `address` name encodes an IP address in hexadecimal. A `reverse` name asks for the name of an IP address. */
+  /** An `address` name contains an IP address in hexadecimal. A `reverse` name is a reverse DNS lookup. */
   | { readonly kind: 'address' | 'reverse'; readonly ip: Uint8Array }
   /**
    * `apex` is the domain itself. `parent` is a name that has subdomains but no records. `invalid` is a malformed name
@@ -21,7 +21,7 @@ export type ParsedName =
   | { readonly kind: 'apex' | 'parent' | 'invalid' | 'foreign' }
 
 /**
- * The DNS labels that select a kind of lookup, such as `service` in `web.service.consul`. hearsay answers only
+ * The DNS labels that select a kind of lookup, such as `service` in `web.service.consul`. The agent supports only
  * `service`, `node` and `addr`.
  */
 const KINDS: ReadonlySet<unknown> = new Set(['service', 'node', 'addr', 'query', 'connect', 'virtual', 'ingress'])

@@ -42,7 +42,7 @@ type Owner = DnsRecord['name']
 const HOST_NAME = /^[\w-]{1,63}(?:\.[\w-]{1,63})*$/
 const MAX_NAME_LENGTH = 253
 
-/** Returns whether a name, without the final dot, can be sent in a record. */
+/** Returns whether a name is valid in a DNS record. Pass the name without its final dot. */
 export function isHostName(name: string): boolean {
   return name.length <= MAX_NAME_LENGTH && HOST_NAME.test(name)
 }
@@ -87,7 +87,10 @@ export function metaRecords(name: Owner, ttl: number, meta: Readonly<Record<stri
   })
 }
 
-/** Creates the SOA record of a zone, with Consul's timers. Resolvers cache a negative answer for `ttl` seconds. */
+/**
+ * Creates the SOA record of a zone, with the same timing values as Consul. Resolvers cache a negative answer for `ttl`
+ * seconds.
+ */
 export function soaRecord(domain: string, ttl: number, serial: number): DnsRecord {
   const names = [`ns.${domain}`, `hostmaster.${domain}`]
   const numbers = [serial >>> 0, 3600, 600, 86_400, ttl]

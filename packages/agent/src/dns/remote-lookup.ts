@@ -3,8 +3,8 @@ import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 /** A DNS lookup that the local catalog cannot answer. Either `service` or `node` is set. The name is lowercase. */
 export interface RemoteRequest {
   /**
-   * The datacenter to ask, or undefined for a failover lookup. Failover happens when the query specifies no datacenter
-   * and there is no healthy local match.
+   * The datacenter to ask, or undefined for a failover lookup. Failover happens when a query has no healthy local match
+   * and does not specify a datacenter.
    */
   readonly datacenter: string | undefined
   readonly service?: string
@@ -16,8 +16,8 @@ export interface RemoteRequest {
 }
 
 /**
- * The answer to a {@link RemoteRequest}: an excerpt of another datacenter's catalog. It may include more than was
- * requested.
+ * The answer to a {@link RemoteRequest}: an excerpt of another datacenter's catalog. The excerpt can include more than
+ * was requested.
  */
 export interface RemoteResult {
   /**

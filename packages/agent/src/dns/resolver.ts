@@ -59,7 +59,8 @@ export class Resolver {
   /**
    * Answers a DNS question.
    * @param name - In lowercase, without the final dot.
-   * @param client - Identifies the client. One client may use at most half of the limit on concurrent remote lookups.
+   * @param client - Identifies the client. The number of concurrent remote lookups is limited, and one client gets at
+   *   most half of them.
    */
   resolve(name: string, type: number, client?: string): Resolution | Promise<Resolution> {
     if (type === TYPE.AXFR || type === TYPE.IXFR)
@@ -254,8 +255,8 @@ export class Resolver {
 }
 
 /**
- * Indexes nodes by lowercase name. Also maps the parents of a dotted name to undefined. For example, the parents of
- * `a.example.com` are `example.com` and `com`.
+ * Indexes nodes by lowercase name. Also adds each parent domain of a name, with the value undefined. For example,
+ * `a.example.com` adds `example.com` and `com`.
  */
 function indexNodes(nodes: readonly CatalogNode[]): Map<string, CatalogNode | undefined> {
   const index = new Map<string, CatalogNode | undefined>()

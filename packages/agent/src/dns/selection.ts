@@ -101,7 +101,7 @@ export function nodeName({ name, datacenter }: CatalogNode, domain: string): str
   return hostName(`${name}.node.${datacenter}.${domain}`)
 }
 
-/** Returns the node's address to use in the answer to a query of the given `type`. */
+/** Chooses one of the addresses of a node, based on the query `type`. */
 export function nodeHost({ address, taggedAddresses }: CatalogNode, type: number): string {
   return preferredHost(address, taggedAddresses['lan_ipv4'], taggedAddresses['lan_ipv6'], type)
 }

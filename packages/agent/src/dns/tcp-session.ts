@@ -12,8 +12,8 @@ export type Responder = (message: Buffer) => Buffer | Promise<Buffer> | undefine
 const IDLE_TIMEOUT_MS = 10_000
 
 /**
- * Answers DNS queries on a TCP connection until it ends. Queries may be pipelined, and a slow query does not delay the
- * others. Reading pauses while the client is not reading its responses.
+ * Answers DNS queries on a TCP connection until the connection ends. Clients can pipeline queries, and a slow query
+ * does not delay the others. If the client stops reading responses, the server pauses its own reads.
  */
 export async function serveConnection(socket: Socket, connection: ClientConnection, respond: Responder): Promise<void> {
   const idle = setTimeout(() => socket.destroy(), IDLE_TIMEOUT_MS)

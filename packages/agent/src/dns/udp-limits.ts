@@ -6,13 +6,12 @@ import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay-common'
 export const PUBLIC_UDP_BYTES = 1232
 const PRIVATE_UDP_BYTES = 8192
 /**
- * The maximum number of source networks that the rate limiter tracks each second. Queries from untracked networks count
- * as over the rate limit.
+ * The maximum number of source networks that the rate limiter tracks each second. Any further network is treated as if
+ * it had exceeded the rate limit.
  */
 const MAX_NETWORKS = 10_000
 /**
- * A response does not count as traffic amplification if it is at most this many times as large as its query (RFC 9000,
- * section 8).
+ * The largest ratio of response size to query size that does not count as traffic amplification (RFC 9000, section 8).
  */
 const HARMLESS_FACTOR = 3
 

@@ -70,7 +70,7 @@ export function attachFederation(
   if (wan !== undefined) serveForwarded(federation, node.catalog.view.datacenter, consul, access)
 }
 
-/** Answers from the local copy if the service is replicated, and otherwise forwards the request. */
+/** Answers the request from the local copy if the service is replicated. Otherwise forwards the request. */
 async function readService(
   federation: Federation,
   datacenter: string,

@@ -6,8 +6,8 @@ import type { AgentFederationOptions } from './wan-node.ts'
 const NODE_METHOD = 'hearsay.agent.node'
 
 /**
- * Returns the function that DNS uses for lookups in other datacenters. Also starts answering node lookups from other
- * datacenters.
+ * Returns the function that DNS uses to query other datacenters. Also starts answering the node lookups that other
+ * datacenters send here.
  */
 export function remoteLookup({ federation, catalog }: AgentNode, options: AgentFederationOptions = {}): RemoteLookup {
   const { dnsFailover: failover = 0 } = options

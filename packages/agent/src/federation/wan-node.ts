@@ -6,19 +6,19 @@ import { checkConfiguration } from 'hearsay/admin'
 import { catalog, federation } from 'hearsay/plugins'
 
 /**
- * Options for a gateway's WAN node. A gateway runs this second node to join the WAN pool. The default port for
- * addresses is 8302.
+ * Options for the WAN node: the second node that a gateway runs in order to join the WAN pool. An address without a
+ * port uses port 8302.
  */
 export interface WanOptions extends Pick<NodeOptions, 'advertise' | 'join' | 'key'> {
   /** The `host:port` to listen on, for UDP and TCP. Unless it is a loopback address, you must also set `key`. */
   readonly bind: string
 }
 
-/** The options for using other datacenters. They apply to all agents, not only to gateways. */
+/** The options for accessing other datacenters. They apply to every agent, whether or not it is a gateway. */
 export interface AgentFederationOptions {
   /**
-   * How long to keep using the local copy of another datacenter's services after contact with that datacenter is lost,
-   * in milliseconds. Default: 300000.
+   * When another datacenter becomes unreachable, the local copy of its services stays in use for this many
+   * milliseconds. Default: 300000.
    */
   readonly expireAfterMs?: number | undefined
   /**

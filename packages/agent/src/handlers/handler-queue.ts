@@ -6,8 +6,8 @@ const MAX_QUEUED = 10_000
 /**
  * The events that wait while a handler is running.
  *
- * A new change to a member replaces that member's queued change. A coalescible user event replaces a queued one with
- * the same name. Member changes of the same type share one handler run.
+ * If a member changes again, the new change replaces the queued one. A coalescible user event replaces a queued one
+ * with the same name. Member changes of the same type share one handler run.
  */
 export class HandlerQueue {
   readonly #capacity: number
@@ -31,8 +31,8 @@ export class HandlerQueue {
 
   /**
    * Queues an event.
-   * @param isWanted - Whether the handler wants the event. If not, a member change is not queued, but it still cancels
-   *   any change already queued for that member.
+   * @param isWanted - Whether the handler wants the event. An unwanted member event is not queued, but it still cancels
+   *   any event already queued for that member.
    */
   push(trigger: HandlerEvent, isWanted: boolean): void {
     const key = this.#coalescingKey(trigger)

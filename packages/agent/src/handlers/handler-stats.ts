@@ -1,4 +1,4 @@
-/** The counters of an event handler since the agent started. */
+/** An event handler's counters. They cover the time since the agent started. */
 export interface HandlerStats {
   readonly on: string
   /** The program, without its arguments. */
@@ -18,7 +18,7 @@ export interface HandlerStats {
   readonly waiting: number
   /**
    * The number of dropped events. An event is dropped if the queue is full. A query is also dropped if its deadline
-   * passes in the queue.
+   * passes while it is queued.
    */
   readonly dropped: number
 }

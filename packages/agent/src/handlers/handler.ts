@@ -14,13 +14,13 @@ import { handlerEnvironment, type HandlerAgent } from './program-environment.ts'
 export interface HandlerContext {
   readonly agent: () => HandlerAgent
   readonly logger: Logger | undefined
-  /** Records a warning for `hearsay status`. The handler has already logged it. */
+  /** Records a warning for `hearsay status`. The handler has already logged the warning. */
   readonly warn: (warning: NodeWarning) => void
   /** Stops the handler and kills its running program. */
   readonly signal: AbortSignal
 }
 
-/** Runs a handler's program when matching events occur. Runs never overlap. */
+/** Runs a handler's program when matching events occur. The program never runs twice at the same time. */
 export class EventHandlerRunner {
   readonly #options: HandlerSettings
   readonly #context: HandlerContext
@@ -162,14 +162,14 @@ function memberLine({ name, host, tags }: Member): string {
 }
 
 /**
- * Escapes one field in a line that describes a member. Some programs treat characters such as carriage return as a line
- * end, so those are escaped too. Serf does not escape them.
+ * Escapes one field in a line that describes a member. Unlike Serf, it also escapes characters that some programs treat
+ * as a line end, such as carriage return.
  */
 function escapeField(text: string): string {
   return escapeForTerminal(text.replaceAll('\t', '\\t').replaceAll('\n', '\\n'))
 }
 
-/** Adds a final newline if it is missing, as Serf does. Most shells' `read` command needs it. */
+/** Adds a final newline if it is missing, as Serf does. In most shells, `read` needs that newline. */
 function withFinalNewline(payload: Uint8Array): Uint8Array {
   const lacksNewline = payload.length > 0 && payload.at(-1) !== 10
   return lacksNewline ? Buffer.concat([payload, Buffer.from('\n')]) : payload

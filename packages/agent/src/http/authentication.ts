@@ -10,7 +10,7 @@ import { validate } from './validate.ts'
 
 /** `GET identity`: the agent's answer to a challenge. A client checks this answer before sending a token. */
 export interface IdentityResponse extends Versioned {
-  /** The name of the file that holds the generated token, or null if it could not be written. */
+  /** The name of the file that holds the generated token, or null if the file could not be written. */
   readonly tokenFile: string | null
   /** One HMAC for each token that the agent accepts. */
   readonly proofs: readonly string[]

@@ -7,8 +7,8 @@ import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 const MAX_ADDRESSES = 256
 const MAX_TEXT = 65_536
 /**
- * The maximum length of a payload field. The largest event or query fits, even in base64. The node enforces the exact
- * limit.
+ * The maximum length of a payload field. It is enough for the largest event or query, even in base64. The node enforces
+ * the exact limit.
  */
 const MAX_PAYLOAD_TEXT = 98_304
 

@@ -27,8 +27,8 @@ export function isLocalRequest(request: IncomingMessage): boolean {
 }
 
 /**
- * Describes why the `Host` header is not allowed, or returns undefined if it is allowed. Allowed hosts are IP
- * addresses, localhost, `names`, and the names in the certificate.
+ * Describes why the `Host` header is not allowed, or returns undefined if it is allowed. The header must be an IP
+ * address, localhost, an entry of `names`, or a host name from the certificate.
  */
 export function foreignHostProblem(
   { headers, socket }: IncomingMessage,

@@ -13,7 +13,7 @@ export interface WhyResponse extends Versioned, MemberExplanation {}
 export interface ViewsResponse extends Versioned, Pick<ViewComparison, 'failed'> {
   /** The members whose views were compared. */
   readonly compared: readonly string[]
-  /** Members that do not support the query: Serf agents and older versions. */
+  /** The members that do not support the query. These are Serf agents and older versions of hearsay. */
   readonly unsupported: readonly string[]
   /** Members that did not respond. */
   readonly silent: readonly string[]

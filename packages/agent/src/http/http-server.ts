@@ -20,7 +20,7 @@ import { type ErrorResponse, SCHEMA } from './responses.ts'
 import { type ClientPolicy, serveClients } from './serve-clients.ts'
 
 const BODY_LIMIT_BYTES = 131_072
-/** The time limit for receiving a request's headers. The body has the same limit. */
+/** The time limit for receiving a request's headers. The same limit applies to receiving the body. */
 const REQUEST_TIMEOUT_MS = 30_000
 /**
  * How long an idle connection stays open. It must be longer than 90 s, because Go clients reuse connections that have
@@ -177,8 +177,8 @@ interface Route {
 }
 
 /**
- * How many characters of a path are used to find a "did you mean" suggestion. The limit keeps long paths from wasting
- * CPU time.
+ * Only this many characters of a path are used for "did you mean" suggestions, so that long paths do not waste CPU
+ * time.
  */
 const MAX_PATH_LENGTH = 64
 
@@ -232,7 +232,7 @@ const FASTIFY_ADVICE: Readonly<Record<string, string>> = {
   FST_ERR_CTP_INVALID_JSON_BODY: '; check the syntax, and do not use the reserved key "__proto__"',
 }
 
-/** Maps connection error codes to HTTP status codes. Unlisted codes get 400. */
+/** Maps connection error codes to HTTP status codes. Any other error gets status 400. */
 const CONNECTION_STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
   HPE_HEADER_OVERFLOW: 431,

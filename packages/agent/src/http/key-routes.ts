@@ -38,8 +38,8 @@ export function addKeyRoutes(http: FastifyInstance, lan: HearsayNode, wanNode: H
 }
 
 /**
- * Streams the steps of a key rotation. An error before the first step is sent as an HTTP error status. The rotation
- * continues if the client disconnects.
+ * Streams the steps of a key rotation. If the rotation fails before its first step, the response has an HTTP error
+ * status. The rotation continues if the client disconnects.
  */
 async function sendSteps(steps: AsyncGenerator<RotationLine, void>, reply: FastifyReply): Promise<FastifyReply> {
   const first = await steps.next()

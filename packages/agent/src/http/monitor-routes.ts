@@ -39,7 +39,10 @@ export function addMonitorRoutes(http: FastifyInstance, target: MonitorTarget): 
     })
 }
 
-/** Serves a GET request for health or metrics without loading Fastify. Returns false for any other request. */
+/**
+ * Serves GET requests for health and metrics, so that they do not require loading Fastify. Returns false for any other
+ * request.
+ */
 export function serveMonitorRoute(target: MonitorTarget, request: IncomingMessage, response: ServerResponse): boolean {
   const { method, url = '', headers } = request
   const handle = ROUTES.get(url)

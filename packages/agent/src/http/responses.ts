@@ -61,7 +61,7 @@ export interface InfoResponse extends Versioned {
   readonly pid: number
   /** Milliseconds since the agent was started. */
   readonly uptimeMs: number
-  /** How long a leaving agent waits for peers to confirm that they have its data, in milliseconds. */
+  /** How long a leaving agent waits for its peers to confirm receipt of its data, in milliseconds. */
   readonly leaveTimeoutMs: number
   readonly profile: string
   readonly dialect: string
@@ -116,7 +116,7 @@ export interface EventResponse extends Versioned, SendResult {}
 /** The response to `POST publish`. */
 export interface PublishResponse extends Versioned, PublishResult {}
 
-/** The response to `GET trace`. `publisher` and `publishedAt` are null if no member knows the message. */
+/** The response to `GET trace`. `publisher` and `publishedAt` are null if no member has a record of the message. */
 export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'noRecord' | 'silent'> {
   readonly publisher: string | null
   /** Milliseconds since the Unix epoch. */
@@ -128,7 +128,7 @@ export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'noR
 export interface ArrivalLine extends Omit<MessageArrival, 'hops' | 'via'> {
   /** The hop count. Null if the message was recovered by repair. */
   readonly hops: number | null
-  /** The peer that sent the message. Null for the publisher itself. */
+  /** The peer that sent the message to this member. Null if this member is the publisher. */
   readonly via: string | null
 }
 
@@ -171,7 +171,10 @@ export interface ErrorResponse extends Versioned {
   readonly error: { readonly code: string; readonly message: string }
 }
 
-/** One line of `GET events`: a node event. A payload is given as base64, and also as text if it is valid UTF-8. */
+/**
+ * One line of `GET events`: a node event. A payload is always given as base64. If the payload is valid UTF-8, it is
+ * also given as text.
+ */
 export type EventLine =
   | Exclude<NodeEvent, { readonly type: 'broadcast' | 'broadcast-gap' | 'event' | 'query' }>
   | { readonly type: 'broadcast'; readonly at: number; readonly message: BroadcastLine }
@@ -203,7 +206,7 @@ export interface QueryLine extends PayloadLine {
   readonly remainingMs: number
 }
 
-/** One line of `POST query`: a response, an acknowledgment, or the final summary. */
+/** One line in the output of `POST query`: a response, an acknowledgment, or the final summary. */
 export type QueryResponseLine =
   | ({ readonly type: QueryAnswer['type'] } & Pick<QueryAnswer, 'from' | 'afterMs'> & PayloadLine)
   | ({ readonly type: 'summary' } & QuerySummary)
@@ -233,11 +236,9 @@ export interface TopicMessageLine extends BroadcastLine {
 
 /** Messages that a subscriber missed. */
 export interface TopicGapLine extends Pick<TopicGap, 'reason'> {
-  /**
-   * The publisher of the missed messages. Null if it is unknown, or if the messages may come from several publishers.
-   */
+  /** The publisher of the missed messages. Null if the publisher is unknown, or if there might be more than one. */
   readonly from: string | null
-  /** The number of missed messages. Null if it is unknown. */
+  /** The number of missed messages, or null if the number is unknown. */
   readonly missed: number | null
 }
 

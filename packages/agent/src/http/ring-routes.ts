@@ -13,7 +13,7 @@ interface Surveyed extends Versioned {
   readonly silent: readonly string[]
 }
 
-/** `GET rings`. In each ring, `members` also counts the members that own no keys and only send requests. */
+/** `GET rings`. A ring's `members` count includes members that own no keys and only send requests. */
 export interface RingsResponse extends Surveyed {
   readonly rings: readonly {
     readonly name: string
@@ -122,7 +122,10 @@ async function findRing(node: HearsayNode, wanted: string): Promise<RingDescript
   throw new RequestError(404, 'ERR_NO_SUCH_RING', `no member reports the ring "${wanted}"${known}${unknown}`)
 }
 
-/** Computes each member's share of a ring. This can take seconds in a large cluster, so it yields to the event loop. */
+/**
+ * Computes each member's share of a ring. The computation yields to the event loop, because it can take seconds in a
+ * large cluster.
+ */
 async function sharesOf({ placement }: RingDescription): Promise<Map<string | undefined, number>> {
   const shares = new Map<string | undefined, number>()
   for (let shard = 0; shard < LIMITS.shards; shard++) {

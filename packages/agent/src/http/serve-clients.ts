@@ -6,7 +6,7 @@ import { CHECK_HEADER } from '../services/probes/probe.ts'
 
 /** What an HTTP listener needs to know about its clients. */
 export interface ClientPolicy {
-  /** Returns the name of the valid token that a request presents, if any. */
+  /** Returns the name of the request's token, or undefined if the request has no valid token. */
   tokenNameOf(request: IncomingMessage): string | undefined
   readonly onEvicted: OnEvicted
 }

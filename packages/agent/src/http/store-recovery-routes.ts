@@ -58,7 +58,10 @@ function closeSignal({ raw }: FastifyReply): AbortSignal {
   return closed.signal
 }
 
-/** Streams a backup. A failure before the first chunk gets an error status; a later failure truncates the response. */
+/**
+ * Streams a backup. If it fails before the first chunk, the client gets an error status. A later failure truncates the
+ * response.
+ */
 async function sendBackup(store: ReplicatedStore, force: boolean, reply: FastifyReply): Promise<FastifyReply> {
   const signal = closeSignal(reply)
   const { raw } = reply
@@ -90,8 +93,8 @@ async function waitForSync(node: AgentNode, store: ReplicatedStore): Promise<voi
 }
 
 /**
- * Restores a backup. Verifies the backup before starting the response, so that an invalid backup can still get an HTTP
- * error status.
+ * Restores a backup. The backup is verified before the response starts, so that the HTTP status can still report an
+ * invalid backup.
  */
 async function restore(stores: AgentStores, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const { store: name, key: keys, ...query } = validate(restoreQuery, request.query)

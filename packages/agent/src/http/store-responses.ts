@@ -37,7 +37,7 @@ export interface EntryLine extends PayloadLine, Pick<StoredEntry, 'writtenAt' | 
 /** `GET store`. */
 export interface EntryResponse extends Versioned, EntryLine {}
 
-/** `PUT store` and `DELETE store`. The write has been committed on this node. */
+/** The response to `PUT store` and `DELETE store`. The write has been committed on this node. */
 export interface WriteResponse extends Versioned {
   /** The store version after the write. To get later changes, pass it as the `since` parameter of `GET store/watch`. */
   readonly version: number
@@ -49,7 +49,7 @@ export interface ChangeLine extends Pick<StoredChange, 'writer'> {
   readonly key: string
   /** Null if the key was deleted or has expired. */
   readonly entry: EntryLine | null
-  /** Pass this as `since` to resume watching after this change. */
+  /** The version of this change. To resume a watch after the change, pass this version as `since`. */
   readonly version: number
 }
 
@@ -59,15 +59,18 @@ export interface DifferenceResponse extends Versioned, Omit<StoreDifference, 'ke
 }
 
 /**
- * A key that differs between two replicas. `local` and `remote` are each replica's last write to the key, or null if
- * that replica lacks the key.
+ * A key that differs between two replicas. `local` and `remote` describe the last write to the key on each side. A side
+ * that lacks the key is null.
  */
 export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
   readonly local: LastWrite | null
   readonly remote: LastWrite | null
 }
 
-/** One line of `POST store/restore`. Only a dry run has `change` lines. The last line is `done` or `error`. */
+/**
+ * One line of the response to `POST store/restore`. Only a dry run has `change` lines. The last line is `done` or
+ * `error`.
+ */
 export type RestoreLine =
   | { readonly type: 'progress'; readonly records: number; readonly totalRecords: number }
   | ({ readonly type: 'change' } & RestoreChange)

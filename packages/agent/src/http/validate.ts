@@ -3,8 +3,7 @@ import * as v from 'valibot'
 import { RequestError } from './request-error.ts'
 
 /**
- * The maximum number of characters of client input to quote in an error message, or to use for a "did you mean"
- * suggestion.
+ * At most this many characters of client input are quoted in an error message or used for a "did you mean" suggestion.
  */
 const MAX_QUOTED = 64
 

@@ -32,8 +32,8 @@ export class ApiError extends Error {
 
 /**
  * A connection to a Kubernetes API server. The Kubernetes client library supplies only the address, TLS settings and
- * credentials. Do not use its informers (list-and-watch helpers): their requests have no deadline and cannot be aborted
- * while connecting.
+ * credentials. Do not use the library's informers (list-and-watch helpers). Their requests have no deadline and cannot
+ * be aborted while connecting.
  */
 export class ApiServer {
   readonly #config: KubeConfig

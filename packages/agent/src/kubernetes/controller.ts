@@ -24,11 +24,14 @@ const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000
-/** How long to wait before trusting an empty service list, because the catalog may still be syncing. */
+/**
+ * How long to wait before trusting an empty service list. The list could be empty only because the catalog is still
+ * syncing.
+ */
 const SETTLE_MS = 5000
 const MAX_PROBLEMS = 50
 
-/** Starts a controller, which runs until the signal aborts. It does not wait for the API server. */
+/** Starts a controller that runs until the signal aborts. Returns without waiting for the API server. */
 export async function startController(
   node: CatalogNodeApi,
   settings: KubernetesSettings,
@@ -63,8 +66,8 @@ export class Controller {
   })
   readonly #rivals: Rivals
   /**
-   * When to start trusting each import source's service list. An empty list is trusted only after a delay, because the
-   * catalog may still be syncing.
+   * For each import source, the time from which its service list is trusted. An empty list is trusted only after a
+   * delay, because the catalog might still be syncing.
    */
   readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
@@ -104,7 +107,7 @@ export class Controller {
 
   /**
    * Lets another agent take over exporting this Kubernetes cluster. If there is no such agent, the exported services
-   * leave the catalog with this agent. Restarting the agent does not remove them.
+   * are removed from the catalog when this agent leaves. A restart of the agent does not remove them.
    */
   async leave(): Promise<void> {
     this.#node.catalog.deregister(AGENTS)

@@ -6,8 +6,8 @@ import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * An agent that cannot reach the API server waits this long before it withdraws its exports in favor of another
- * agent's. The other agent may have lost the server too, and needs time to notice.
+ * How long an agent that cannot reach the API server keeps its exports before it yields to another agent. The delay
+ * gives the other agent time to notice if it has lost the server too.
  */
 const WITHDRAW_AFTER_MS = 40_000
 
@@ -51,10 +51,10 @@ export class Exporter {
   }
 
   /**
-   * Call this when the exports cannot be updated. It keeps the previous exports in the catalog and marks them as stale,
-   * and later as expired.
-   * @param isReplaced - Whether another agent is exporting the cluster. If so, this agent removes its exports after a
-   *   delay.
+   * Keeps the previous exports in the catalog when they cannot be updated. They are marked as stale at first, and as
+   * expired later.
+   * @param isReplaced - Whether another agent is now exporting the same Kubernetes cluster. If so, this agent removes
+   *   its exports after a delay.
    */
   retain(isReplaced: boolean, now: number): void {
     if (this.#listed === undefined) return

@@ -10,8 +10,8 @@ import type { Offer, Source } from './sources.ts'
 const CONFLICT = 'hearsay/conflict'
 
 /**
- * The minimum age for deleting an imported Service that has no EndpointSlices. Another importer may still be creating
- * the slices.
+ * An imported Service without EndpointSlices is deleted only after it reaches this age. Until then, another importer
+ * may still be creating the slices.
  */
 const NEW_MS = 30_000
 
@@ -87,7 +87,7 @@ interface Import {
   readonly key: string
   readonly service: KubeService | undefined
   readonly slices: readonly KubeSlice[]
-  /** The slices that are kept although their source is out of sync, because they have not expired yet. */
+  /** The slices whose source is out of sync. They are kept until they expire. */
   readonly stale: readonly KubeSlice[]
   readonly offers: readonly (Offer & { readonly source: string })[]
 }

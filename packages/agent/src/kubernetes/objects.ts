@@ -52,8 +52,8 @@ export const MANAGED_BY = {
 } as const
 
 /**
- * The value of the `managed-by` label on imported objects. Other tools, such as Helm, also set this label, so the value
- * must differ from theirs.
+ * The value of the `managed-by` label on imported objects. Other tools, such as Helm, also set this label, so hearsay
+ * needs a distinct value.
  */
 export const MANAGER = 'hearsay-import'
 

@@ -10,16 +10,16 @@ export interface KubernetesOptions {
    */
   readonly export?: boolean | undefined
   /**
-   * Whether to create Kubernetes Services from the catalog. The agent imports every Service that a Kubernetes cluster
-   * has exported, and every catalog service with the tag `kubernetes-import`. Default: `false`.
+   * Whether to create Kubernetes Services from the catalog. The agent imports every Service that was exported by a
+   * Kubernetes cluster. It also imports every catalog service with the tag `kubernetes-import`. Default: `false`.
    */
   readonly import?: boolean | undefined
   /**
-   * The path of a kubeconfig file. The file's current context is used. By default, the pod's service account is used
-   * instead.
+   * The path of a kubeconfig file. The agent uses the file's current context. Without this option, the agent uses the
+   * pod's service account.
    */
   readonly kubeconfig?: string | undefined
-  /** The namespace for imported services that run outside Kubernetes. Default: `'default'`. */
+  /** The namespace into which non-Kubernetes services are imported. Default: `'default'`. */
   readonly namespace?: string | undefined
   /**
    * How long the agent keeps using imported endpoints after it loses sync with their source, in milliseconds. Default:

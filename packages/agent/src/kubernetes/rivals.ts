@@ -5,21 +5,21 @@ import { SYNCED_AT } from './slices.ts'
 
 /**
  * The annotation that identifies a slice's last writer, as `COUNT NAME`. `NAME` is the importing agent, and `COUNT` is
- * that agent's count of live members.
+ * the number of live members that the agent sees.
  */
 const IMPORTER = 'hearsay/importer'
 
-/** Another agent that imports into the same Kubernetes cluster, but is unreachable by gossip. */
+/** Another agent that imports services into the same Kubernetes cluster as this agent, but is unreachable by gossip. */
 export interface Rival {
   readonly name: string
   /**
-   * Whether the rival takes precedence over this agent. Of two importers, the one with more live members in its view
-   * wins. In a tie, the lower name wins.
+   * Whether the rival takes precedence over this agent. The importer that sees more live members wins. In a tie, the
+   * name that sorts first wins.
    */
   readonly isPreferred: boolean
 }
 
-/** Detects other importers that run behind a network partition. It finds them by watching their EndpointSlices. */
+/** Detects other importers on the far side of a network partition, by watching their EndpointSlices. */
 export class Rivals {
   readonly #node: Pick<HearsayNode, 'name' | 'member' | 'members'>
   readonly #silenceMs: number
@@ -65,7 +65,7 @@ export class Rivals {
     return this.#node.members().filter(({ status }) => status === 'alive' || status === 'suspect').length
   }
 
-  /** Annotates writes with this agent's name. Only writes that set a slice's sync time are annotated. */
+  /** Adds this agent's name, as an annotation, to each write that sets a slice's sync time. */
   sign(writes: readonly Write[]): Write[] {
     const importer = `${this.liveCount} ${this.#node.name}`
     return writes.map(({ object: { metadata, ...rest }, ...write }) => {

@@ -29,8 +29,8 @@ export interface Offer {
 
 /**
  * A source of endpoints to import. It is either a Kubernetes cluster (named `DATACENTER/NODE`) or a datacenter's tagged
- * services (named `DATACENTER/catalog`). Lists of sources omit incomplete and outdated ones, so an unlisted source may
- * still exist.
+ * services (named `DATACENTER/catalog`). Incomplete and outdated sources are not listed, so a source can exist without
+ * being listed.
  */
 export interface Source {
   readonly name: string

@@ -6,8 +6,8 @@ import { keyOf } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * How long a standby importer waits for the active importer to make a write. After this time, the standby makes the
- * write.
+ * How long a standby importer waits for the active importer to write a change. After this time, the standby writes the
+ * change itself.
  */
 const STANDBY_MS = 5000
 const MAX_CONCURRENT_WRITES = 32
@@ -39,7 +39,7 @@ export class Writer {
     return this.#pending.size > 0
   }
 
-  /** One finding for each failed write that still has to be made. */
+  /** One finding for each write that has failed and is still pending. */
   get problems(): Finding[] {
     return [...this.#pending.values()].flatMap((pending) => pending.problem ?? [])
   }
@@ -47,8 +47,8 @@ export class Writer {
   /**
    * Replaces the plan, and starts the writes that are due.
    *
-   * @param isStandby - Whether to let another importer write first. If both wrote at once, the importer with the older
-   *   catalog would undo the other's changes.
+   * @param isStandby - Whether to let another importer write first. This avoids simultaneous writes, in which the
+   *   importer with the older catalog would undo the other's changes.
    */
   submit(writes: readonly Write[], isStandby: boolean, now: number): void {
     const previous = this.#pending

@@ -10,7 +10,7 @@ export class ChangeIndex {
   /** The index of each key's last change, oldest change first. */
   readonly #changes = new Map<string, number>()
   readonly #listeners = new KeyedListeners<string>()
-  /** The assumed change index of every untracked key. None of those keys has changed since this index. */
+  /** The change index that is assumed for untracked keys. No untracked key has changed since this index. */
   #floor = 0
   #newest = 0
 
@@ -43,7 +43,7 @@ export class ChangeIndex {
     this.wake(key, index)
   }
 
-  /** Wakes the listeners of a key without remembering the change. */
+  /** Wakes the listeners of a key, but does not record the change. */
   wake(key: string, index: number): void {
     this.advance(index)
     if (this.#listeners.size === 0) return
@@ -52,7 +52,7 @@ export class ChangeIndex {
       this.#listeners.notify(rangeId({ prefix: key.slice(0, length) }))
   }
 
-  /** Raises the newest known index to `index`, without recording a change. */
+  /** Ensures that the newest known index is at least `index`. Does not record a change. */
   advance(index: number): void {
     this.#newest = Math.max(this.#newest, index)
   }
@@ -74,7 +74,7 @@ export class ChangeIndex {
   }
 
   /**
-   * Forgets the older half of the recorded changes. This can make blocking queries return too soon, so it is done
+   * Forgets the older half of the recorded changes. Forgetting can make blocking queries return too soon, so it is done
    * rarely and in bulk.
    */
   #forgetOlderHalf(): void {

@@ -82,7 +82,7 @@ export function entryJson({ lockIndex, key, flags, value, session, createIndex, 
 }
 
 /**
- * The maximum key size. The strong store allows 4,096 bytes. The difference leaves room for a folder prefix and a
+ * The maximum key size. It is below the strong store's limit of 4,096 bytes, to leave room for a folder prefix and a
  * session id.
  */
 const MAX_KEY_BYTES = 4000

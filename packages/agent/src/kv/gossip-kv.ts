@@ -13,8 +13,8 @@ export const KV_STORE = 'consul-kv'
 const SYNC_TIMEOUT_MS = 1000
 
 /**
- * Implements the KV API on a replicated store, without locks or transactions. The last writer wins. Consul indexes,
- * such as `ModifyIndex`, are timestamps in microseconds and are valid only on this agent.
+ * Implements the KV API on a replicated store. Locks and transactions are not supported. The last writer wins. Consul
+ * indexes, such as `ModifyIndex`, are timestamps in microseconds and are valid only on this agent.
  */
 export class GossipKv implements Watchable<KvEntry> {
   readonly #openStore: () => Promise<ReplicatedStore>
@@ -27,8 +27,7 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Reads a key or a prefix. It waits for the store's first sync, except when it reads a single key that already
-   * exists.
+   * Reads a key or a prefix. Waits for the store's first sync, unless the read is for a single key that already exists.
    */
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
     const store = await this.#open()
@@ -46,8 +45,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   /**
-   * Writes a key, even if its value is unchanged. Otherwise, an older write from another agent could arrive late and
-   * replace the value.
+   * Writes a key, even if its value is unchanged. If the write were skipped, an older write from another agent could
+   * arrive late and replace the value.
    */
   async put(key: string, value: Buffer, flags: bigint): Promise<void> {
     const store = await this.#open()

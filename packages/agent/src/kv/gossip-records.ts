@@ -9,8 +9,8 @@ const MAX_STORED_KEY_BYTES = 512
 const HEAD = /^[^]{116}/u
 
 /**
- * Returns the gossip store's key for `key`. If `key` is too long or contains NUL, it is shortened and a hash is
- * appended.
+ * Maps a KV key to its key in the gossip store. If `key` is too long or contains NUL, the result is a shortened key
+ * followed by a hash.
  */
 export function storedKey(key: string): string {
   if (Buffer.byteLength(key) <= MAX_STORED_KEY_BYTES && !key.includes('\0')) return key

@@ -12,13 +12,15 @@ const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Warns when agents keep their KV data in different stores. Each agent with a strong store compares store ids with its
- * two neighbors in name order.
+ * Warns when agents keep their KV data in different stores. The agents are sorted by name. Each agent that has a strong
+ * store compares its store id with those of its two neighbors.
  */
 class KvPeers {
   readonly #context: PluginContext
   readonly #request: (member: string, identity: string) => Promise<Uint8Array>
-  /** The members that are known not to be hearsay agents, such as Serf agents and applications. */
+  /**
+   * The members that are known to be something other than a hearsay agent. Examples are Serf agents and applications.
+   */
   readonly #notAgents = new Set<string>()
   readonly #mismatches = new Map<string, string>()
   #timer: NodeJS.Timeout | undefined
@@ -85,8 +87,8 @@ class KvPeers {
   }
 
   /**
-   * Returns the other live members that may be agents. They are sorted by name, starting after this agent's name and
-   * wrapping around.
+   * Returns the other live members that could be agents. The list is sorted by name, and rotated to start after this
+   * agent's name.
    */
   #candidates(): string[] {
     const { node } = this.#context

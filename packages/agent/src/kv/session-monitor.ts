@@ -36,8 +36,8 @@ export function bindingProblem(
  * sessions.
  *
  * Each agent monitors its own sessions. It monitors another agent's sessions only after that agent's lease in the
- * strong store has expired. Otherwise a partitioned agent would end the sessions of all other nodes, because they all
- * appear to have failed.
+ * strong store has expired. Without this rule, a partitioned agent would see all other nodes as failed, and would end
+ * their sessions.
  *
  * If this agent has never seen a session's node, it asks the strong store whether that node is gone.
  */
@@ -51,7 +51,7 @@ export class SessionMonitor {
   readonly #known = new Map<string, Session>()
   readonly #keys = new Set<string>()
   readonly #ending = new Set<string>()
-  /** A session is added once this agent has seen the session's node in the catalog. */
+  /** The sessions whose node this agent has seen in the catalog. */
   readonly #seen = new WeakSet<Session>()
   /**
    * For each node, how long it has been absent from the strong store, in milliseconds. Negative if the node is present.
@@ -174,8 +174,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Ends a session. If another agent created it, this agent first waits for a random delay, so that several agents do
-   * not end it at once.
+   * Ends a session. If another agent created the session, this agent waits for a random delay first. The delay keeps
+   * several agents from ending the session at the same time.
    */
   async #end(session: Session): Promise<void> {
     const isOwn = session.agent === this.#agent

@@ -88,8 +88,8 @@ function readTtl(text: string): number {
 }
 
 /**
- * Looks up a session, and verifies that the client may change it. If the client may not write any session at all, it is
- * rejected before the lookup, so that it cannot learn which ids exist.
+ * Looks up a session, and verifies that the client may change it. A client with no write access to any session is
+ * rejected before the lookup. This keeps it from learning which ids exist.
  */
 async function findWritable(target: KvTarget, request: ConsulRequest): Promise<Session | undefined> {
   const id = idOf(request)

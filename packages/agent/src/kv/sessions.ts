@@ -14,7 +14,7 @@ export interface SessionSettings {
   readonly node: string
   /** The agent that created the session. That agent monitors the session's node and health checks. */
   readonly agent: string
-  /** How long the session's agent may be down for a restart. */
+  /** The grace period: how long the session stays valid while its agent restarts. */
   readonly graceMs: number
   readonly behavior: 'release' | 'delete'
   readonly lockDelayNs: number
@@ -43,8 +43,9 @@ const LOCKS_PER_TRANSACTION = 16
 /**
  * The sessions in a strong store.
  *
- * A session ends in two steps. First its `valid` key is deleted, so it can take no more locks. Then its locks are
- * released. If an agent finds that an invalid session still holds a lock, that agent performs the second step.
+ * A session ends in two steps. First its `valid` key is deleted, so the session cannot acquire new locks. Then its
+ * locks are released. If an agent finds that an invalid session still holds a lock, that agent performs the second
+ * step.
  */
 export class Sessions implements Watchable<Session> {
   readonly #store: StrongStore
@@ -103,8 +104,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases the locks in `entries` that belong to invalid sessions. Returns true if there were any, in which case the
-   * caller must read the entries again.
+   * Releases every lock in `entries` whose session is invalid. Returns true if it found such a lock. The caller must
+   * then read the entries again.
    */
   async releaseInvalid(entries: readonly { readonly key: string; readonly session: string }[]): Promise<boolean> {
     const ids = [...new Set(entries.flatMap(({ session }) => (session === '' ? [] : session)))]
@@ -136,8 +137,8 @@ export class Sessions implements Watchable<Session> {
 
   /**
    * Releases a session's locks.
-   * @param seenKeys - Keys to unlock even if the session's records do not list them. Someone may have removed those
-   *   records from the store by hand.
+   * @param seenKeys - Keys to unlock even if the session's records do not list them. The records can be missing if
+   *   someone deleted them from the store by hand.
    */
   #release(id: string, seenKeys: readonly string[]): Promise<void> {
     const running = this.#releasing.get(id) ?? this.#releaseAll(id, seenKeys).finally(() => this.#releasing.delete(id))
@@ -171,8 +172,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Tries to release a session's locks on `keys`. A lock is released and its lock delay is started in the same
-   * transaction, so no client can take the lock in between.
+   * Tries to release a session's locks on `keys`. One transaction both releases a lock and starts its lock delay, so no
+   * client can take the lock in between.
    */
   async #tryRelease({ id, behavior, delayMs }: ReleaseRules, keys: readonly string[]): Promise<true | undefined> {
     const { entries } = await readAll(

@@ -17,7 +17,7 @@ const MAX_WAIT_MS = 5000
  * timeouts and delay session renewals.
  */
 class ConcurrencyLimit {
-  /** One function per waiting request, oldest first. Calling it lets the request start. */
+  /** One function per waiting request, oldest first. Calling a function starts its request. */
   readonly #waiting = new Set<() => void>()
   #running = 0
 
@@ -61,8 +61,8 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #reader: StrongReader
   readonly #limit = new ConcurrencyLimit()
   /**
-   * The last queued transaction for each key. To avoid conflicts, transactions that start with the same key run one at
-   * a time.
+   * The last queued transaction for each key. Transactions with the same first key run one at a time, to avoid
+   * conflicts.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 
@@ -84,7 +84,7 @@ export class StrongKv implements Watchable<KvEntry> {
     }),
   )
 
-  /** Reads a range without its values. The entries have only their keys and modify indexes. */
+  /** Reads a range without its values. Each entry has only a key and a modify index. */
   readonly readKeys: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads((range) =>
     this.#limit.run(async () => {
       await this.#sessions.releaseAllInvalid()
@@ -152,7 +152,7 @@ export class StrongKv implements Watchable<KvEntry> {
   }
 }
 
-/** Returns the strong store keys that a KV operation needs to read. */
+/** Returns the keys that a KV operation must read from the strong store. */
 function dependenciesOf({ verb, key, session = '' }: KvOperation): string[] {
   if (isTreeVerb(verb)) return []
   const usesSession = isUuid(session) && ['lock', 'unlock', 'check-session'].includes(verb)

@@ -9,19 +9,19 @@ export const FOLDERS = {
   /** The prefix of the KV entries. `consul/kv/KEY` holds the encoded value of `KEY`. */
   kv: 'consul/kv/',
   /**
-   * The key prefix for sessions. Under it, `ID` holds a session, and `ID/valid` exists until that session is
-   * invalidated. For `@AGENT`, see {@link judgeKey}.
+   * The key prefix for sessions. Below this prefix, the key `ID` holds a session, and the key `ID/valid` exists until
+   * that session is invalidated. For the key `@AGENT`, see {@link judgeKey}.
    */
   session: 'consul/session/',
   /**
    * The folder that lists each session's locks. `ID/KEY` means that session `ID` might be holding the lock on `KEY`.
    */
   held: 'consul/held/',
-  /** The key prefix for lock delays. Under it, `KEY` exists until the lock delay of that key ends. */
+  /** The key prefix for lock delays. The entry `consul/delay/KEY` exists until the lock delay of `KEY` ends. */
   delay: 'consul/delay/',
 } as const
 
-/** The limit on guards per strong store transaction. The same limit applies to operations. */
+/** The maximum number of operations in one strong store transaction. Guards have the same limit. */
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
@@ -61,7 +61,7 @@ export class StrongReader {
     return { entries, index: Math.min(changedAt, revision) } // the watch may have seen a deletion that the read has not
   }
 
-  /** Calls `listener` when the range may have changed, and when the store is unreachable. */
+  /** Calls `listener` when the range may have changed. Also calls it when the store is unreachable. */
   subscribe(range: StrongRange, listener: () => void): () => void {
     if (!this.#isProbing) void this.#probe()
     return this.changes.subscribe(range, listener)
@@ -69,7 +69,7 @@ export class StrongReader {
 
   /**
    * Periodically checks that the store is reachable, because a watch does not report outages. During an outage, wakes
-   * the blocking queries. Otherwise, a waiting client could lose its lock without noticing.
+   * the blocking queries so that a waiting client cannot lose its lock without noticing.
    */
   async #probe(): Promise<void> {
     this.#isProbing = true

@@ -10,7 +10,7 @@ export function toTextLine(json: string): string {
   return `${String(entry['time'])} ${level} ${formatMessage(String(entry['msg']), entry)}\n`
 }
 
-/** Formats a message and its fields as "member joined member=web-1", with control characters escaped. */
+/** Formats a message and its fields, and escapes control characters. Example: `member joined member=web-1`. */
 export function formatMessage(message: string, fields: object): string {
   const rest = Object.entries(fields).filter(([key]) => !FIXED_FIELDS.has(key))
   const shown = rest.filter(([key, value]) => key !== 'message' || value !== message) // a warning has its text twice

@@ -55,8 +55,8 @@ export function ownMetrics(agent: AgentParts): Metric[] {
 }
 
 /**
- * Returns metrics with the same names as in dskit's memberlist, which Mimir and Loki use. Existing alerts and
- * dashboards therefore work.
+ * Returns metrics with the same names as in dskit's memberlist, which Mimir and Loki use. Alerts and dashboards built
+ * for dskit therefore keep working.
  */
 export function memberlistMetrics(node: HearsayNode): Metric[] {
   return [

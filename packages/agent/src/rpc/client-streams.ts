@@ -74,7 +74,7 @@ export class ClientStreams {
     this.#output.onLost(records)
   }
 
-  /** Forwards the items to the client. Returns true if they ended normally, and false if the signal aborted. */
+  /** Forwards the items to the client. Returns true after the last item, or false if the signal was aborted. */
   async #forward<T>(
     items: AsyncIterable<T>,
     toRecord: (item: T) => Uint8Array | undefined,

@@ -27,10 +27,7 @@ export interface RpcClient {
 export interface RpcResponse<Body> {
   /** An error message. Default: none. */
   readonly error?: string
-  /**
-   * The response body. If omitted, an empty body (Go's zero value) is sent, because clients expect a body even after an
-   * error.
-   */
+  /** The response body. Default: an empty body (Go's zero value), because clients expect a body even after an error. */
   readonly body?: Body
   /** Runs after the response has been written. Start a stream here, so that its records follow the response. */
   readonly after?: () => void
@@ -42,6 +39,6 @@ export interface RpcCommand<Request extends object = object, Body extends object
   readonly request?: GoCodec<Request>
   /** The codec of the response body, if the command has one. */
   readonly body?: GoCodec<Body>
-  /** Runs the command. The message of a thrown error is sent to the client. */
+  /** Runs the command. If the command throws, the error's message is sent to the client. */
   run(client: RpcClient, request: Request, seq: number): RpcResponse<Body> | Promise<RpcResponse<Body>>
 }

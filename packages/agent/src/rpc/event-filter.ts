@@ -34,7 +34,8 @@ export function serfEventName(type: NodeEvent['type']): SerfEventName | undefine
 }
 
 /**
- * Parses a filter such as "member-join,user:deploy". "" and "*" match everything. Returns undefined if it is invalid.
+ * Parses a filter such as `member-join,user:deploy`. An empty filter or `*` matches everything. Returns undefined if
+ * the filter is invalid.
  */
 export function eventFilter(text: string): EventFilter | undefined {
   const parts = (text === '' ? '*' : text).split(',').map(parse)

@@ -9,8 +9,8 @@ export interface MemberFilter {
 }
 
 /**
- * Compiles a member filter. Like Serf, it adds `^` and `$` without parentheses, so `a|b` means "starts with a, or ends
- * with b".
+ * Compiles a member filter. As in Serf, each regular expression is anchored with `^` and `$` but not put in
+ * parentheses. As a result, `a|b` means "starts with a, or ends with b".
  * @throws {Error} If an expression is invalid.
  */
 export function memberFilter({ Tags, Status, Name }: MemberFilter): (member: MemberBody) => boolean {

@@ -1,6 +1,6 @@
 import type { ReceivedQuery } from 'hearsay'
 
-/** The maximum number of unanswered queries to keep for one client. Beyond it, the oldest are dropped. */
+/** The maximum number of unanswered queries to keep for one client. If there are more, the oldest are dropped. */
 const MAX_OPEN = 1024
 
 /** The queries that one client can still respond to. Their ids are valid only on that client's connection. */

@@ -48,9 +48,7 @@ export class RequestReader {
     this.#length = needed
   }
 
-  /**
-   * Returns the next complete request, if any. @throws {WireError} The stream cannot be read further after an error.
-   */
+  /** Returns the next complete request, if any. @throws {WireError} After this error, the stream is unusable. */
   next(): RpcRequest | undefined {
     this.#header ??= this.#read((reader) => REQUEST_HEADER.read(reader))
     if (this.#header === undefined) return undefined

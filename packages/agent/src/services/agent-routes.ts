@@ -177,7 +177,7 @@ export class ServiceRoutes {
 
   /**
    * Authorizes an alias check: the client must have read access to the target. If the client cannot read all services,
-   * its ACL rules are stored in the returned check. They then still apply if the target changes.
+   * the returned check stores the client's ACL rules. Those rules then still apply if the target changes.
    */
   #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
     const { aliasService, aliasNode } = check
@@ -221,8 +221,8 @@ export class ServiceRoutes {
   }
 
   /**
-   * Verifies that the client may use the check id `id`. An id of the form `service:ID` or `service:ID:N` needs write
-   * access to the service `ID`.
+   * Verifies that the client is allowed to use `id` as a check id. If `id` has the form `service:ID` or `service:ID:N`,
+   * the client needs write access to the service `ID`.
    */
   #requireCheckId(request: ConsulRequest, id: string, serviceId: string): void {
     this.#requireCheckWrite(request, id)

@@ -28,7 +28,7 @@ export class AgentServices {
     this.#registry = new Registry(context)
   }
 
-  /** @internal Publishes the node's metadata and its services, both configured and saved. */
+  /** @internal Publishes the node's metadata, its configured services and its saved services. */
   restore(): void {
     const { options } = this.#context
     this.#registry.restore(toDefinitions(options), options.nodeMeta ?? {})
@@ -102,7 +102,7 @@ export class AgentServices {
    * Removes a service and its checks. A service from the configuration is registered again at the next reload or
    * restart.
    *
-   * @returns Whether the service was registered.
+   * @returns Whether the service existed.
    * @example
    * await agent.services.deregister('web')
    */

@@ -21,7 +21,10 @@ export interface CheckDefinition {
   readonly notes?: string | undefined
   /** The status until the first result. Default: `'critical'`. */
   readonly status?: HealthStatus | undefined
-  /** A URL to request. 2xx is passing, 429 is a warning, and anything else is critical. */
+  /**
+   * A URL to request. A 2xx response makes the check `passing`, and 429 makes it `warning`. Anything else makes it
+   * `critical`.
+   */
   readonly http?: string | undefined
   /** Default: `'GET'`. */
   readonly method?: string | undefined
@@ -38,8 +41,8 @@ export interface CheckDefinition {
   readonly tlsSkipVerify?: boolean | undefined
   readonly tlsServerName?: string | undefined
   /**
-   * A program and its arguments. The program runs without a shell. Exit code 0 means passing, and exit code 1 means
-   * warning. Needs the agent option `scriptChecks`.
+   * A program and its arguments. The program runs without a shell. Exit code 0 means `passing`, and exit code 1 means
+   * `warning`. Requires the agent option `scriptChecks`.
    */
   readonly args?: readonly string[] | undefined
   /** The time to live, in milliseconds. The check turns critical if it is not updated within this time. */
@@ -47,8 +50,8 @@ export interface CheckDefinition {
   /** The id of a service. The check mirrors that service's health. */
   readonly aliasService?: string | undefined
   /**
-   * The node whose health the check mirrors. If `aliasService` is set, the check mirrors the health of that service on
-   * the node. Default: the local node.
+   * The target node of an alias check. The check reports that node's health. If `aliasService` is set, the check
+   * instead reports the health of that service on the node. Default: the local node.
    */
   readonly aliasNode?: string | undefined
   /**
@@ -105,8 +108,8 @@ export interface ServiceOptions {
    */
   readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
   /**
-   * How often a check's output is published when only the output has changed, in milliseconds. A change of status is
-   * always published immediately. Default: 300000.
+   * The interval for publishing a check's new output while its status stays the same, in milliseconds. A change of
+   * status is always published immediately. Default: 300000.
    */
   readonly checkUpdateIntervalMs?: number | undefined
   /** This node's metadata in the catalog: at most 64 pairs. */

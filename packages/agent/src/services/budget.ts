@@ -6,7 +6,7 @@ import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
 import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 
-/** The space that a service or the node needs in the catalog. */
+/** The catalog space that one service, or the node itself, needs. */
 export interface Reservation {
   /**
    * The size in bytes in the worst case: all checks are critical, and maintenance mode is on. Check outputs and notes
@@ -23,13 +23,13 @@ const MAX_CHECKS = 10_000
 const NODE_BYTES = 1024
 /** The bytes reserved per catalog entry for fixed overhead and the node name. */
 const KEY_BYTES = 272
-/** The limit on the total size of check outputs and notes. This space is in addition to `LIMITS.catalogBytes`. */
+/** The limit on the total size of check outputs and notes. They do not count toward `LIMITS.catalogBytes`. */
 const MAX_TEXT_BYTES = LIMITS.catalogBytes / 2
 const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
 
 /**
- * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so that it fits
- * whatever its health checks report. The id `''` stands for the node itself.
+ * Tracks how much catalog space this node's services use. Each service reserves its worst-case size, so it still fits
+ * when its health checks change. The id `''` stands for the node itself.
  */
 export class CatalogBudget {
   readonly #reservations = new Map<string, Reservation>()
@@ -90,7 +90,7 @@ export class CatalogBudget {
 
 /**
  * Measures how much catalog space a service needs. If node metadata is given, measures the node instead.
- * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` if the catalog would refuse it.
+ * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` if the catalog would refuse the service or node.
  */
 export function measure(
   owner: { readonly service: LocalService } | { readonly meta: Readonly<Record<string, string>> },

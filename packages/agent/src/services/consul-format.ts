@@ -4,13 +4,15 @@ import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 
 /**
- * Where a service or check definition came from. A file must not contain unknown fields. A request may, because the
- * client may be newer than the agent.
+ * Where a service or check definition came from. Unknown fields are an error in a file. They are allowed in a request,
+ * because the client can be newer than the agent.
  */
 export type Source = 'request' | 'file'
 
 const { aliasRules: _internal, ...PUBLIC_CHECK_FIELDS } = CHECK_FIELDS
-/** Maps Consul's field names to hearsay's. The keys are in lowercase and have no underscores. */
+/**
+ * Maps Consul's field names to hearsay's field names. The Consul names are written in lowercase, without underscores.
+ */
 const CHECK_NAMES = namesOf(PUBLIC_CHECK_FIELDS, { checkid: 'id', scriptargs: 'args', header: 'headers' })
 const SERVICE_NAMES = namesOf(SERVICE_FIELDS, { service: 'name', check: 'check' })
 const UNSUPPORTED = /^(?:udp|h2ping|dockercontainerid|osservice|script|kind|proxy|connect|socketpath)$/

@@ -5,8 +5,9 @@ const LAG_MS = 250
 const GRACE_MS = 1000
 
 /**
- * Calls `callback` after `delayMs`, which may exceed the limit of `setTimeout`. If the timer fires late, the process
- * first gets a moment to read pending input. Otherwise a health check could time out although its response has arrived.
+ * Calls `callback` after `delayMs`. The delay can be longer than `setTimeout` allows. If the timer fires late, the
+ * callback waits briefly so that the process can read pending input. Otherwise a health check could time out although
+ * its response has arrived.
  *
  * @returns A function that cancels the call.
  */

@@ -30,8 +30,8 @@ const RETRY_MS = 2000
 const PEER_TIMEOUT_MS = 2000
 
 /**
- * Manages external nodes. Clients register them through `/v1/catalog/register`. They are kept in a replicated store,
- * and every agent copies them to its own catalog. The store stays closed until some agent needs it.
+ * Manages external nodes, which clients register through `/v1/catalog/register`. A replicated store holds these nodes,
+ * and every agent copies them to its own catalog. The store is not opened until some agent needs it.
  */
 export class ExternalNodes {
   readonly #node: AgentNode
@@ -59,8 +59,8 @@ export class ExternalNodes {
   }
 
   /**
-   * Changes an external node. Resolves once the change is durable on this agent. Also waits a limited time for the
-   * change to become durable on a second agent.
+   * Changes an external node. Resolves once the change is durable on this agent and on a second one. If no second agent
+   * confirms in time, this agent alone is enough.
    * @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, and the errors of `catalog.registerNode()` and `store.batch()`.
    */
   async update(name: string, edit: (parts: ExternalParts) => void): Promise<void> {

@@ -5,8 +5,8 @@ import { NODE_FILES } from 'hearsay-common/node'
 import type { Faults } from '../faults.ts'
 
 /**
- * The journal's format version. The file's first line is `{"format":1}`, and every future format must start with such a
- * line.
+ * The journal's format version. The file's first line is `{"format":1}`. Future formats must also state their version
+ * in the first line, in the same form.
  */
 const FORMAT = 1
 const RETRY_MS = 2000
@@ -15,7 +15,7 @@ const SLACK_BYTES = 1 << 20
 
 /**
  * A durable map, stored as an append-only file. Each line is a JSON object of changes, in which `null` deletes a key. A
- * crash can damage only the last line. That is safe, because those changes have not been reported as durable.
+ * crash can damage only the last line. Losing that line is safe, because its changes were never reported as durable.
  */
 export class Journal {
   readonly #path: string

@@ -4,7 +4,7 @@ import type { ServiceOptions } from './api.ts'
 import { readCheck, readService } from './consul-format.ts'
 import { toCheck, toService } from './definitions.ts'
 
-/** Converts the settings `services` and `checks`, and validates each definition. @throws {ConfigError} */
+/** Converts the `services` and `checks` settings, and validates each definition. @throws {ConfigError} */
 export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'services' | 'checks'> {
   const read = <T>(
     key: string,

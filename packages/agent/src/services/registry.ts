@@ -22,9 +22,9 @@ export interface RegistryContext {
   readonly log: Logger
   readonly warn: (warning: NodeWarning) => void
   readonly faults?: Faults
-  /** Resolves when the strong store, if there is one, has all changes. */
+  /** Resolves when the strong store has received all changes. Applies only if there is a strong store. */
   readonly confirmed?: () => Promise<void> | undefined
-  /** The path of the file of saved registrations, and the records that the file held at startup. */
+  /** The file that stores registrations: its path, and the records that it held at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
 }
 
@@ -48,13 +48,13 @@ interface ServiceEntry {
   readonly isConfigured: boolean
 }
 
-/** The new services and checks, by id. An undefined value removes the entry. */
+/** The services and checks to add or replace, by id. An undefined value removes the entry. */
 interface Entries {
   readonly services: Map<string, ServiceEntry | undefined>
   readonly checks: Map<string, RunningCheck | undefined>
 }
 
-/** With more checks than this, results are published to the catalog in batches, to save CPU time. */
+/** If there are more checks than this, their results are published to the catalog in batches to save CPU time. */
 const MAX_UNBATCHED_CHECKS = 100
 const MAX_BATCH_MS = 250
 
@@ -68,7 +68,7 @@ export class Registry {
   readonly #unpublished = new Set<string>()
   readonly #budget = new CatalogBudget()
   #nodeMeta: NodeMeta = {}
-  /** The saved records that failed to load at startup, as journal keys by service id. These records are not deleted. */
+  /** The journal keys of the records that failed to load at startup, by service id. These records are not deleted. */
   readonly #unrestored = new Map<string, readonly string[]>()
   #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
@@ -119,7 +119,7 @@ export class Registry {
   }
 
   /**
-   * Registers the configured services. Then registers the saved services, as far as the catalog has room. Restores each
+   * Registers the configured services, and then as many saved services as fit in the catalog. Also restores each
    * check's saved status.
    */
   restore(configured: Definitions, nodeMeta: NodeMeta): void {

@@ -12,7 +12,8 @@ export interface SavedState extends CheckResult {
   readonly bootId?: string | undefined
   readonly ttlEndsAt?: number | undefined
   /**
-   * When the check's service will disappear from the other members' catalogs. Set only if this agent left the cluster.
+   * The time at which the check's service will disappear from the other members' catalogs. Set only if this agent left
+   * the cluster.
    */
   readonly listedUntil?: number | undefined
 }
@@ -30,7 +31,10 @@ export interface CheckHost {
 }
 
 const MIN_DEREGISTER_MS = 60_000
-/** After a restart, a check first runs within this time. The time is short because the saved status may be outdated. */
+/**
+ * The maximum delay before a check's first run after a restart. The delay is short because the saved status may be
+ * outdated.
+ */
 const MAX_RESTORED_STAGGER_MS = 10_000
 const UNVERIFIED: CheckResult = { status: 'critical', output: 'No result since the host or the agent was down' }
 
@@ -100,8 +104,8 @@ export class RunningCheck {
   }
 
   /**
-   * Discards a status that was saved before an agent crash, because the service may have crashed too. The check becomes
-   * critical and restarts.
+   * Discards a status that was saved before an agent crash, because the service may have crashed too. The check is set
+   * to critical and restarted.
    */
   discardCrashedStatus(): void {
     if (!this.#isFromCrash || this.#latest.status === 'critical') return
@@ -135,8 +139,8 @@ export class RunningCheck {
   }
 
   /**
-   * Restarts the TTL timer. An existing `#ttlEndsAt` stays unchanged. Otherwise, repeated agent restarts could keep a
-   * check passing without any heartbeat.
+   * Restarts the TTL timer, but keeps an existing `#ttlEndsAt`. If that deadline moved, repeated agent restarts could
+   * keep a check passing without any heartbeat.
    */
   #restartTtl(): void {
     const { ttlMs } = this.definition
@@ -175,8 +179,8 @@ export class RunningCheck {
   }
 
   /**
-   * Records a check result. A status change is published immediately. A change to the output alone is published at most
-   * once per update interval.
+   * Records a check result. A status change is published immediately. If only the output changes, it is published at
+   * most once per update interval.
    */
   #set({ status, output }: CheckResult, isUrgent = false): void {
     const maxBytes = Math.min(this.definition.outputMaxSize || MAX_OUTPUT_BYTES, MAX_OUTPUT_BYTES)

@@ -34,8 +34,8 @@ export class ServiceFeature {
   readonly local: AgentServices
   readonly external: ExternalNodes
   /**
-   * Functions that copy a change to the strong store before the client gets a response. Undefined without a strong
-   * store.
+   * Functions that copy a change to the strong store before the client gets a response. Undefined if the agent has no
+   * strong store.
    */
   writeThrough: { readonly local: () => Promise<void>; readonly external: ExternalNodes['update'] } | undefined
   readonly #node: AgentNode

@@ -6,7 +6,7 @@ export const CONFIRM_TIMEOUT_MS = 5000
 
 /** The keys of the catalog in the strong store. */
 export const KEYS = {
-  /** A consistent catalog read covers all keys with this prefix. */
+  /** The prefix of all keys that are included in a consistent read of the catalog. */
   all: 'catalog/',
   /**
    * Every catalog transaction writes this key. Agents read it to check that their copies of the catalog are current.
@@ -14,7 +14,7 @@ export const KEYS = {
   version: 'catalog/version',
   /** `agent/NAME` is `alive` or `failed`. */
   agent: 'catalog/agent/',
-  /** `entry/AGENT\nKEY` holds a copy of one entry that the agent gossips. */
+  /** The key `entry/AGENT\nKEY` holds a copy of one of the agent's gossiped entries. */
   entry: 'catalog/entry/',
   /** `external/NODE` holds a node of `/v1/catalog/register`. */
   external: 'catalog/external/',
@@ -48,8 +48,8 @@ export function removal(agent: string): StrongOperation[] {
 }
 
 /**
- * Returns this agent's restart policy. `graceMs` is how long the agent may be down. `isAnnounced` is true if the agent
- * has announced a restart. Its services then stay listed after it leaves.
+ * Returns this agent's restart policy. `graceMs` is the allowed downtime. `isAnnounced` is true if the agent has
+ * announced a restart. In that case, the agent's services stay listed after it leaves.
  */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
   const value = catalogHooks(catalog).ownEntries().entries.get('')?.value

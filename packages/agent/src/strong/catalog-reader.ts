@@ -43,7 +43,8 @@ export class CatalogReader {
   }
 
   /**
-   * Returns the local copy of the catalog, once it includes every change acknowledged before this call.
+   * Waits until the local copy of the catalog includes every change that was acknowledged before this call. Returns
+   * that copy.
    * @throws {HearsayError}
    */
   async current(signal: AbortSignal): Promise<CatalogView> {

@@ -12,8 +12,8 @@ import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, restartPolicy, textO
 
 const PRESENCE_TTL_MS = 10_000
 /**
- * The maximum number of entries written in one transaction. With entries of at most 64 KiB, this stays within the
- * store's limits.
+ * The maximum number of entries written in one transaction. An entry is at most 64 KiB, so the transaction stays within
+ * the store's limits.
  */
 const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432
@@ -44,7 +44,10 @@ export class CatalogWriter {
   #confirmedVersion = 0
   #isCheckDue = false
   #problem: unknown = 'no response'
-  /** The keys that this agent wrote before it restarted. They stay in the store at least until the time `until`. */
+  /**
+   * The keys that this agent wrote before it restarted. They stay in the store for now. `until` is the earliest time at
+   * which they can be removed.
+   */
   #inherited: { readonly keys: Set<string>; readonly until: number } | undefined
 
   constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {

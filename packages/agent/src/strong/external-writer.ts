@@ -19,10 +19,7 @@ function encodeParts({ node, services, checks }: ExternalParts): string {
   return JSON.stringify({ node, services: [...services.values()], checks: attached })
 }
 
-/**
- * Copies external nodes to a store that is new or has lost its data. Nodes that the store already has are left
- * unchanged.
- */
+/** Copies external nodes to a store that is new or has lost its data. Skips the nodes that are already in the store. */
 export async function copyExternalNodes(
   store: StrongStore,
   nodes: AsyncIterable<[string, ExternalParts]>,

@@ -93,7 +93,7 @@ export class StrongCatalog {
 
   /**
    * Marks an agent as failed if its lease has expired. Removes the agent once it is no longer a cluster member. Also
-   * copies the external nodes into a new strong store.
+   * copies the external nodes into the strong store, if they have not been copied yet.
    */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return

@@ -22,9 +22,7 @@ const MAX_AGE_MS = 60_000
  */
 const MAX_AGE_OF_PROBLEM_MS = 15_000
 const MAX_AGE_AFTER_CHANGE_MS = 5000
-/**
- * `doctor` results are cached longer if the cluster has more members than this, because each run queries every member.
- */
+/** Above this many members, `doctor` results are cached longer, because each run queries every member. */
 const SMALL_CLUSTER = 50
 
 /**

@@ -25,7 +25,7 @@ export interface MemberChanges {
   readonly isReset: boolean
   /** Whether there are more changes than fit in this response. */
   readonly hasMore: boolean
-  /** The number of members with each status. It covers the whole member list, even if `hasMore` is true. */
+  /** The number of members with each status. The counts cover the whole member list, even if `hasMore` is true. */
   readonly counts: Readonly<Record<MemberStatus, number>>
   /** The members that are new or have changed. */
   readonly members: readonly Member[]
@@ -49,7 +49,8 @@ const MAX_PAGE_BYTES = 524_288
 export class MemberFeed {
   readonly #node: HearsayNode
   /**
-   * Each member's last seen state, by name. The entries must stay in order, because cursors refer to them by position.
+   * The last observed state of each member, by name. The entries must stay in order, because cursors refer to them by
+   * position.
    */
   readonly #entries = new Map<string, Entry>()
   readonly #transitions: MemberTransition[] = []

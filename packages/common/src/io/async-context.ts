@@ -12,8 +12,8 @@ const AsyncResource = globalThis.process?.getBuiltinModule?.('async_hooks')?.Asy
 const root = AsyncResource && new AsyncResource('hearsay')
 
 /**
- * Calls `action` outside of the caller's asynchronous context, so that the work it starts does not inherit the caller's
- * `AsyncLocalStorage` values.
+ * Calls `action` outside of the caller's asynchronous context. Work started by `action` therefore does not inherit the
+ * caller's `AsyncLocalStorage` values.
  */
 export function detached<T>(action: () => T): T {
   return root === undefined ? action() : root.runInAsyncScope(action)

@@ -8,7 +8,7 @@ export const PRIVATE_FILE_MODE = 0o600
  * as `ENOENT`.
  */
 export interface FileSystem {
-  /** Opens a file. A new file can be read and written only by its owner. */
+  /** Opens a file. If the file is created, only its owner can read and write it. */
   open(path: string, flags: 'r' | 'r+' | 'w' | 'w+' | 'wx' | 'a'): Promise<FileHandle>
   /** Returns `undefined` if the path does not exist. */
   stat(path: string): Promise<FileStatus | undefined>
@@ -21,7 +21,7 @@ export interface FileSystem {
   freeBytes(path: string): Promise<number | undefined>
   /** Like {@link stat}, but blocking. For use while a node starts. */
   statSync(path: string): FileStatus | undefined
-  /** Reads a whole file, blocking. For use while a node starts. */
+  /** Reads a whole file synchronously. Intended for use during node startup. */
   readFileSync(path: string): Uint8Array
   /** Returns the absolute form of a path. */
   resolve(path: string): string
@@ -50,7 +50,7 @@ export interface FileHandle {
 export interface FileStatus {
   readonly isFile: boolean
   readonly size: number
-  /** The bytes that the file occupies on disk, which is less than `size` for a sparse file. */
+  /** The number of bytes that the file occupies on disk. For a sparse file, it is less than `size`. */
   readonly allocatedBytes: number
   readonly modifiedAtMs: number
   /** Identifies the file across renames: the device and inode numbers. */

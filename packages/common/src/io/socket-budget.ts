@@ -11,7 +11,7 @@ export interface SocketLimits {
 }
 
 /**
- * The limits on inbound sockets whose peers have not authenticated yet. They leave room for a thousand members to
+ * The limits on inbound sockets whose peers have not authenticated yet. The limits leave room for a thousand members to
  * connect at once, and for the largest valid request (40 MiB).
  */
 export const UNAUTHENTICATED_LIMITS: SocketLimits = {
@@ -21,7 +21,7 @@ export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   maxBytes: 48 * 2 ** 20,
 }
 
-/** Eviction divides a host's memory use by this factor if the host has authenticated before. */
+/** When choosing a host to evict, the memory use of a previously authenticated host is divided by this factor. */
 const KNOWN_HOST_DISCOUNT = 1024
 const MAX_KNOWN_HOSTS = 4096
 
@@ -34,9 +34,9 @@ export interface Slot {
 }
 
 /**
- * Limits how many sockets clients can hold open, and how much memory those sockets use. When a limit is reached, the
- * budget closes one socket of the host that uses the most. New sockets are never refused, so an attacker cannot lock
- * members out by using up the budget.
+ * Limits the number and memory use of client sockets. When a limit is reached, the budget finds the host with the
+ * highest usage and closes one of its sockets. New sockets are never refused, so an attacker cannot lock members out by
+ * using up the budget.
  */
 export class SocketBudget {
   readonly #limits: SocketLimits
@@ -47,7 +47,7 @@ export class SocketBudget {
   #size = 0
   #bytes = 0
 
-  /** @param maxSockets - Lowers `limits.maxSockets`, to respect the process's limit on open files. */
+  /** @param maxSockets - Can lower `limits.maxSockets`, so that the process stays within its open-file limit. */
   constructor(limits: SocketLimits, now: () => number, maxSockets: number = limits.maxSockets) {
     this.#limits = { ...limits, maxSockets: Math.min(limits.maxSockets, maxSockets) }
     this.#now = now

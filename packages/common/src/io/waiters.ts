@@ -187,7 +187,7 @@ export interface ReadyCheck {
    * `ready()` stops waiting.
    */
   catchUp(signal: AbortSignal): Promise<unknown>
-  /** Describes what is still being waited for, and what the user can do about it. */
+  /** Returns a text that says what the operation is waiting for, and what the user can do about it. */
   describeWait(): string
   /** Called when the default timeout expires. Return true to wait for another timeout period. */
   isProgressing?(): boolean

@@ -60,7 +60,7 @@ export class ByteCounter implements Sink {
   }
 }
 
-/** Returns the header size for a value of `length`. Lengths below `short` fit in a one-byte header. */
+/** Returns the header size for a value of the given length. A length less than `short` fits in a one-byte header. */
 function headerSize(length: number, short: number): number {
   if (length < short) return 1
   return length < 0x10000 ? 3 : 5

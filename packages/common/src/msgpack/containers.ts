@@ -2,15 +2,12 @@ import { WireError } from '../error-classes.ts'
 import type { GoCodec } from './go-codecs.ts'
 import { isMap, type MsgpackReader, truncated } from './reader.ts'
 
-/**
- * Represents Go's nil slice. This list is encoded as nil, unlike other empty lists. It is also the decoded value of an
- * absent or nil field.
- */
+/** Represents Go's nil slice. Only this empty list is encoded as nil. An absent or nil field decodes to this list. */
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**
- * Represents Go's nil map. Only this map is encoded as nil; other empty maps are not. An absent or nil field decodes to
- * this map.
+ * Represents Go's nil map. Only this instance is encoded as nil; other empty maps are not. A field that is absent or
+ * nil decodes to this instance.
  */
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 

@@ -52,7 +52,7 @@ export class ObjectScanner {
 const SIZE_BYTES: Uint8Array = new Uint8Array(256)
 /** Maps a value's first byte to its length or item count, for types that have no separate length field. */
 const FIXED_SIZE: Uint8Array = new Uint8Array(256)
-/** The number of values per entry, indexed by an object's first byte: 1 for an array, 2 for a map, otherwise 0. */
+/** Maps an object's first byte to the number of values per entry: 1 for an array, 2 for a map, otherwise 0. */
 const VALUES_PER_UNIT: Uint8Array = new Uint8Array(256)
 
 fillTables()

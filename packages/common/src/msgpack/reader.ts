@@ -3,8 +3,8 @@ import { decodeUtf8 } from '../utf8.ts'
 import { BytesCache, TextCache } from './text-cache.ts'
 
 /**
- * Represents Go's nil byte slice. This array is encoded as nil, and an absent or nil field decodes to it. Any other
- * empty array is encoded as an empty string.
+ * Represents Go's nil byte slice. This particular array is encoded as nil. An absent or nil field decodes to this
+ * array. Any other empty array is encoded as an empty string.
  */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 
@@ -109,8 +109,8 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a string from any raw, str or bin form, or from an array of byte values. Reads nil as `''`. Invalid UTF-8 is
-   * preserved (see base/utf8.ts).
+   * Reads a string from any of the msgpack formats `raw`, `str` and `bin`, or from an array of byte values. Reads nil
+   * as `''`. Invalid UTF-8 is preserved (see base/utf8.ts).
    */
   text(): string {
     if (this.nil()) return ''
@@ -123,8 +123,8 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a byte string and returns a copy. Accepts raw, str, bin, and an array or map of byte values. For nil, it
-   * returns {@link NO_BYTES}.
+   * Reads a byte string and returns a copy. Accepts the types `raw`, `str` and `bin`, as well as an array or map of
+   * byte values. For `nil`, returns {@link NO_BYTES}.
    * @param isShared - Allows returning a cached array, which the caller must not modify.
    */
   blob(isShared = false): Uint8Array {
@@ -280,7 +280,8 @@ const FIXED: Uint8Array = new Uint8Array(256)
 FIXED.set([4, 8, 1, 2, 4, 8, 1, 2, 4, 8], 0xca)
 
 /**
- * Copies bytes. Short values use a loop, which is three times faster. Do not use `slice()`: it does not copy a Buffer.
+ * Copies bytes. Short values are copied in a loop, which is three times faster for them. Do not use `slice()`: it does
+ * not copy a Buffer.
  */
 function copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
   if (length > 32) return new Uint8Array(bytes.subarray(start, start + length))

@@ -1,4 +1,4 @@
-/** A destination for msgpack values, which either stores the bytes or only counts them. */
+/** A destination for msgpack values. A sink either stores the bytes or only counts them. */
 export interface Sink {
   /** Writes one raw byte. */
   byte(value: number): void

@@ -133,7 +133,7 @@ function findKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[], 
   return findNonCanonicalKey(reader, sorted)
 }
 
-/** Looks up a key on the slow path. Used if the key is unknown, or if its header is longer than necessary. */
+/** The slow path of a key lookup. It handles unknown keys, and keys with a longer header than necessary. */
 function findNonCanonicalKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[]): number {
   if (reader.peek() === NIL) throw badValue('map key is nil')
   const name = reader.text()

@@ -21,7 +21,7 @@ export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
   readonly context: SecureContext
   readonly certFile: string
   /**
-   * When the certificate's renewal becomes overdue. This is 14 days before expiry, or closer to expiry for a
+   * The time at which the certificate's renewal becomes overdue: 14 days before expiry, or closer to expiry for a
    * short-lived certificate.
    */
   readonly overdueAt: number

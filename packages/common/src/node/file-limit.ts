@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 type Group = 'gossip' | 'handshakes' | 'anonymous' | 'authenticated' | 'checks'
 
 /**
- * The fraction of the process's open-file limit that each group of sockets may use. A quarter of the limit must stay
- * free for files and for connections to members, even if the process listens on two gossip ports.
+ * The fraction of the process's open-file limit that each group of sockets is allowed to use. Even with two gossip
+ * ports, a quarter of the limit must remain for files and for connections to members.
  */
 const SHARES: Record<Group, number> = {
   gossip: 1 / 24,

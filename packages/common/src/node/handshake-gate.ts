@@ -29,7 +29,7 @@ export class HandshakeGate {
     this.#onRejected = onRejected
   }
 
-  /** Returns whether to start a handshake on a new TCP socket. If not, destroys the socket. */
+  /** Returns whether to start a handshake on a new TCP socket. Destroys the socket if the result is false. */
   admit(socket: Socket): boolean {
     const { remoteAddress: host = 'unknown', localAddress } = socket
     const reject = (reason: string): void => {

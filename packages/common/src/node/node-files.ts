@@ -84,7 +84,7 @@ function toFileStatus(stats: Stats): FileStatus {
 
 /**
  * Creates a folder that only this user can access. An existing folder is left as it is. The parent folder must exist.
- * It is synced to disk, so that the new folder survives a power loss.
+ * The parent is synced to disk, so that the new folder survives a power loss.
  */
 export async function createFolder(folder: string): Promise<void> {
   await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {

@@ -1,7 +1,7 @@
 import { HearsayError } from '../error-classes.ts'
 
 /**
- * Explains why an optional peer dependency failed to load.
+ * Creates an error that explains why an optional peer dependency failed to load.
  *
  * Call it from the `catch` of a literal `import()`. Bundlers accept an unresolved import only if its error is caught.
  *

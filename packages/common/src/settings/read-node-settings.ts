@@ -5,7 +5,7 @@ import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type Settings
 /** Matches a private key or a base64 cluster key. It must not match a path such as `run/secrets/key`. */
 const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
 
-/** The allowed and default values of the node's options. They are used to parse settings. */
+/** The allowed values and the defaults of the node's options, for parsing settings. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
   Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
 
@@ -129,7 +129,7 @@ function parseJsonKeys(text: string, origin: string): readonly string[] {
   throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
 }
 
-/** Reads the strict mode settings, and loads the files that they refer to. @throws {ConfigError} */
+/** Reads the settings for strict mode, and loads the files named in them. @throws {ConfigError} */
 function readStrict(settings: SettingsMap): object | undefined {
   const [, given] = [...settings].find(([key]) => key.startsWith('strict')) ?? []
   if (given === undefined) return undefined

@@ -35,8 +35,8 @@ export type Sections = Readonly<Record<string, Section>>
 export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
 
 /**
- * One item of a list-valued setting. In an `entries` setting, it is a string or a map of settings. In a `documents`
- * setting, it is `{ json, origin }`.
+ * One item of a list-valued setting. In an `entries` setting, an item is a string or a map of settings. In a
+ * `documents` setting, an item is `{ json, origin }`.
  */
 export type SettingEntry = string | Readonly<Record<string, string | readonly string[]>>
 

@@ -8,16 +8,18 @@ import { betterReading, type ClockReading, errorAt, MAX_DRIFT, medianReading } f
 export interface ClockOptions {
   /** How often this node asks a random member for the time, in milliseconds. Default: 1000. */
   readonly intervalMs: number
-  /** The cluster time is the median of the wall clocks of this many reference members. From 1 to 31. Default: 15. */
+  /**
+   * The number of reference members, from 1 to 31. The cluster time is the median of their wall clocks. Default: 15.
+   */
   readonly references: number
   /**
-   * The number of live members, including this node, needed to update the cluster time. With fewer, the node keeps its
-   * last estimate. Default: 1.
+   * The cluster time is updated only while at least this many members are live, including this node. With fewer
+   * members, the node keeps its last estimate. Default: 1.
    */
   readonly minMembers: number
 }
 
-/** Time requests are sent this many times more often while some reference member's clock is still unread. */
+/** This node sends time requests `SPEEDUP` times as often until it has read the clock of every reference member. */
 const SPEEDUP = 5
 const MAX_FAST_ROUNDS = 50
 /** The resolution of `Date.now()`, which counts whole milliseconds. */

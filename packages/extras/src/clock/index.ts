@@ -19,8 +19,8 @@ import { betterReading, type ClockReading, errorAt } from './reading.ts'
 export type { ClockOptions }
 
 /**
- * The tolerated clock error. If this node's wall clock is off by more, a diagnostic finding is reported. A backward
- * correction up to this size pauses the cluster time. A larger one makes it jump back.
+ * The tolerated clock error. If this node's wall clock is off by more, a diagnostic finding is reported. When the
+ * cluster time must be corrected backward, it pauses for a correction up to this size, and jumps back for a larger one.
  */
 const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -36,7 +36,8 @@ export interface ClockOffset {
 }
 
 /**
- * The cluster time. Before the first synchronization, the time is this node's wall clock, and `errorMs` is `Infinity`.
+ * A reading of the cluster's clock. Before the first synchronization, the time comes from this node's wall clock, and
+ * `errorMs` is `Infinity`.
  */
 export interface ClusterTime extends ClockOffset {
   /** Milliseconds since the Unix epoch. The value may be fractional. */
@@ -56,8 +57,8 @@ export interface ClockApi {
 }
 
 /**
- * Adds `node.clock`, which gives the members with this plugin a common time. It also reports the offsets between their
- * wall clocks. The plugin uses NTP's exchange (RFC 5905), and never sets the machine's clock.
+ * Adds `node.clock`, a clock that is synchronized across the members with this plugin. `node.clock` also reports the
+ * offsets between their wall clocks. The plugin uses NTP's exchange (RFC 5905), and never sets the machine's clock.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
@@ -121,8 +122,8 @@ export class ClusterClock {
 
   /**
    * Returns the cluster time in milliseconds since the Unix epoch. Until {@link ready} resolves, it returns this node's
-   * wall clock. From then on, the result goes backward only if the cluster time is set back by more than a second. If
-   * it is set back by less, the result stays constant until the cluster time catches up.
+   * wall clock. Once ready, the result goes backward only if the cluster time is set back by more than a second. After
+   * a smaller step back, the result stays constant until the cluster time catches up.
    *
    * @example
    * const deadline = node.clock.now() + 5000
@@ -154,8 +155,8 @@ export class ClusterClock {
   }
 
   /**
-   * Resolves once this node knows the cluster time. The node must first join, see `minMembers` members, and read the
-   * reference clocks.
+   * Resolves once this node knows the cluster time. That requires the node to join the cluster, discover `minMembers`
+   * members, and read the reference clocks.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example

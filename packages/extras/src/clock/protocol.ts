@@ -7,10 +7,7 @@ export const MAX_REFERENCES = 31
 /** The message types of the clock protocol. */
 export const CLOCK_TAGS = { request: 0, response: 1 } as const
 
-/**
- * A reading of a reference member's wall clock, relayed in a response. The reading is valid for the moment at which the
- * response is sent.
- */
+/** A reference member's wall-clock time, relayed in a response. It gives the time at which the response is sent. */
 export interface RelayedReading {
   /** The hash of the reference's name. */
   readonly key: number
@@ -25,7 +22,7 @@ export interface ClockResponse {
   readonly tag: typeof CLOCK_TAGS.response
   /** When the request was sent (NTP's T1), copied from the request. */
   readonly sentAt: number
-  /** How long the responder held the request (NTP's T3 − T2), by its monotonic clock. */
+  /** How long the responder held the request (NTP's T3 − T2), measured with the responder's monotonic clock. */
   readonly heldMs: number
   /** When the response was sent (NTP's T3), by the responder's wall clock. */
   readonly timeMs: number

@@ -8,7 +8,7 @@ export interface ClockReading {
   readonly errorMs: number
   /** The monotonic time at which this node took or received the reading. */
   readonly takenAt: number
-  /** The earliest time at which the other clock can have been read, measured on this node's monotonic clock. */
+  /** A lower bound on when the other clock was read, measured on this node's monotonic clock. */
   readonly readAt: number
 }
 

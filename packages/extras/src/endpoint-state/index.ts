@@ -39,8 +39,8 @@ export type EndpointStateOptions = Partial<
 export interface VersionedValue {
   readonly value: Uint8Array
   /**
-   * Increases each time the publishing member calls `set()`, for any key. Versions are comparable only until that
-   * member restarts.
+   * A number that increases each time the publishing member calls `set()`, for any key. Versions are comparable only
+   * until that member restarts.
    */
   readonly version: number
 }
@@ -185,7 +185,7 @@ export class EndpointState extends ContextEmitter<EndpointStateEvents> {
 
   /**
    * Sets one of this node's keys. The value reaches the other members in about log2(members) × `periodMs`. A key cannot
-   * be deleted, but its value can be empty. Setting an unchanged value sends nothing.
+   * be deleted, but its value can be empty. If the key already has this value, nothing is sent.
    *
    * @param key - 1 to 128 characters. A node has at most `maxValues` keys (default: 64).
    * @param value - A string (sent as UTF-8) or bytes, at most `maxValueBytes` (default: 16 KiB).

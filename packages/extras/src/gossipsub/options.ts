@@ -48,7 +48,7 @@ export interface GossipsubSettings {
 }
 
 /**
- * Overrides for libp2p's topic score defaults. Those defaults would penalize mesh peers when a topic has little
+ * Values that replace libp2p's topic score defaults. Those defaults would penalize mesh peers when a topic has little
  * traffic.
  */
 const TOPIC_SCORE: Partial<TopicScoreOptions> = {

@@ -39,10 +39,7 @@ import { topicQueue } from './protocol/protocol.ts'
 import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
 
 const MAX_PUBLISHERS = 4096
-/**
- * The maximum number of ranges of received sequence numbers per publisher. Above this limit, the publisher's ranges are
- * cleared.
- */
+/** Received sequence numbers are stored as ranges. If a publisher has more ranges than this, they are cleared. */
 const MAX_RUNS = 256
 /**
  * The size of the counter at the end of a message id, in bytes. The bytes before it identify the publisher's instance.

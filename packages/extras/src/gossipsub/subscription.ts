@@ -44,9 +44,9 @@ export interface GossipsubSubscribeOptions<T = Uint8Array> {
    */
   readonly codec?: CodecOption<T> | undefined
   /**
-   * Checks each message from another member before it is delivered or forwarded. The function fails if it throws,
-   * returns something other than a verdict, or exceeds `validationTimeoutMs`. The message is then ignored, and an
-   * `ERR_CALLBACK` warning is emitted. Default: accept all.
+   * Checks each message from another member before it is delivered or forwarded. If the function throws, returns an
+   * invalid verdict or exceeds `validationTimeoutMs`, the node ignores the message and emits an `ERR_CALLBACK` warning.
+   * Default: accept all.
    */
   readonly validate?: (message: GossipsubMessage<T>) => GossipsubVerdict | Promise<GossipsubVerdict>
   /** Closes the subscription when aborted. */

@@ -3,27 +3,32 @@ import type { Overrides } from 'hearsay-common'
 
 /** Options for `node.mailbox()`. Use the same options on all nodes. Only `durable` may differ. */
 export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'signal'> {
-  /** Encodes the values that you send, and decodes received payloads into `message.value`. Default: `'bytes'`. */
+  /**
+   * The codec that encodes the values you send, and decodes received payloads into `message.value`. Default: `'bytes'`.
+   */
   readonly codec?: CodecOption | undefined
   /**
-   * How many nodes must store a write before `send()` or `ack()` resolves. The count includes this node. Default: 2, so
-   * a cluster of one node needs `replicas: 1`.
+   * How many nodes must store a write before `send()` or `ack()` resolves. The count includes this node. Default: 2. In
+   * a single-node cluster, set `replicas: 1`.
    */
   readonly replicas?: number | undefined
   /**
-   * The maximum time to live of a message, in milliseconds. It also applies to messages that do not set their own.
-   * Default: 7 days.
+   * The maximum time to live (TTL) of a message, in milliseconds. It is also the TTL of messages that do not specify
+   * one. Default: 7 days.
    */
   readonly ttlMs?: number | undefined
   /**
    * How long the mailbox remembers a message's id after the message expires, in milliseconds. During this time, a
-   * retried `send()` is recognized as a duplicate, even if the message was acknowledged or discarded. Set this option
-   * higher than the senders' retry period plus the clock skew between nodes. Default: 1 day.
+   * retried `send()` is recognized as a duplicate, even if the message was acknowledged or discarded. The value should
+   * exceed the time for which senders keep retrying, plus the clock skew between nodes. Default: 1 day.
    */
   readonly dedupeMs?: number | undefined
   /** The maximum payload size in bytes, up to 1 MiB. Default: 64 KiB. */
   readonly maxMessageBytes?: number | undefined
-  /** The maximum number of messages per recipient. Expired messages count until they are discarded. Default: 10,000. */
+  /**
+   * The maximum number of messages per recipient. Expired messages count toward the limit until they are discarded.
+   * Default: 10,000.
+   */
   readonly maxMessages?: number | undefined
   /** Settings of the underlying replicated store, such as `maxKeys` or `periodMs`. */
   readonly store?: Overrides<Omit<StoreOptions, 'maxValueBytes'>> | undefined
@@ -42,8 +47,8 @@ export interface MailboxWriteOptions {
 /** Options for {@link Mailbox.send}. */
 export interface MailboxSendOptions extends MailboxWriteOptions {
   /**
-   * A message id of 1 to 128 bytes of UTF-8, unique per recipient. Pass an id to make retries safe. Default: a random
-   * id.
+   * The message id: 1 to 128 bytes of UTF-8. It must be unique among the recipient's messages. Pass an id to make
+   * retries safe. Default: a random id.
    */
   readonly id?: string | undefined
   /** The time to live in milliseconds. Default and maximum: {@link MailboxOptions.ttlMs}. */
@@ -71,8 +76,8 @@ export interface MailboxMessage<T = Uint8Array> {
   /** The payload, decoded as UTF-8. */
   readonly text: string
   /**
-   * When the message was sent, in milliseconds since the Unix epoch. The time comes from the node on which `send()` was
-   * called.
+   * When the message was sent, in milliseconds since the Unix epoch. The time is read from the clock of the node that
+   * called `send()`.
    */
   readonly sentAt: number
   /** `sentAt` plus the time to live. */

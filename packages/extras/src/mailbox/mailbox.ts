@@ -57,8 +57,8 @@ const OVERDUE_MS = 600_000
  * Holds messages for recipients that are often offline, until each message is acknowledged. Every node that opens the
  * mailbox has all messages, so a recipient can use any node.
  *
- * `close()` waits for a peer to confirm that the peer has all messages. If no peer confirms, `close()` reports the
- * mailbox's store as unconfirmed.
+ * `close()` waits until a peer confirms having all messages. If no peer confirms, `close()` reports the mailbox's store
+ * as unconfirmed.
  *
  * @example
  * const node = await createNode({ plugins: [mailbox()] })
@@ -122,7 +122,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * The number of messages that this node holds for all recipients. Acknowledged and discarded messages do not count.
+   * The total number of messages that this node holds, across all recipients. Acknowledged and discarded messages do
+   * not count.
    */
   get size(): number {
     return this.#index.size
@@ -208,8 +209,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 
   /**
    * Marks a message as delivered, and deletes its payload. Resolves when `replicas` nodes hold the acknowledgment. You
-   * can call it more than once, and on any node. If the message has not reached this node yet, the call waits for it.
-   * An unknown id therefore causes a timeout.
+   * can call this method more than once, and on any node. If the message has not reached this node yet, the call waits
+   * for it. An unknown id therefore causes a timeout.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE` or `ERR_CLOSED`: the acknowledgment may or may not
    *   take effect. Also throws `ERR_CORRUPT` and `ERR_BAD_OPTION`.
@@ -265,8 +266,9 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Deletes an expired message that this node got from {@link expired}. The message's status stays `expired`. The call
-   * does nothing if the id is unknown or the message was acknowledged. Resolves and throws like {@link ack}.
+   * Deletes an expired message. The message must come from {@link expired} on this node. The message's status stays
+   * `expired`. The call does nothing if the id is unknown or the message was acknowledged. Resolves and throws like
+   * {@link ack}.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` if the message has not expired by this node's clock.
    */
@@ -360,8 +362,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Removes a leftover copy of an acknowledged or discarded message. Errors are ignored, because peers make the same
-   * repair.
+   * Removes a leftover copy of an acknowledged or discarded message. Errors are ignored, because peers also remove the
+   * copy.
    */
   #repair(key: string): void {
     const entry = this.#tryGet(key)
@@ -410,8 +412,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Converts a record to a message. If the codec rejects the payload, `value` is omitted, and the message expires
-   * undelivered.
+   * Converts a record to a message. If the codec rejects the payload, `value` is omitted, and the message later expires
+   * without being delivered.
    */
   #messageOf({ to, id, payload, sentAt, expiresAt }: MessageRecord): MailboxMessage<T> {
     const message = { to, id, payload, text: decodeText(payload), sentAt, expiresAt }
@@ -436,8 +438,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
 }
 
 /**
- * Returns whether a key holds both a pending message and its receipt. The receipt normally replaces the message, but a
- * retried `send()` can leave both.
+ * Returns whether a store entry holds both a pending message and its receipt. The receipt normally replaces the
+ * message, but a retried `send()` can leave both.
  */
 function hasStaleCopy(entry: StoredEntry<MailboxRecord> | undefined): boolean {
   const copies = entry?.values.filter(({ state }) => state === 'pending').length ?? 0

@@ -3,16 +3,16 @@ import { checkName, isUint8Array } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from 'hearsay/plugin-api'
 
 /**
- * A stored message. It has no store TTL, because the store could then delete the message before the application learns
- * of its expiry.
+ * A stored message. It has no TTL in the store. With a TTL, the store could delete the message before the application
+ * learns that it has expired.
  */
 export interface MessageRecord {
   readonly state: 'pending'
   readonly expiresAt: number
   readonly sentAt: number
   /**
-   * The sort key. It normally equals `sentAt`, but is raised if necessary so that the message sorts after earlier
-   * messages to the same recipient.
+   * The sort key, normally equal to `sentAt`. It is increased if the message would otherwise sort before an earlier
+   * message to the same recipient.
    */
   readonly position: number
   readonly to: string

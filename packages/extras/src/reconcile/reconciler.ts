@@ -10,8 +10,8 @@ export interface ReconcilerLimits {
 }
 
 /**
- * Drives one reconciliation as a transport-independent state machine. It counts round trips and bytes and enforces
- * limits on both. Only the initiator learns the difference.
+ * A transport-independent state machine that runs one reconciliation. It counts and limits both round trips and bytes.
+ * Only the initiator learns the set difference.
  *
  * @example
  * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))

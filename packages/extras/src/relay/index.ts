@@ -107,8 +107,8 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
 }
 
 /**
- * Returns whether an application's validator returns exactly `true`. Truthy is not enough: an async validator returns a
- * promise, which would accept everything.
+ * Returns whether an application's validator returns exactly `true`. A truthiness check would let an async validator
+ * accept everything, because promises are truthy.
  */
 function passes(context: Context, option: string, validate: () => unknown): boolean {
   return guarded(context, option, false, () => {

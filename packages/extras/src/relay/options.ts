@@ -6,8 +6,9 @@ import { MAX_BATCH_BYTES, MAX_ITEM_BYTES } from './protocol/protocol.ts'
 import { type StemOptions, stemOptions } from './protocol/stem/options.ts'
 
 /**
- * Options for `relay()`. `trickleMs` defaults to 100. Bitcoin uses a longer delay. Set `reconcileMs` to replace most
- * announcements with set reconciliation. `maxPayloadBytes` can be at most 1 MiB, and should be the same on all members.
+ * Options for `relay()`. `trickleMs` defaults to 100, which is shorter than Bitcoin's delay. If `reconcileMs` is given,
+ * set reconciliation replaces most announcements. `maxPayloadBytes` can be at most 1 MiB, and should be the same on all
+ * members.
  */
 export interface RelayPluginOptions extends Partial<AnnounceOptions> {
   /**
@@ -35,8 +36,8 @@ export interface RelayPluginOptions extends Partial<AnnounceOptions> {
   /** The limits and timing of batches. `maxBatchBytes` can be at most 4 MiB. */
   readonly batch?: Partial<BatchOptions>
   /**
-   * How batches are pushed. `'compact'` sends short ids (BIP152). `'root'` sends the full batch to √n neighbors out of
-   * n, as in Ethereum. All members must use the same value. Default: `'compact'`.
+   * How batches are pushed. `'compact'` sends short ids (BIP152). `'root'` sends the full batch to √n of the n
+   * neighbors, as in Ethereum. All members must use the same value. Default: `'compact'`.
    */
   readonly batchPush?: 'compact' | 'root'
 }

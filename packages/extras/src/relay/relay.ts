@@ -25,8 +25,8 @@ const MAX_LINGER_MS = 4000
 /** An item that has reached this node. */
 export interface RelayItem {
   /**
-   * The item's id, derived from a hash of the payload and a random salt. The hash keeps members from substituting
-   * another payload.
+   * The item's id, derived from a hash of the payload and a random salt. The hash prevents a member from replacing the
+   * payload.
    */
   readonly id: string
   /** The payload. Do not modify it: the bytes are shared with other listeners and with pending sends. */
@@ -52,8 +52,8 @@ export interface RelayEvents {
 }
 
 /**
- * The type of `node.relay`. Each item or batch is delivered once to every listener and async iterator. This node also
- * receives what it publishes itself.
+ * The type of `node.relay`. Each item or batch is delivered once to every listener and async iterator. This includes
+ * the items and batches that this node publishes.
  *
  * @example
  * node.relay.on('item', ({ id }) => console.log(id))
@@ -114,7 +114,8 @@ export class Relay extends ContextEmitter<RelayEvents> {
    *
    * Publishing is rate limited, because an item must stay in memory until members have fetched it. Each second, a node
    * may publish up to 4 MiB (a quarter of `maxRetainedBytes`) and up to 2500 items (half of `maxAnnounced`). Calls over
-   * the limit wait. The limit is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100 ms.
+   * the limit wait. The rate limit is lower if `announce.trickleMs` and `announce.reconcileMs` add up to more than 100
+   * ms.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 1 MiB).
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_ABORTED` or `ERR_CLOSED`.
@@ -131,8 +132,8 @@ export class Relay extends ContextEmitter<RelayEvents> {
 
   /**
    * Sends an ordered list of items, and resolves with the id of the batch. The batch carries only a 6-byte id for each
-   * item. Members then fetch the items that they lack. Publishing an identical batch again has no effect. A node may
-   * publish 5 batches per second (half of `batch.maxRetained`). Further calls wait.
+   * item. Members then fetch the items that they lack. Publishing an identical batch again has no effect. Each node is
+   * limited to 5 batches per second (half of `batch.maxRetained`). Calls above that rate wait.
    *
    * @param header - At most `batch.maxHeaderBytes` (default: 256).
    * @param items - At most `batch.maxItems` items (65,536). Their total size is limited to `batch.maxBatchBytes` (4
@@ -207,7 +208,7 @@ class Pacer {
     this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
   }
 
-  /** @param share - The fraction of the rate limit that this call uses. A share of 1 uses up one time window. */
+  /** @param share - The fraction of one time window's rate limit that this call uses. */
   run(
     protocol: Parameters<PublishQueue['publish']>[0],
     share: number,

@@ -32,8 +32,8 @@ export interface RumorPluginOptions extends Partial<RumorOptions> {
    */
   readonly weight?: (member: Member) => number
   /**
-   * The fraction of partners that are chosen without using `weight`. These choices ensure that every member is reached.
-   * Default: 0.2.
+   * The fraction of partner choices that ignore `weight`. These choices ensure that every member is reached. Default:
+   * 0.2.
    */
   readonly uniformShare?: number
   /**
@@ -62,7 +62,10 @@ export interface RumorEvents {
 
 /** The fields that {@link rumor} adds to `node.stats()`. */
 export interface RumorStats {
-  /** Rumor counters since the node started. `active` is the number of rumors that the node is spreading now. */
+  /**
+   * Counters for the rumor protocol, since the node started. `active` is the number of rumors that the node is
+   * spreading now.
+   */
   readonly rumor: Readonly<RumorCounters> & { readonly active: number }
 }
 

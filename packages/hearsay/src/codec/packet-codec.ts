@@ -19,7 +19,7 @@ export const MAX_DATAGRAM_BYTES = 1400
 /** The fixed overhead of a compound message, in bytes. */
 const COMPOUND_OVERHEAD = 2
 /**
- * Smaller bodies are not compressed. Compression adds 13 bytes of overhead, and short messages rarely contain
+ * The minimum body size for compression. Compression adds 13 bytes of overhead, and short messages rarely contain
  * repetition.
  */
 const MIN_COMPRESSED = 40
@@ -45,7 +45,7 @@ const slab = new Slab()
 export class PacketCodec {
   /** The bytes available for the parts of one packet. Each part needs two extra bytes for its length. */
   readonly packetBudget: number
-  /** The bytes that the label and encryption add to a datagram. */
+  /** The number of bytes that are added to each datagram for the label and for encryption. */
   readonly overhead: number
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
@@ -76,12 +76,12 @@ export class PacketCodec {
     return this.#reader.truncatedParts
   }
 
-  /** How many parts of compound messages were dropped as malformed, although the rest of the datagram was valid. */
+  /** The number of malformed parts that were dropped from otherwise valid compound messages. */
   get rejectedParts(): number {
     return this.#reader.rejectedParts
   }
 
-  /** If part of the last compound datagram was dropped, the error that caused the drop. */
+  /** The error that caused a part of the last compound datagram to be dropped, if any. */
   get partError(): WireError | undefined {
     return this.#reader.partError
   }
@@ -100,8 +100,8 @@ export class PacketCodec {
    * Encodes a message or packet into bytes that the caller owns. As in memberlist, a packet with one part is sent
    * without a compound header.
    * @param cipher - Overrides the default cipher, for a peer that does not have the primary key.
-   * @throws RangeError for a packet with no parts or more than 127, a part over 65,535 bytes, a version list that does
-   *   not have six entries, or a stream-only message
+   * @throws RangeError if a packet does not have 1 to 127 parts, a part exceeds 65,535 bytes, a version list does not
+   *   have six entries, or the message is stream-only
    */
   encode(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
     const bytes = this.encodeView(message, cipher)
@@ -141,8 +141,8 @@ export class PacketCodec {
   }
 
   /**
-   * Decodes a datagram into a message. For a compound datagram, the result is a packet of the valid parts. If it has no
-   * parts, the packet is empty.
+   * Decodes a datagram into a message. A compound datagram becomes a packet that holds its valid parts. A compound
+   * datagram without parts becomes an empty packet.
    * @param readNative - Decodes the body of a native datagram (the bytes after the type byte). If omitted, native
    *   datagrams are rejected.
    * @throws WireError if no message can be decoded

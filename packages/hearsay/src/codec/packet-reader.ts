@@ -23,7 +23,7 @@ const MIN_ENCRYPTED_BYTES = 29
 export class PacketReader {
   truncatedParts = 0
   rejectedParts = 0
-  /** If parts of the last compound datagram were dropped, the error for the first of them. */
+  /** The error for the first dropped part of the latest compound datagram. Undefined if no part was dropped. */
   partError: WireError | undefined
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
@@ -71,7 +71,10 @@ export class PacketReader {
     throw new WireError('ERR_WRONG_KEY', 'no installed key could decrypt the message')
   }
 
-  /** Decodes `bytes[start, end)`. For a compound, appends its messages to #parts and returns `undefined`. */
+  /**
+   * Decodes `bytes[start, end)`. For a compound message, appends the inner messages to `#parts` and returns
+   * `undefined`.
+   */
   #readOne(bytes: Uint8Array, start: number, end: number, depth: number): Message | undefined {
     const reader = this.#reader.reset(bytes, start, end)
     const id = reader.peek()
@@ -87,7 +90,7 @@ export class PacketReader {
     return undefined
   }
 
-  /** Appends a compound's valid messages to #parts. Throws only if none is valid. */
+  /** Appends the valid parts of a compound message to `#parts`. Throws only if no part is valid. */
   #readParts(reader: MsgpackReader, depth: number): void {
     const { bytes } = reader
     const { starts, ends, truncated: truncatedCount } = readCompound(reader)

@@ -20,8 +20,8 @@ export type PlainValue =
   | { readonly [name: string]: PlainValue }
 
 /**
- * Thrown if a value cannot be replicated. Examples are functions, undefined, NaN, class instances, too deeply nested
- * values, and strings with a lone surrogate.
+ * Thrown if a value cannot be replicated. Examples are functions, undefined, NaN, class instances, values that are
+ * nested too deeply, and strings with a lone surrogate.
  *
  * @example
  * try {

@@ -17,8 +17,8 @@ import {
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
 /**
- * Encodes and decodes streams in memberlist's and Serf's format. Each side sends one message and the connection then
- * closes.
+ * Encodes and decodes stream messages in the format that memberlist and Serf use. Each side sends one message, and then
+ * the connection closes.
  */
 export class StreamCodec {
   readonly #options: WireOptions

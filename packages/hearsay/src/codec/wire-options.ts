@@ -9,8 +9,8 @@ import type { AddressBook } from '../core/address-book.ts'
  * Contract for implementers:
  * - `encrypt` uses the primary key, a cryptographically random nonce and version 1 (no padding, 29 bytes of overhead).
  * - `decrypt` accepts versions 0 and 1 and tries every key, starting with the primary. Version 0 is padded, so pass its
- *   plaintext to `unpadPkcs7` (frame/pkcs7.ts). It never throws: it returns `undefined` for a higher version, for fewer
- *   than 29 bytes (45 in version 0), if no key matches, or if the padding is invalid.
+ *   plaintext to `unpadPkcs7` (frame/pkcs7.ts). `decrypt` never throws. It returns `undefined` for a higher version,
+ *   for fewer than 29 bytes (45 in version 0), if no key matches, or if the padding is invalid.
  * - Neither method retains or modifies its arguments, and the caller owns the result.
  */
 export interface WireCipher {
@@ -19,13 +19,13 @@ export interface WireCipher {
    * written before encrypting.
    */
   readonly overhead: number
-  /** @param aad - Additional authenticated data: the label, preceded on streams by the frame header. */
+  /** @param aad - Additional authenticated data: the label. On streams, the frame header comes before the label. */
   encrypt(plain: Uint8Array, aad: Uint8Array): Uint8Array
   /** Returns the plaintext, or `undefined` if no key matches. */
   decrypt(encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
   /**
    * The cipher for responses. It uses the key of the most recently decrypted message, because the sender may lack this
-   * node's primary key. Default: responses use the primary key.
+   * node's primary key. If this cipher is omitted, responses use the primary key.
    */
   readonly responseCipher?: WireCipher
 }
@@ -34,7 +34,10 @@ export interface WireCipher {
 export interface WireOptions {
   /** Maps wire addresses to peer ids and back. */
   readonly book: AddressBook
-  /** Returns the port that this node listens on. It replaces port 0 in received addresses, as in memberlist. */
+  /**
+   * Returns the port that this node listens on. As in memberlist, a received address with port 0 gets this port
+   * instead.
+   */
   readonly bindPort: () => number
   /** The cluster name sent in the label header, at most 255 bytes. Empty or `undefined` for no label. */
   readonly label?: string | undefined

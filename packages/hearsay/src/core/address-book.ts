@@ -14,8 +14,8 @@ export type PeerPins = Pick<AddressBook, 'pin' | 'unpin'>
 /**
  * Maps addresses to {@link PeerId}s and back.
  *
- * Peers can send any number of addresses, so the book holds at most `maxTransient` unpinned ids. At that limit, the
- * least recently used id is reassigned to the new address. Pin any id that you store, for example in a member table.
+ * Peers can send any number of addresses, so the book holds at most `maxTransient` unpinned ids. At that limit, a new
+ * address takes over the least recently used id. Pin any id that you store, for example in a member table.
  */
 export class AddressBook {
   readonly #v4 = new Map<number, PeerId>()

@@ -27,10 +27,10 @@ export type Channel = 'datagram' | 'stream' | 'connection'
  * - Methods only enqueue work. A layer's handler runs to completion before anything else happens on that node.
  * - A message is shared by reference among all its recipients and must not be modified after it is sent.
  * - `now` is monotonic. It excludes time during which the node could not run (a blocked event loop, a paused simulated
- *   node). That time is reported as a {@link LagEvent}, so that peers are not blamed for responses this node did not
- *   read.
- * - A failed stream delivery, or a peer that does not support connections, is reported as an
- *   {@link UndeliverableEvent}. A lost datagram is not reported.
+ *   node). The excluded time is reported as a {@link LagEvent}, so that peers are not blamed when this node fails to
+ *   read their responses.
+ * - An {@link UndeliverableEvent} is emitted if a stream delivery fails or the peer does not support connections. A
+ *   lost datagram is not reported.
  */
 export interface Env<M extends Message = Message, E extends LayerEvent = LayerEvent> {
   /** This node's own peer id. */

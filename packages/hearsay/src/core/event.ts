@@ -22,7 +22,7 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
   readonly to: PeerId
   readonly message: M
   readonly reason: string
-  /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
+  /** Whether the connection was refused. A refusal means that the host is reachable but the process is not running. */
   readonly refused: boolean
   /** True if the peer is reachable but does not support persistent connections. Use another channel for that peer. */
   readonly connectionsUnsupported?: boolean
@@ -50,8 +50,8 @@ export interface ConnectionLostEvent extends LayerEvent {
 }
 
 /**
- * Tells a layer that a peer seems unreachable. Emitted when a different protocol fails to deliver a message to the
- * peer.
+ * Tells a layer that a peer seems unreachable. Emitted when some other protocol on this node fails to deliver a message
+ * to the peer.
  */
 export interface UnreachableEvent extends LayerEvent {
   readonly type: 'unreachable'

@@ -21,7 +21,7 @@ export interface Field<T> {
   read(reader: VarintReader, addresses: Addresses): T
 }
 
-/** An integer in [0, 2^53), as a varint. The top 2^20 values are rejected when reading. */
+/** An integer in [0, 2^53), encoded as a varint. The reader rejects the highest 2^20 values of that range. */
 export const UINT: Field<number> = { write: writeUint, read: readUint }
 
 /** An integer in (−2^52, 2^52), zigzag encoded: 0, −1, 1, −2… become the varints 0, 1, 2, 3… */
@@ -148,8 +148,8 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
 }
 
 /**
- * A record. Its fields are encoded in order, without their names. Fields that decode as `undefined` are omitted from
- * the result.
+ * The codec for an object. The object's fields are encoded in order, without their names. Fields that decode as
+ * `undefined` are omitted from the result.
  *
  * @example
  * const vote = record<{ term: number; isGranted: boolean }>({ term: UINT, isGranted: FLAG })
@@ -180,7 +180,7 @@ function writeUint(sink: Sink, value: number): void {
 }
 
 /**
- * The largest integer that is accepted when reading. It leaves room to increment a received number without losing
+ * The largest integer that the decoder accepts. The margin lets a received number be incremented without losing
  * precision.
  */
 const MAX_UINT = Number.MAX_SAFE_INTEGER - 0x100000

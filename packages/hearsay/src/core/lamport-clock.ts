@@ -1,11 +1,11 @@
-/** The highest time that a Lamport clock accepts from a peer: 2^52, half of the safe integer range. */
+/** The highest time that a Lamport clock accepts from a peer. It is 2^52, half of the safe integer range. */
 export const MAX_WITNESSED_TIME = 0x10000000000000
 /** The largest jump that an unsolicited message may cause in a Lamport clock: 2^20. */
 export const MAX_TIME_STEP = 0x100000
 
 /**
- * Returns the highest acceptable Lamport time: 2^50 plus the microseconds since 1970. The limit rises over time,
- * because a clock that reached a fixed limit could never advance again.
+ * Returns the highest acceptable Lamport time: 2^50 plus the microseconds since 1970. The limit rises over time. With a
+ * fixed limit, a clock that reached the limit could never advance again.
  */
 export function maxLamportTime(wallMs: number): number {
   return Math.min(0x4000000000000 + 1000 * Math.floor(Math.max(0, wallMs)), MAX_WITNESSED_TIME)
@@ -34,7 +34,7 @@ export class LamportClock {
   /**
    * Advances the clock past an observed time, unless the time is implausible.
    * @param mayJump - Whether the source may advance the clock by more than {@link MAX_TIME_STEP}.
-   * @returns The reason if the time was rejected. The input that carried it must then be discarded.
+   * @returns An error code if the time was rejected. The caller must then discard the input that carried the time.
    */
   witness(time: number, mayJump = false): 'ERR_OUT_OF_RANGE' | 'ERR_TOO_FAR_AHEAD' | undefined {
     if (time < this.#time) return undefined

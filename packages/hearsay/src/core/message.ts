@@ -13,7 +13,7 @@ export interface StreamRequest extends Message {
 export interface Packet extends Message {
   readonly tag: typeof PACKET
   readonly parts: readonly Message[]
-  /** Whether the receiver is known to accept checksums, so that the codec may add one. */
+  /** Whether the codec is allowed to add a checksum. True if the receiver is known to accept checksums. */
   readonly allowsChecksum: boolean
 }
 
@@ -25,7 +25,7 @@ export function packet(parts: readonly Message[], allowsChecksum = false): Packe
   return { tag: PACKET, parts, allowsChecksum }
 }
 
-/** Returns the parts of a packet. Any other message is returned as a list of one. */
+/** Returns the messages in a packet. If `message` is not a packet, returns `[message]`. */
 export function partsOf(message: Message): readonly Message[] {
   return message.tag === PACKET ? (message as Packet).parts : [message]
 }

@@ -2,8 +2,8 @@
 import type { Env } from './env.ts'
 
 /**
- * Returns the number of gossip targets. While the node is overloaded, the number is halved. It is never reduced below
- * two, so that gossip still spreads.
+ * Returns the number of gossip targets. An overloaded node halves `fanout`, but not to less than two, so that gossip
+ * still spreads.
  */
 export function reducedFanout({ isOverloaded }: Pick<Env, 'isOverloaded'>, fanout: number): number {
   return isOverloaded === true && fanout > 2 ? Math.ceil(fanout / 2) : fanout

@@ -3,7 +3,7 @@ import type { Message } from './message.ts'
 
 /**
  * Chooses the channel for a best-effort message: a datagram if the message fits, otherwise a connection. Datagrams are
- * preferred because connections stay open. Gossip over connections would soon connect every pair of members.
+ * preferred, because gossip over connections would soon leave a connection open between every pair of members.
  */
 export function packetChannel<M extends Message>(env: Env<M>, message: M): Extract<Channel, 'datagram' | 'connection'> {
   return env.sizeOf(message) <= env.packetBudget ? 'datagram' : 'connection'

@@ -39,22 +39,22 @@ export interface Membership {
    * merge their tables.
    */
   pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void
-  /** Sends one ping to an address, whichever node is there. Calls `onAck` if the ping is answered. */
+  /** Sends one ping to an address. Any node at that address can answer. Calls `onAck` if the ping is answered. */
   ping(peer: PeerId, onAck: () => void): void
   /**
-   * Reports that a member is responding. If this node considers the member suspect or dead, it notifies the member,
-   * which can then refute that status.
+   * Reports that a member is responding. If the member is marked as suspect or dead, this node notifies it, so that it
+   * can refute that status.
    */
   reportActive(peer: PeerId): void
-  /** Sets a listener for probes from unknown nodes, meaning nodes that are not in the local member list. */
+  /** Sets a listener for probes from nodes that are not in the local member list. */
   onUnknownProber(listener: (prober: PeerId) => void): void
   /** Announces that this node is leaving. Emits `left` once the announcement has been sent or the timeout expires. */
   leave(timeoutMs: number): void
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
   /**
-   * Records that input from a peer was discarded. For `ERR_TOO_FAR_AHEAD`, it also starts a state exchange with a
-   * member, because this node may have fallen behind.
+   * Records that input from a peer was discarded. The code `ERR_TOO_FAR_AHEAD` suggests that this node has fallen
+   * behind, so it also triggers a state exchange with a member.
    */
   reject(from: PeerId, code: RejectionCode): void
   /**
@@ -71,11 +71,11 @@ export interface Membership {
    */
   broadcast(message: Message, lane: Lane, onSent?: () => void): void
   /**
-   * Sends a message to every other live member, immediately and only once. If there are more than `maxPeers` members,
-   * only `maxPeers` random members get the message.
+   * Sends a message to every other live member, immediately and only once. If there are more than `maxPeers` members, a
+   * random sample of that size gets the message.
    */
   sendToAll(message: Message, maxPeers: number): void
-  /** Immediately sends a message once to one peer, over whichever transport currently works. */
+  /** Sends a message to one peer immediately, and only once. Uses whichever transport currently works. */
   sendTo(to: PeerId, message: Message): void
   /**
    * Sets the callback that adds application state to each push/pull. The peer's state arrives as a {@link StateEvent}.
@@ -85,16 +85,19 @@ export interface Membership {
 
 /** Accepts evidence from other failure detectors. */
 export interface SuspicionSink {
-  /** Suspects a live member as if a probe had failed. The member is not declared dead, and may refute the suspicion. */
+  /**
+   * Marks a live member as suspect, as if a probe had failed. The member is not declared dead, and can refute the
+   * suspicion.
+   */
   suspect(peer: PeerId): void
   /**
-   * Reports that a member is responding again. If this node has marked the member as suspect or dead, it tells the
-   * member, so that the member can refute that status.
+   * Reports that a member is responding again. If the member is marked as suspect or dead, this node notifies it so
+   * that it can refute the status.
    */
   reportActive(peer: PeerId): void
 }
 
-/** Attaches application data to probe acks. Data from other members arrives in a {@link ProbedEvent}. */
+/** Attaches application data to probe acks. The data that other members attach arrives in a {@link ProbedEvent}. */
 export interface AckPayloads {
   /**
    * Sets the callback that supplies the payload of each ack. The payload must be small and must not be modified
@@ -118,7 +121,7 @@ export interface PeerSampler {
   reportActive?(peer: PeerId): void
 }
 
-/** The live members that support a given protocol, excluding this node. */
+/** The live members, other than this node, that support a given protocol. */
 export interface Peers extends PeerSampler {
   /** The number of live members that support the protocol, including this node. */
   readonly liveCount: number
@@ -143,7 +146,7 @@ export interface QuorumLease {
    * The lease's term number. It is 0 while this node has no lease, and changes each time the node regains the lease.
    */
   readonly term: number
-  /** Whether this node has a lease and knows every other possible lease holder as a live member. */
+  /** True if this node has a lease, and sees all other possible lease holders as live members. */
   readonly knowsAllHolders: boolean
 }
 
@@ -161,7 +164,7 @@ export interface PeerDiscovery {
   includes(peer: PeerId): boolean
   /**
    * Registers an interest. From then on, the members that share the interest periodically discover each other.
-   * @param hasState - Returns false while this node has nothing to offer to the others. Default: always true.
+   * @param hasState - Returns false while this node has no data for the other members. Default: always true.
    */
   register(interest: Uint8Array, hasState?: () => boolean): void
   /** Unregisters an interest. */
@@ -184,11 +187,11 @@ export interface PeerDiscovery {
 export interface PeerSearch {
   /** Whether every live member has answered. */
   readonly isOver: boolean
-  /** The members that have reported that they hold state for this interest. */
+  /** A list of members. Each has reported that it holds state for this interest. */
   readonly holders: readonly PeerId[]
   /**
-   * The names of the unreachable members that may hold state for the interest being searched. The list omits members
-   * that are known to be gone.
+   * The names of the unreachable members that may hold state for this interest. Members that are known to be gone are
+   * omitted.
    */
   readonly missing: readonly string[]
   /**
@@ -270,7 +273,7 @@ export interface TopicMessageEvent extends LayerEvent {
   /** The message id: a binary string with one character per byte. */
   readonly id: string
   readonly data: Uint8Array
-  /** The peer that forwarded the message. If this node published the message, its own peer id. */
+  /** The peer that forwarded the message, or this node's peer id if this node published the message. */
   readonly via: PeerId
   /** The publisher's identity, if the message includes it. */
   readonly publisher?: Uint8Array
@@ -286,7 +289,7 @@ export interface MemberJoinedEvent extends LayerEvent {
   readonly member: MemberView
 }
 
-/** A live member was declared dead or left the cluster. */
+/** Emitted when a live member leaves the cluster or is declared dead. */
 export interface MemberGoneEvent extends LayerEvent {
   readonly type: 'member-gone'
   readonly member: MemberView
@@ -308,7 +311,10 @@ export interface MemberSuspectedEvent extends LayerEvent {
 
 /** A transport between members: `'datagram'` is UDP and `'stream'` is TCP. */
 export type TransportKind = 'datagram' | 'stream'
-/** Whether a transport works, based on this node's own attempts. `'unknown'` if it has no evidence either way. */
+/**
+ * Whether a transport works, based on this node's own attempts. `'unknown'` means that the node has no evidence either
+ * way.
+ */
 export type TransportState = 'up' | 'down' | 'unknown'
 /** The state of both transports to one member. */
 export type TransportStates = Readonly<Record<TransportKind, TransportState>>
@@ -337,7 +343,7 @@ export interface NameConflictEvent extends LayerEvent {
   readonly claimant: PeerId
 }
 
-/** This node refuted a report that it is suspected or dead. */
+/** Emitted when this node refutes a report that it is suspected or dead. */
 export interface SelfRefutedEvent extends LayerEvent {
   readonly type: 'self-refuted'
   readonly incarnation: number
@@ -384,15 +390,15 @@ export interface StateEvent extends LayerEvent {
   /** Whether this node, rather than the peer, started the state exchange. */
   readonly isSolicited: boolean
   /**
-   * Whether an attacker may have replayed the message. It is true when the peer started the exchange, and the message
-   * does not contain this node's current instance id.
+   * Whether the message could be an attacker's replay. True if the peer started the exchange and the message lacks this
+   * node's current instance id.
    */
   readonly mayBeReplay?: boolean
   readonly state: Message
 }
 
 /**
- * The reason that a membership layer discarded input.
+ * The reason why a membership layer discarded input.
  *
  * - `ERR_TOO_LARGE`: a name, metadata, an event, a query or a response is larger than this node would be allowed to
  *   send.
@@ -435,7 +441,7 @@ export interface UserDataEvent extends LayerEvent {
   readonly payload: Uint8Array
 }
 
-/** Some or all of a member's application state was rejected. */
+/** Emitted when some or all of a member's application state is rejected. */
 export interface StateRejectedEvent extends LayerEvent {
   readonly type: 'state-refused'
   readonly from: PeerId

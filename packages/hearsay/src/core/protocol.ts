@@ -22,9 +22,9 @@ export type Codecs<M extends Message> = { readonly [T in M['tag']]: Field<Omit<T
 type Tagged<M extends Message, T> = M extends unknown ? (T extends M['tag'] ? M : never) : never
 
 /**
- * Describes a wire protocol. `M` is the type of its messages, and `E` is the type of the events that its layer emits.
- * Two members use a protocol only if both have mounted it and their version ranges overlap. Create one with {@link
- * defineProtocol}.
+ * Describes a wire protocol. Create a protocol with {@link defineProtocol}. `M` is the type of its messages, and `E` is
+ * the type of the events that its layer emits. Two members use a protocol only if both have mounted it and their
+ * version ranges overlap.
  */
 export interface Protocol<M extends Message = Message, E extends LayerEvent = LayerEvent> {
   /** The name in statistics and warnings, such as `'plumtree'`. */
@@ -41,12 +41,12 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
   /** The largest encoded message that is sent or accepted, in bytes. Default: 131072. */
   readonly maxMessageBytes?: number
   /**
-   * Returns the priority that a message has when it is sent over a connection. If the result is not a {@link
-   * TrafficClass}, `send` throws a `RangeError`. Default: `'messages'`.
+   * Returns the priority for sending a message over a connection. If the result is not a {@link TrafficClass}, `send`
+   * throws a `RangeError`. Default: `'messages'`.
    */
   trafficClass?(message: M): TrafficClass
   /**
-   * Returns whether a datagram is a test of the direct link to a member. Test datagrams are never relayed through other
+   * Returns whether a datagram tests the direct link to a member. Such datagrams are never relayed through other
    * members. Default: `false`.
    */
   testsLink?(message: M): boolean
@@ -66,9 +66,9 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   readonly bypassesQuarantine?: boolean
   /**
-   * Checks that a message does not claim to come from anyone but its sender. Implement this method if a message
-   * contains its sender's name. In strict mode, a message that fails the check never reaches the layer. It is dropped
-   * and counted as `ERR_WRONG_SENDER`. Default: every message passes.
+   * Checks that the sender named in a message is the real sender. Implement this method if a message contains its
+   * sender's name. In strict mode, a message that fails the check never reaches the layer. It is dropped and counted as
+   * `ERR_WRONG_SENDER`. Default: every message passes.
    */
   isFirstHand?(message: M, sender: Pick<Signer, 'name' | 'instance'>): boolean
   /** A placeholder that lets TypeScript infer the event type `E`. It is never set. */
@@ -152,7 +152,7 @@ export function writeMessage<M extends Message>(
 }
 
 /**
- * Reads a message's tag and fields. No bytes may be left in the reader afterwards.
+ * Reads a message's tag and fields. The message must fill the rest of the reader's input.
  * @throws WireError
  */
 export function readMessage<M extends Message>(reader: VarintReader, protocol: Protocol<M>, addresses: Addresses): M {

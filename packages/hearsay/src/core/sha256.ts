@@ -15,7 +15,7 @@ export function sha256(bytes: Uint8Array): Uint8Array {
   return implementation(bytes)
 }
 
-/** Installs a faster SHA-256 implementation for the whole process. The digests stay the same. */
+/** Installs a faster SHA-256 implementation for the whole process. It must produce the same digests. */
 export function setSha256(faster: Sha256): void {
   implementation = faster
 }

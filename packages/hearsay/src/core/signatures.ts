@@ -16,13 +16,13 @@ export interface Signer {
  *
  * - `invalid`: the signature is missing, malformed or wrong. An honest member never forwards such a message.
  * - `untrusted`: the signature is correct, but no certificate or allow-list entry binds the signer's key to the
- *   signer's name. An honest member may forward such a message if its configuration differs.
+ *   signer's name. An honest member with a different configuration might forward such a message.
  */
 export type Verification = Signer | 'invalid' | 'untrusted'
 
 /**
- * A member's claim about what it wrote at positions `first` to `last` of a stream, such as a topic. A member
- * equivocates if it signs two conflicting statements for the same position and instance id.
+ * A member's claim about what it wrote to a stream, such as a topic. The claim covers positions `first` to `last`. A
+ * member equivocates if it signs two conflicting statements for the same position and instance id.
  */
 export interface Statement {
   /** A name that is unique among all protocols, such as `topic:orders`. */
@@ -57,8 +57,8 @@ export interface Signatures {
    */
   signBatch(purpose: string, contents: readonly Uint8Array[]): Uint8Array[]
   /**
-   * Checks a signature. Recent results are cached, so checking the same signature again is cheap. Other signatures from
-   * the same {@link signBatch} call are then cheap to check too.
+   * Checks a signature. Recent results are cached. After one check, it is cheap to check the same signature again, or
+   * any other signature from the same {@link signBatch} call.
    */
   verify(purpose: string, content: Uint8Array, signature: Uint8Array | undefined): Verification
   signStatement(statement: Statement): Uint8Array

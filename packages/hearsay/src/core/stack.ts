@@ -6,14 +6,14 @@ import { type Message, PACKET, type Packet } from './message.ts'
 import { type Envelope, envelope, isEnvelope, type Protocol } from './protocol.ts'
 import { WrappedEnv } from './wrapped-env.ts'
 
-/** A callback that receives a layer's events in place of the layers above. */
+/** A callback that receives a layer's events. The layers above do not receive those events. */
 type EventSink = (event: LayerEvent) => void
 
 /**
  * Combines layers, ordered from the bottom up, into a single layer.
  *
  * Calls go down through the ports passed to each layer's constructor, and events go up through `emit`. Messages are
- * routed by protocol and timers by kind.
+ * routed by protocol, and timers are routed by kind.
  *
  * @example
  * const stack = new Stack(env)
@@ -22,7 +22,7 @@ type EventSink = (event: LayerEvent) => void
  */
 export class Stack implements Layer {
   readonly #env: Env
-  /** The bottom layer. It is used most often, so it has its own field for speed. */
+  /** The bottom layer. It has its own field for speed, because it is the most frequently used layer. */
   #bottom: Layer | undefined
   #layers: readonly Layer[] = []
   /** Maps memberlist and Serf tags to the layers that own them. The bottom layer's tags are not included. */
@@ -96,7 +96,10 @@ export class Stack implements Layer {
     for (const layer of this.#layers) layer.onEvent(event)
   }
 
-  /** @internal Delivers an event to the layers from index `above` upward, and then to the runtime. */
+  /**
+   * @internal Passes an event up through the layers, and then to the runtime. `above` is the index of the first layer
+   *   to receive it.
+   */
   dispatch(above: number, event: LayerEvent): void {
     if (above < this.#layers.length) {
       for (const index of this.#listenersFor(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)

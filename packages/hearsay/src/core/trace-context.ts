@@ -15,7 +15,7 @@ const TRACESTATE = /^[\x20-\x7e]{1,512}$/
 const MAX_BYTES = TRACEPARENT_LENGTH + 512
 
 /**
- * The wire field for a packed trace context. Decoding accepts an invalid context, so that the message is still
+ * The wire field for a packed trace context. An invalid context does not make decoding fail, so the message is still
  * delivered.
  */
 export const PACKED_TRACE_CONTEXT: Field<string> = {

@@ -21,8 +21,8 @@ export interface Host {
    */
   elapsed(): number
   /**
-   * Sends the layers a `lag` event at once if the process has just resumed from a pause. Normally, that event waits for
-   * the next input or timer. Call this method before any decision that a pause could affect.
+   * If the process has just resumed from a pause, sends the layers a `lag` event now. Without this call, they get the
+   * event at the next input or timer. Call this method before any decision that a pause could affect.
    */
   reportLag(): void
   /** Returns a random uint32. Not for secrets: use `crypto.randomBytes`. */
@@ -37,8 +37,8 @@ export interface Host {
   /** Calls `action` when the current callback has returned, before any further I/O. Use it to combine writes. */
   afterCallback(action: () => void): void
   /**
-   * Tells the host about external I/O, such as a database call, and returns the result of `work`. Virtual time does not
-   * advance until `work` settles.
+   * Tells the host that `work` is external I/O, such as a database call. Returns the result of `work`. In a simulation,
+   * virtual time does not advance until `work` settles.
    */
   track<T>(work: Promise<T>): Promise<T>
   readonly crypto: HostCrypto
@@ -56,7 +56,7 @@ export interface ClosableStorage extends RecordStorage {
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
   /**
-   * Retries and acknowledges the writes that were left uncommitted by a storage failure. Rejects if the storage still
+   * Retries the writes that a storage failure left uncommitted, and acknowledges them. Rejects if the storage still
    * fails. Resolves if the storage works again or has been closed. Folder-backed storage implements this method.
    */
   retry?(): Promise<void>
@@ -68,7 +68,8 @@ export interface NodeHost extends Host {
   /** Starts delivering protocol timers. */
   start(target: TimerTarget): void
   /**
-   * Sets a protocol timer, which follows the clock of `now()`. Unlike `schedule()`, this method allocates no memory.
+   * Sets a protocol timer. The timer uses the same clock as `now()`. Unlike `schedule()`, this method allocates no
+   * memory.
    */
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
@@ -79,13 +80,13 @@ export interface NodeHost extends Host {
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNSUPPORTED`.
    */
   seedSource(seed: string, defaultPort: number): SeedSource | undefined
-  /** Stops the protocol timers and closes the network. `schedule`, files and storage still work. */
+  /** Stops the protocol timers and closes the network. File access, storage and `schedule()` still work. */
   stop(): Promise<void>
   /** Cancels all remaining timers. No other method of the host may be called afterwards. */
   close(): void
 }
 
-/** Receives a host's protocol timer expirations, and any exceptions thrown by the host's callbacks. */
+/** The object that a host notifies when a protocol timer expires, or when one of the host's callbacks throws. */
 export interface TimerTarget {
   onTimer(kind: number, key: number): void
   /** The process was unable to run for `ms` milliseconds. */
@@ -139,14 +140,14 @@ export const HANDSHAKE_MESSAGE_BYTES = 48
 /**
  * One side of a Noise handshake. The initiator writes and then reads; the responder reads and then writes.
  *
- * The initiator's message can be replayed. The responder therefore cannot be sure that the initiator has the key until
- * it has decrypted a record.
+ * The initiator's message can be replayed. The responder must therefore decrypt a record before it can be sure that the
+ * initiator has the key.
  */
 export interface Handshake {
   write(): Uint8Array
   /** Returns whether the message is authentic. After `false` the handshake cannot be used. */
   read(message: Uint8Array): boolean
-  /** Returns the cipher for the connection, once both messages have been processed. */
+  /** Returns the cipher for the connection. Call it after both handshake messages have been processed. */
   split(): RecordCipher
   /**
    * A hash of the handshake messages so far. After the handshake, it is the same on both sides and unique to the

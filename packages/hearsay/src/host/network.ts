@@ -10,7 +10,7 @@ import type { PeerId } from '../core/env.ts'
  */
 export interface Network {
   readonly book: AddressBook
-  /** The address that this node advertises. Outgoing packets may have a different source address. */
+  /** The address that this node advertises. Outgoing packets might have a different source address. */
   readonly self: PeerId
   /** The port that this node listens on. */
   readonly port: number

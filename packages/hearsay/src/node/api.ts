@@ -7,7 +7,7 @@ import type { TransportStats } from '../transport/transport.ts'
 import type { StrictOptions } from './identity.ts'
 
 /**
- * A member's status. A `suspect` member has failed a probe. It counts as alive until the suspicion times out. A
+ * A member's status. A `suspect` member has missed a probe, but counts as alive until the suspicion times out. A
  * `leaving` member has announced a graceful leave and is still running.
  */
 export type MemberStatus = 'alive' | 'suspect' | 'leaving' | 'left' | 'failed'
@@ -71,8 +71,8 @@ export interface BaseNodeEvents {
   /** A node at the address `claimant` uses the same name as `member`. */
   conflict: [member: Member, claimant: string]
   /**
-   * One transport to a member (datagrams or streams) has stopped working, but the other still works. Also emitted when
-   * the failed transport recovers.
+   * Emitted when one transport to a member (datagrams or streams) stops working while the other still works. Also
+   * emitted when the failed transport recovers.
    */
   transport: [member: Member, transport: TransportKind, isUp: boolean]
   /** This node's health score changed. 0 is healthy. */
@@ -80,8 +80,8 @@ export interface BaseNodeEvents {
   /** This node refuted a suspicion or failure report about itself by incrementing its incarnation number. */
   selfRefute: [incarnation: number]
   /**
-   * Incoming messages have overloaded this node, or the node has recovered. `storm.isActive` is true during the
-   * overload.
+   * Emitted when incoming messages overload this node, and again when the node recovers. `storm.isActive` is true
+   * during the overload.
    */
   storm: [storm: Storm]
   /** A problem that needs an operator's attention. Emitted at most once a minute per peer and code. */
@@ -133,8 +133,8 @@ export type Dialect = 'serf' | 'memberlist' | 'alertmanager'
 /** The options of `createNode()` that concern membership. */
 export interface BaseNodeOptions {
   /**
-   * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name and the advertised port, as in
-   * `web-1-7947`, or only the host name if the port is the default (7946).
+   * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name followed by the advertised port, as
+   * in `web-1-7947`. The port is omitted if it is the default port, 7946.
    */
   readonly name?: string | undefined
   /**
@@ -147,8 +147,8 @@ export interface BaseNodeOptions {
   readonly join?: string | readonly string[] | undefined
   /**
    * The region or data center that the node runs in, such as `eu-west-1`. The name can have up to 63 characters:
-   * letters, digits, `.`, `_` and `-`. Other members see it as `member.region`. It cannot change while the node runs.
-   * Default: none.
+   * letters, digits, `.`, `_` and `-`. Other members see the name as `member.region`. The region cannot change while
+   * the node runs. Default: none.
    */
   readonly region?: string | undefined
   /**
@@ -164,7 +164,7 @@ export interface BaseNodeOptions {
    */
   readonly key?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
-   * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. This is the same as memberlist's
+   * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. The option matches memberlist's
    * label. Serf 0.9 does not support labels.
    */
   readonly label?: string | undefined
@@ -173,8 +173,8 @@ export interface BaseNodeOptions {
   /**
    * The longest time that a member can stay silent without being declared failed, in milliseconds. A blocked event
    * loop, a frozen host or a network outage can cause such a silence. With the `lan` profile, all members detect a
-   * failure at most 2 s after this time, whatever the cluster size. Use the same value on all members. The option has
-   * no effect while the cluster includes a Serf or memberlist agent. Default: 4000 with the `lan` profile, 30,000 with
+   * failure within this time plus 2 s, whatever the cluster size. Use the same value on all members. The option has no
+   * effect while the cluster includes a Serf or memberlist agent. Default: 4000 with the `lan` profile, 30,000 with
    * `wan` and 3000 with `local`.
    */
   readonly pauseToleranceMs?: number | undefined
@@ -190,27 +190,28 @@ export interface BaseNodeOptions {
   readonly storm?: boolean | Overrides<StormOptions> | undefined
   /**
    * The protocol to run on top of memberlist. `'serf'` (default) adds tags, user events and queries. `'memberlist'` is
-   * plain membership. `'alertmanager'` joins an Alertmanager cluster. Add the `alertmanager()` plugin to replicate that
-   * cluster's silences.
+   * plain membership. `'alertmanager'` joins an Alertmanager cluster. To replicate Alertmanager's silences, also add
+   * the `alertmanager()` plugin.
    */
   readonly dialect?: Dialect | undefined
   /**
    * Whether to defend against fake members. A member is unproven until it has answered this node. The node pings a
-   * sample of the unproven members. If most of the sample stays silent, the node ignores every unproven member until it
-   * answers, and removes those that never answer. The option also stops unknown members from confirming a suspicion.
-   * Default: `true`.
+   * sample of the unproven members. If most of the sample stays silent, the node ignores all unproven members. It
+   * accepts those that answer later, and removes those that never do. The option also stops unknown members from
+   * confirming a suspicion. Default: `true`.
    */
   readonly admission?: boolean | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
   readonly compress?: boolean | undefined
   /**
-   * The largest UDP payload that the node sends, in bytes, from 548 to 1400. Use the same value on all members: the
-   * path MTU minus 28 for IPv4, or minus 48 for IPv6. User events, queries and tags must fit in one datagram. If large
-   * datagrams are being lost, the node lowers the size automatically and warns with `ERR_PATH_MTU`. Default: 1400.
+   * The largest UDP payload that the node sends, in bytes. The range is 548 to 1400. Set it to the path MTU minus 28
+   * for IPv4, or minus 48 for IPv6. Use the same value on all members. User events, queries and tags must fit in one
+   * datagram. If large datagrams are being lost, the node lowers the size automatically and warns with `ERR_PATH_MTU`.
+   * Default: 1400.
    */
   readonly maxDatagramBytes?: number | undefined
   /**
-   * Turns on strict mode, in which each member signs its messages with its own key, so that no member can impersonate
+   * Turns on strict mode. Each member then signs its messages with its own key, so that no member can impersonate
    * another. Strict mode requires `key` or `keyring`. All members must use strict mode, so Serf and memberlist agents
    * cannot join. Default: off.
    */
@@ -272,7 +273,10 @@ export interface MembershipStats {
   readonly roundTrips: DurationStats
 }
 
-/** The fields of `node.stats()` that every node has: counters since the node started, and current values. */
+/**
+ * The fields of `node.stats()` that every node has. Some are totals since the node started, and others are current
+ * values.
+ */
 export interface BaseNodeStats extends MembershipStats, TransportStats {
   /** The recent peak of the event loop lag, in milliseconds. */
   readonly eventLoopLagMs: number

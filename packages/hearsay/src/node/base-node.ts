@@ -14,9 +14,9 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * A node becomes ready when it joins a member that is already ready, or when such a member joins it. A node without
    * seeds becomes ready once it has tried to contact the members in its snapshot, if any.
    *
-   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). This requires that every
-   * other seed is either starting up too, refusing connections, or listed under a host name that does not exist. If a
-   * seed is unreachable but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
+   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). It does so only if each
+   * other seed is also starting up, refuses connections, or has a host name that does not exist. If a seed is
+   * unreachable but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -28,8 +28,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   ready(options?: WaitOptions): Promise<void>
   /**
-   * Resolves when this node has joined another node or has tried each seed once. All members known at that point were
-   * in the cluster before this node.
+   * Resolves when this node has joined another node or has tried each seed once. Every member that this node knows at
+   * that point joined the cluster before this node did.
    */
   readonly seedsTried: Promise<void>
   /** This node's name, unique in the cluster. */
@@ -94,8 +94,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * Returns an async iterator of this node's future events, in order. It ends when the node closes or the signal is
    * aborted.
    *
-   * The buffer holds `limit` events (default: 1024). If the consumer falls further behind, the oldest events are
-   * dropped and a `gap` event reports how many.
+   * The buffer holds `limit` events (default: 1024). If the buffer overflows, the oldest events are dropped and a `gap`
+   * event reports how many.
    *
    * @example
    * for await (const event of node.events({ types: ['join', 'fail'] })) {
@@ -130,8 +130,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * instead of `fail`. Waits at most `timeoutMs` for peers to confirm the state, and then at most 15 seconds for the
    * leave to be gossiped. Further calls return the result of the first call.
    *
-   * @returns The stores, CRDTs, messages and payloads that no peer confirmed. Each is also reported as an
-   *   `ERR_UNCONFIRMED` warning.
+   * @returns The stores, CRDTs, messages and payloads whose handover was not confirmed by any peer. Each is also
+   *   reported as an `ERR_UNCONFIRMED` warning.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the node keeps running.
    * @example
    * const { unconfirmed } = await node.leave({ timeoutMs: 20_000 })

@@ -15,7 +15,7 @@ import { NO_LOCATION } from './location.ts'
 import { type ProtocolSupport, readLocation, readProtocols, readTrailer, supportOf, type Trailer } from './metadata.ts'
 import type { ProtocolPeers } from './plugin.ts'
 
-/** An event about a member that supports a protocol: the member has joined, changed or gone. */
+/** An event for a member that has joined, changed or departed. It covers only members that support the protocol. */
 export type PeerEvent = MemberJoinedEvent | MemberGoneEvent | MemberUpdatedEvent
 
 /** The services that a {@link MemberDirectory} needs from its node. */
@@ -54,7 +54,7 @@ interface Group {
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
-  /** The protocols in which this node and the group are incompatible. Maps each protocol id to the reason. */
+  /** Maps the id of each incompatible protocol to the reason why this node cannot use it with the group. */
   readonly mismatches: ReadonlyMap<number, string>
   readonly peers: PeerId[]
 }
@@ -64,8 +64,8 @@ const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, a
 /**
  * Tracks the member instance at each address, and the protocols that it speaks.
  *
- * The failure detector may have two live members at the same address, but the layers see only one member there. They
- * see the newer member, unless the older member proves that it is still running.
+ * The failure detector sometimes lists two live members at the same address. The layers then see only the newer member,
+ * unless the older member proves that it is still running.
  */
 export class MemberDirectory {
   readonly #owner: DirectoryOwner
@@ -150,7 +150,10 @@ export class MemberDirectory {
     else this.#notify(after, { type: 'member-joined', member }, before)
   }
 
-  /** Returns whether a quarantine cuts this node off from the member that most recently used an address. */
+  /**
+   * Returns whether a quarantine separates this node from the member at an address. If several members have used the
+   * address, the latest one counts.
+   */
   isExcluded(peer: PeerId): boolean {
     const instance = this.#byPeer[peer]
     return instance !== undefined && this.#excluded.has(instance.name)
@@ -180,7 +183,7 @@ export class MemberDirectory {
     return this.#liveAt(peer)?.name
   }
 
-  /** Returns the location of the member that most recently used an address. This also works for this node. */
+  /** Returns the location of the member that most recently used an address. The address can be this node's own. */
   locationAt(peer: PeerId): MemberLocation {
     return peer === this.#owner.self ? this.#owner.location : (this.#byPeer[peer]?.location ?? NO_LOCATION)
   }
@@ -193,7 +196,7 @@ export class MemberDirectory {
 
   /**
    * Looks up the sender of authenticated traffic by its instance id. The instance may be live or failed.
-   * @param mayRestore - Whether the instance gets its address back if another member has taken it over.
+   * @param mayRestore - Whether to give the instance its address back if another member has taken that address.
    */
   findSender(id: number, mayRestore = true): { readonly peer: PeerId; readonly isLive: boolean } | undefined {
     let instance = this.#senders.get(id)
@@ -214,7 +217,7 @@ export class MemberDirectory {
     return this.#byPeer[peer]?.group?.versions.get(protocol)
   }
 
-  /** Returns the live members that speak a protocol. The array may change afterwards. */
+  /** Returns the live members that speak a protocol. The returned array can change later. */
   peersOf(protocol: number): readonly PeerId[] {
     const lists = this.#groups.filter(({ versions }) => versions.has(protocol)).map(({ peers }) => peers)
     return lists.length === 1 ? (lists[0] as PeerId[]) : ([] as PeerId[]).concat(...lists) // flat() is far slower

@@ -16,7 +16,7 @@ import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'
 export interface KeyPair {
   /** `hs-pub-` and 64 hexadecimal digits. */
   readonly publicKey: string
-  /** The prefix `hs-sec-`, followed by 64 hexadecimal digits. Keep it secret. */
+  /** The private key: the prefix `hs-sec-`, followed by 64 hexadecimal digits. Keep the key secret. */
   readonly privateKey: string
 }
 
@@ -56,7 +56,10 @@ export interface StrictOptions {
   readonly operators?: readonly string[] | undefined
   /** The public keys of members that need no certificate, keyed by member name. Default: none. */
   readonly allow?: Readonly<Record<string, string>> | undefined
-  /** The file in which the node keeps the revocations that it has received. Default: they are kept in memory only. */
+  /**
+   * The file in which the node keeps the revocations that it has received. By default, revocations are kept only in
+   * memory.
+   */
   readonly revocations?: string | undefined
 }
 
@@ -135,7 +138,7 @@ export function parsePublicKey(what: string, text: string): Uint8Array {
 
 /**
  * Decodes a private key from its text form.
- * @throws {HearsayError} `ERR_BAD_KEY`. The error message names the option given in `what`.
+ * @throws {HearsayError} `ERR_BAD_KEY`. The error message uses `what` as the name of the option.
  */
 export function parsePrivateKey(what: string, text: string): Uint8Array {
   return parse(what, 'private key', text, SIGNING_KEY_BYTES, SIGNING_KEY_BYTES)

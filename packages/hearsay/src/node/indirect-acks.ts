@@ -17,9 +17,9 @@ const MAX_PROBES = 2048
  * Accepts an ack only if it comes from the ping's target, so that no other member can answer for a crashed one.
  *
  * In an indirect probe, a helper pings the target for the prober. The helper puts a challenge in the ping's
- * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. The challenge
- * and the signature are discarded when the message handler returns. SWIM must therefore send its next message
- * synchronously.
+ * `sourceNode` field. The target signs the challenge in its ack, and the helper relays that signature. SWIM must send
+ * each follow-up message synchronously, because the challenge and the signature are discarded when the message handler
+ * returns.
  */
 export class IndirectAcks {
   readonly #signatures: Signatures

@@ -12,8 +12,8 @@ export interface JoinOptions {
   /** How long to wait for each name to resolve, and for each address to respond, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number
   /**
-   * Whether this node receives recent user events from before it joined. Regardless of this option, a node that rejoins
-   * its cluster receives the events that it missed. Default: `false`.
+   * Whether this node receives recent user events that were sent before it joined. A node that rejoins its cluster
+   * always receives the events that it missed. Default: `false`.
    */
   readonly replay?: boolean
 }

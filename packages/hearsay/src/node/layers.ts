@@ -52,7 +52,7 @@ export class Layers implements Env {
     return this.#add((emit) => this.stack.add(tags, create, emit), options)
   }
 
-  /** Runs `action` as one input, then delivers the events that it caused. */
+  /** Runs `action` as a single input to the layers, then delivers the resulting events. */
   run<T>(action: () => T): T {
     if (this.#inputTime !== undefined) return action()
     this.#inputTime = this.#host.now()

@@ -10,7 +10,7 @@ export interface LeaveOptions {
 
 /** The result of `node.leave()`, and of `close()` on any handle. */
 export interface LeaveResult {
-  /** The state whose handover no peer confirmed. If the array is empty, this node left without losing data. */
+  /** The state that no peer has confirmed receiving. If the array is empty, this node left without losing data. */
   readonly unconfirmed: readonly UnconfirmedState[]
 }
 
@@ -29,7 +29,7 @@ export interface UnconfirmedState {
   readonly isOnDisk: boolean
   /** For a ring: the keys whose handoff was not confirmed. */
   readonly keys?: readonly string[]
-  /** A sentence that says what is affected, and what to do. */
+  /** A sentence that describes what is affected and what to do about it. */
   readonly message: string
 }
 
@@ -38,7 +38,7 @@ export interface Drain {
   /** Aborted when the time is up. The hook must then report what is still unconfirmed, and return. */
   readonly signal: AbortSignal
   /**
-   * Reports state that no peer confirmed. The state appears in the result of `leave()` and in an `ERR_UNCONFIRMED`
+   * Reports state that no peer has confirmed. The report appears in the result of `leave()` and in an `ERR_UNCONFIRMED`
    * warning.
    */
   readonly report: (state: UnconfirmedState) => void
@@ -59,8 +59,8 @@ export interface Lifecycle {
 }
 
 /**
- * Returns the {@link Lifecycle} of a node. It is stored on the node object, so that duplicate copies of this module see
- * the same state.
+ * Returns the {@link Lifecycle} of a node. The state is stored on the node object, so that all loaded copies of this
+ * module share it.
  */
 export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')
@@ -71,7 +71,10 @@ export function lifecycleOf(node: object): Lifecycle {
 
 /** Tracks the handles (stores, topics and so on) that are closing while the node leaves. `leave()` waits for them. */
 export class ClosingHandles {
-  /** The handles that are closing. Maps each close promise to a function that aborts the handover. */
+  /**
+   * Tracks the handles that are closing. Each key is the promise of a close operation, and its value aborts the
+   * handover.
+   */
   readonly #releases = new Map<Promise<unknown>, () => void>()
   #onUnconfirmed: ((state: UnconfirmedState) => void) | undefined
   #isOverdue = false
@@ -100,8 +103,8 @@ export class ClosingHandles {
   }
 
   /**
-   * Returns a promise that resolves when all pending closes of handles have finished. Returns `undefined` if none is
-   * pending.
+   * Returns a promise that resolves once every closing handle has finished closing. Returns `undefined` if no handle is
+   * closing.
    */
   settled(): Promise<unknown> | undefined {
     return this.#releases.size === 0 ? undefined : Promise.all(this.#releases.keys())

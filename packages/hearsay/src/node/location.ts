@@ -5,8 +5,8 @@ import type { MemberLocation } from '../core/ports.ts'
 export const NO_LOCATION: MemberLocation = Object.freeze({ region: '', zone: '' })
 
 /**
- * Matches a valid region or zone name. The characters and length are those of a Kubernetes label value, such as
- * `topology.kubernetes.io/zone`.
+ * Matches a valid region or zone name. It allows the same characters and length as the value of a Kubernetes label,
+ * such as `topology.kubernetes.io/zone`.
  */
 const LOCATION_NAME = /^[\w.-]{0,63}$/
 

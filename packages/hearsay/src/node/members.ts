@@ -15,14 +15,17 @@ import type { Serf } from '../membership/serf/serf.ts'
 
 type MembershipLayers = { readonly swim: Mounted<Swim, MembershipEvent>; readonly serf: Mounted<Serf, SerfEvent> }
 
-/** The member list that applications see. This class also converts membership layer events into node events. */
+/** The member list that applications see. This class also turns the membership layer's events into node events. */
 export class Members {
   readonly #layers: MembershipLayers
   readonly #book: AddressBook
   readonly #directory: MemberDirectory
   readonly #events: EventDispatcher
   readonly #isRelayed: (name: string) => boolean
-  /** A cache of the `Member` objects given to the application. Each is frozen, and reused until its member changes. */
+  /**
+   * A cache of the `Member` objects given to the application. Each object is frozen, and is reused until that member
+   * changes.
+   */
   readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
   /** The name of the most recent member at each address, by peer id. */
   readonly #names: (string | undefined)[] = []
@@ -89,7 +92,7 @@ export class Members {
     return name
   }
 
-  /** Returns the name of the member that most recently had an address. Takes constant time. */
+  /** Returns the name of the last member to use the address `peer`. Runs in constant time. */
   nameAt(peer: PeerId): string | undefined {
     return this.#names[peer] ?? this.#directory.nameAt(peer)
   }

@@ -12,11 +12,11 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   /** This node's incarnation number. */
   readonly incarnation: number
   /**
-   * Whether the first member table received from a peer omitted this node or marked it dead. Undefined until that table
+   * Whether this node was missing or marked dead in the first member table that it received. Undefined until that table
    * arrives.
    */
   readonly wasAbsent: boolean | undefined
-  /** After a pause of this many milliseconds or more, this node may have been declared dead. */
+  /** If this node pauses for at least this many milliseconds, other members might declare it dead. */
   readonly fatalPauseMs: number
   /** The outcomes of this node's probes so far. */
   readonly counters: ProbeCounters
@@ -27,11 +27,11 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   isProven(node: string): boolean
   /** Checks whether a member's process has exited. Calls `onRefused` if the member's address refuses a connection. */
   checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void
-  /** Tries to connect to a live member, and suspects the member at once if the connection is refused. */
+  /** Tries to connect to a member that is listed as live. If the connection is refused, suspects the member at once. */
   suspectIfExited(peer: PeerId): void
   /** Sets the listener for detailed failure detection events. The `diagnostics` plugin calls this method. */
   onDetection(listener: (event: DetectionEvent) => void): void
-  /** Adds a member without gossiping it, unless the member is already known. Used to set up simulated clusters. */
+  /** Adds a member if it is unknown, and does not gossip about it. Used to set up simulated clusters. */
   introduce(member: Alive): void
 }
 
@@ -40,17 +40,16 @@ type SerfClocks = Readonly<Record<'member' | 'event' | 'query', number>>
 
 /** Serf, as plugins see it. Methods that send messages must be called inside `context.run()`. */
 export interface SerfLayer extends Layer<SerfMessage> {
-  /** The Lamport times of the next intent, user event and query. */
+  /** Serf's three Lamport clocks: for intents, user events and queries. Each holds the time of the next message. */
   readonly clocks: SerfClocks
   /** The size of the largest message that fits in a packet, as measured by {@link sizeOf}. */
   readonly maxMessageBytes: number
   /** Sends queries and their responses. Most plugins use `context.use(serf()).query()` instead. */
   readonly queries: Pick<Queries, 'setTagMatcher' | 'compose' | 'send' | 'cancel' | 'composeResponse' | 'respond'>
-  /** Returns a message's encoded size in bytes, counted as Serf does for its size limits. */
+  /** Returns a message's encoded size in bytes. This is the size that Serf checks against its limits. */
   sizeOf(message: SerfMessage): number
   /**
-   * Returns whether a member has left or has been removed. This also works for a member that was never in this node's
-   * member list.
+   * Returns whether a member has left or has been removed. It works even for a member that this node has never listed.
    */
   hasLeft(node: string): boolean
   /** Returns whether an operator has pruned the member, and the member has not returned since. */
@@ -61,8 +60,8 @@ export interface SerfLayer extends Layer<SerfMessage> {
    */
   remove(node: string, prune: boolean, onSent: () => void): void
   /**
-   * Restores the Lamport clocks after a restart. An event or query counts as already delivered if its time is at most
-   * the time in `seen`.
+   * Restores the Lamport clocks after a restart. An event or query counts as already delivered if its Lamport time is
+   * no later than the matching clock in `seen`.
    */
   resume(seen: SerfClocks): void
   /**

@@ -27,7 +27,7 @@ export interface Trailer {
   readonly instance: number
   /** The encoded location. It shares memory with the metadata. Decode it with {@link readLocation}. */
   readonly location: Uint8Array
-  /** The encoded list of protocols, as a view of the metadata. Decode it with {@link readProtocols}. */
+  /** The encoded list of protocols. It shares memory with the metadata. Decode it with {@link readProtocols}. */
   readonly protocols: Uint8Array
 }
 
@@ -36,8 +36,8 @@ export interface ProtocolSupport {
   readonly version: number
   readonly minVersion: number
   /**
-   * A hash of the protocol's name, or 0 for hearsay's own protocols. The hash reveals when two applications have picked
-   * the same protocol id.
+   * A hash of the protocol's name, or 0 for hearsay's own protocols. Nodes use the hash to detect that two applications
+   * picked the same protocol id.
    */
   readonly nameHash: number
 }
@@ -105,7 +105,7 @@ export function withoutTrailer(meta: Uint8Array): Uint8Array {
   return meta.subarray(0, clusterStart(meta, trailerStart(meta)))
 }
 
-/** Encodes the cluster name. In the metadata, it goes before the trailer. */
+/** Encodes the cluster name, which goes before the trailer in the metadata. */
 export function writeCluster(name: string | undefined): number[] {
   return name === undefined ? [] : [...encodeUtf8(name), name.length, ...CLUSTER_MAGIC]
 }
@@ -127,7 +127,7 @@ export function readLocation(bytes: Uint8Array): MemberLocation {
   return isLocationName(region) && isLocationName(zone) ? Object.freeze({ region, zone }) : NO_LOCATION
 }
 
-/** Decodes a list of protocols by id. A malformed entry ends the list. */
+/** Decodes a list of protocols into a map keyed by protocol id. Stops at the first malformed entry. */
 export function readProtocols(bytes: Uint8Array): Map<number, ProtocolSupport> {
   const protocols = new Map<number, ProtocolSupport>()
   const reader = new VarintReader(bytes)
@@ -159,7 +159,7 @@ function encodeLocation({ region, zone }: MemberLocation): number[] {
   return [LOCATION_MARKER, region.length, ...encodeUtf8(region), zone.length, ...encodeUtf8(zone)]
 }
 
-/** Returns the offset of the trailer, or the length of the metadata if there is none. */
+/** Returns the offset of the trailer. If there is no trailer, returns the length of the metadata. */
 function trailerStart(meta: Uint8Array): number {
   const end = meta.length - FOOTER_BYTES
   const length = meta[end] ?? 0

@@ -40,8 +40,8 @@ export class PluginRegistry {
   readonly #closingHandles = new ClosingHandles()
   #onClosed = (): void => {}
   /**
-   * Resolves when the node closes. Code that awaits a hook must also race against this promise, because timeouts never
-   * fire on a closed node.
+   * Resolves when the node closes. Code that awaits a hook must race the hook against this promise, because timeouts
+   * never fire on a closed node.
    */
   readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
   readonly #stats: (() => object)[] = []

@@ -52,12 +52,13 @@ export interface Plugin<Api extends object = object, E extends PluginEvent = nev
   /** Whether this plugin replaces the default plugin of the same name. Default: `false`. */
   readonly replacesDefault?: boolean
   /**
-   * True if only other plugins use this plugin, through {@link PluginContext.use}. Its API is not added to the node.
+   * True if the plugin is only for other plugins, which access it through {@link PluginContext.use}. The API of an
+   * internal plugin is not added to the node.
    */
   readonly isInternal?: boolean
   /**
-   * The name of the node's cluster: 1 to 63 letters, digits, `-` and `_`. For example, `catalog()` uses its
-   * `datacenter` as the cluster name. Members with a different cluster name are refused with `ERR_FOREIGN_CLUSTER`.
+   * The name of the node's cluster: 1 to 63 letters, digits, `-` and `_`. The `catalog()` plugin, for example, sets
+   * this name to its `datacenter`. Members with a different cluster name are refused with `ERR_FOREIGN_CLUSTER`.
    * Members with no cluster name are accepted. Default: none.
    */
   readonly cluster?: string | undefined
@@ -76,8 +77,8 @@ export interface AnyPlugin {
 
 /**
  * An event that a plugin adds to the node, such as `{ type: 'tick', count: 3 }`. It has a `type` and exactly one other
- * property. In this example, a `node.on('tick', …)` listener receives `3`. `node.events()` yields the whole event with
- * its time.
+ * property. In this example, a `node.on('tick', …)` listener receives `3`. The `node.events()` iterator yields the
+ * whole event, together with its time.
  */
 export interface PluginEvent {
   readonly type: string
@@ -87,8 +88,8 @@ export interface PluginEvent {
 export type EventOf<P> = P extends Plugin<object, infer E, infer _> ? (PluginEvent extends E ? never : E) : never
 
 /**
- * Everything that a plugin can use. Layers must be mounted and hooks registered during `setup`. All other methods work
- * at any time.
+ * Everything that a plugin can use. A plugin must mount layers and register hooks during `setup`. All other methods
+ * work at any time.
  */
 export interface PluginContext<E extends PluginEvent = never, Stats extends object = object> {
   /** The node, without the additions of plugins. */
@@ -141,7 +142,7 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * - `start`: the layers have started, and `createNode` has not resolved yet. If the hook rejects, `createNode`
    *   rejects.
    * - `leave`: `leave()` was called, and the leave has not been announced yet. Make your last writes here. The node
-   *   waits at most half of the leave's timeout (5 seconds by default). The hook's `signal` is aborted after 80% of
+   *   waits at most 5 seconds by default (half of the leave's timeout). The hook's `signal` is aborted after 80% of
    *   that wait. Once it is aborted, return early if a `drain` hook can do the remaining work.
    * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report any state that they did not
    *   confirm. The `drain` hooks of all plugins run concurrently, until the leave's timeout.
@@ -168,14 +169,15 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   /** Counts a discarded message in `stats().dropped`, under its code. */
   countDrop(code: string): void
   /**
-   * Reports to storm control that `ms` of processing time was spent on a peer. Use it for work that continues after the
-   * layer's message handler has returned.
+   * Reports to storm control that `ms` of processing time was spent on a peer's messages. Call this method for work
+   * that continues after the layer's message handler has returned.
    */
   countTime(from: PeerId, protocol: Pick<Protocol, 'id'>, tag: number, ms: number): void
   /** Registers the source of this plugin's fields in `node.stats()`. */
   stats(collect: () => Stats): void
   /**
-   * Registers a function that checks for lasting problems. `node.findings()` and `hearsay doctor` report its findings.
+   * Registers a function that checks for persistent problems. The function's results appear in `node.findings()` and
+   * `hearsay doctor`.
    */
   diagnose(check: () => readonly Finding[]): void
   /** @throws {HearsayError} `ERR_CLOSED` if the node is closed or closing. */
@@ -201,7 +203,8 @@ export type ProtocolEvent<M extends Message = Message> =
 /** Options for {@link PluginContext.mount}. */
 export interface MountOptions {
   /**
-   * The layers that the new layer listens to. Their events are passed synchronously to its `onEvent`. Default: none.
+   * The layers whose events the new layer receives. The events are passed synchronously to the new layer's `onEvent`.
+   * Default: none.
    */
   readonly listensTo?: readonly Pick<Mounted<unknown, never>, 'layer'>[]
 }
@@ -222,26 +225,29 @@ export interface MountedProtocol<L, E extends LayerEvent>
   readonly peers: ProtocolPeers
   /**
    * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at the latest. The promise
-   * never rejects. When you send a burst, await it after each message, because a full queue drops messages.
+   * never rejects. When you send a burst, await this method after each message, because a full queue drops messages.
    *
    * The method waits for slow peers, but not for failed peers. It waits for a stalled peer only if you pass
-   * `options.to`. A peer stalls when it reads nothing for about a second or a tenth of `swim.streamTimeoutMs`,
-   * whichever is longer. The stall ends when the peer handles a message. Messages that do not fit in a stalled peer's
-   * queue are reported as `undeliverable`.
+   * `options.to`. A peer stalls when it reads nothing for too long. The limit is about one second, or a tenth of
+   * `swim.streamTimeoutMs` if that is longer. The stall ends when the peer handles a message. Messages that do not fit
+   * in a stalled peer's queue are reported as `undeliverable`.
    */
   drained(options?: DrainOptions): Promise<void>
   /**
-   * Writes queued messages to their connections now. Normally, all messages from one event loop turn are written
-   * together.
+   * Writes queued messages to their connections now. Without this call, all messages from one event loop turn are
+   * written together.
    */
   flush(): void
 }
 
-/** Tracks this node's peers for one protocol: the other live members that speak a compatible version. */
+/**
+ * Tracks this node's peers for one protocol. The peers are the other live members that speak a compatible version of
+ * the protocol.
+ */
 export interface ProtocolPeers extends Peers {
   /**
-   * The names of the live members that are left out of this set because they speak no compatible version of the
-   * protocol.
+   * The names of the live members that speak no compatible version of the protocol. These members do not count as
+   * peers.
    */
   readonly incompatible: readonly string[]
   /** Returns the highest version that both this node and a peer speak, or `undefined` if there is none. */
@@ -252,13 +258,16 @@ export interface ProtocolPeers extends Peers {
    */
   instanceOf(peer: PeerId): number | undefined
   /**
-   * Returns the region and zone of a peer or of this node. A value that is not set is empty. Both are empty for an
-   * unknown peer.
+   * Returns the region and zone of a peer or of this node. An unset region or zone is an empty string. Both are empty
+   * for an unknown peer.
    */
   locationOf(peer: PeerId): MemberLocation
 }
 
-/** The node's membership protocols. Also translates between member names and the peer ids that layers use. */
+/**
+ * Provides access to the node's membership protocols. Also translates between member names and peer ids. Layers use
+ * peer ids.
+ */
 export interface PluginMembership {
   /** This node's peer id. */
   readonly self: PeerId
@@ -267,8 +276,8 @@ export interface PluginMembership {
   /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
   readonly serf: Mounted<SerfLayer, SerfEvent>
   /**
-   * Converts between peer ids and addresses, for codecs. Once no listed member has an address, its peer id may be
-   * reused. To prevent reuse, `pin` the id, and `unpin` it when you no longer need it.
+   * Lets codecs convert between peer ids and addresses. A peer id can be reused once its address is no longer in the
+   * member list. To prevent reuse, `pin` the id, and `unpin` it when you no longer need it.
    */
   readonly addresses: Addresses & PeerPins
   /** The configured seeds, as sources of addresses. */
@@ -287,8 +296,8 @@ export interface PluginMembership {
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
-   * Adds addresses for the node to try in addition to its seeds. This call also makes the node's first join replay
-   * missed user events. Call it during `setup`.
+   * Adds addresses for the node to try in addition to its seeds. As a side effect, missed user events are replayed when
+   * the node first joins. Call this method during `setup`.
    * @param next - Returns the `host:port` addresses for one join attempt. It receives the addresses of the live
    *   members, or `undefined` while the node is alone.
    */

@@ -3,12 +3,15 @@ import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
 
-/** How long a starting node waits for its seeds' member lists, counted from its first contact with any member. */
+/**
+ * How long a starting node waits for the member lists of its seeds. The wait begins at the node's first contact with
+ * any member.
+ */
 export const MEMBER_LIST_WAIT_MS = 500
 /** The number of seeds that a warning lists. */
 const MAX_LISTED_SEEDS = 5
 /**
- * A starting node waits for its seed, which may wait for its own seed, and so on. A chain longer than this counts as a
+ * The maximum length of a chain of starting nodes in which each node waits for its seed. A longer chain is treated as a
  * cycle.
  */
 const MAX_CHAIN = 8
@@ -42,11 +45,11 @@ export interface ReadinessContext {
  * Decides when a node is ready. A node is ready once it has received the member list of a ready member, or once it is
  * allowed to start a new cluster.
  *
- * A node may start a cluster if it lists itself as a seed and no seed is unreachable. Two seeds that start together
- * cannot miss each other, because each opens its port before it contacts the other.
+ * A node is allowed to start a cluster if it is one of its own seeds and no seed is unreachable. Two seeds that start
+ * together cannot miss each other, because each opens its port before it contacts the other.
  *
- * Nodes that list only each other as seeds could wait forever. To detect such a cycle, the nodes exchange their {@link
- * distance} values. If there is a cycle, these values never stop rising.
+ * If nodes have only each other as seeds, they could wait forever. To detect such a cycle, the nodes exchange their
+ * {@link distance} values. If there is a cycle, these values never stop rising.
  */
 export class Readiness {
   /** See `PluginContext.joined`. */
@@ -61,8 +64,8 @@ export class Readiness {
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
   /**
-   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. It starts at 2, because
-   * distances up to 2 are normal.
+   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. The initial value is 2,
+   * because distances up to 2 are normal.
    */
   #maxDistance = 2
   #cancelPoll: (() => void) | undefined
@@ -84,9 +87,9 @@ export class Readiness {
   }
 
   /**
-   * This node's distance from a ready node, counted along the chain of seeds that wait for each other. The distance is
-   * 0 if this node is ready. It is 1 if this node lists itself as a seed or cannot reach enough seeds. Otherwise it is
-   * 1 plus the lowest distance among this node's seeds.
+   * A node waits for its seeds, which may be waiting for their own seeds. This is the length of that chain from this
+   * node to a ready node. It is 0 if this node is ready. It is 1 if this node is its own seed or cannot reach enough
+   * seeds. Otherwise it is 1 plus the lowest distance among this node's seeds.
    */
   get distance(): number {
     if (this.isReady || this.#hasMetReadyMember) return 0
@@ -100,7 +103,7 @@ export class Readiness {
     return this.distance > 0 && this.#count('self') === 0
   }
 
-  /** Resolves `ready` and `seedsTried`. Called when the node joins a cluster or closes, or if it has no seeds. */
+  /** Resolves `ready` and `seedsTried`. Called when the node joins a cluster, closes, or has no seeds. */
   resolve(): void {
     this.isReady = true
     this.#cancelPoll?.()
@@ -110,7 +113,10 @@ export class Readiness {
     this.#waiting.clear()
   }
 
-  /** Call this method after merging a peer's member list. Pass the {@link distance} that the peer reported. */
+  /**
+   * Call this method after merging a peer's member list. `distance` is the peer's own {@link distance}, as reported by
+   * the peer.
+   */
   onMemberList(peer: PeerId, distance: number): void {
     if (this.distance === 0) return
     if (distance > 0) {
@@ -123,16 +129,13 @@ export class Readiness {
     this.#context.host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
   }
 
-  /**
-   * Resolves `seedsTried`. Called after a join. Also called once {@link MEMBER_LIST_WAIT_MS} has passed since this node
-   * first saw a member.
-   */
+  /** Resolves `seedsTried`. Called after a join, or {@link MEMBER_LIST_WAIT_MS} after this node first saw a member. */
   onJoined(): void {
     this.#resolveSeedsTried()
   }
 
   /**
-   * Call after each join attempt. `outcomes` holds the result for each configured seed.
+   * Call after each join attempt. Pass one outcome per configured seed.
    * @param isReturning - Whether the node has a snapshot from an earlier run. Such a node needs to reach only a
    *   majority of its seeds, so one lost seed cannot block a cluster's restart.
    */
@@ -182,8 +185,8 @@ export class Readiness {
   }
 
   /**
-   * Polls the seeds `count` times for their {@link distance}. This quickly detects seeds that wait for each other in a
-   * cycle.
+   * Polls the seeds for their {@link distance}, up to `count` times. Polling quickly reveals a cycle of seeds that are
+   * waiting for each other.
    */
   #pollSeeds(count: number): void {
     const { host, syncWith } = this.#context

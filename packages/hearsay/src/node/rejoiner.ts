@@ -14,8 +14,8 @@ const MIN_RETRY_MS = 500
 /** The longest delay between join attempts while the node is alone. */
 const MAX_RETRY_MS = 15_000
 /**
- * How long this node waits before rejoining if a member at another address has its name. If that member has crashed,
- * the cluster needs about this long to notice.
+ * The delay before this node rejoins after a name conflict. If the other member has crashed, the cluster needs about
+ * this long to notice.
  */
 const RECLAIM_DELAY_MS = 5000
 /** The longest delay between seed checks once the node is in a cluster. */
@@ -42,8 +42,8 @@ export class Rejoiner {
   }
 
   /**
-   * Schedules a rejoin attempt after a short delay, for example after a name conflict. Repeated calls do not postpone
-   * the attempt.
+   * Tries to rejoin after a short delay. Used after a name conflict, for example. Repeated calls do not postpone the
+   * attempt.
    */
   retrySoon(): void {
     this.#retryMs = MIN_RETRY_MS

@@ -15,13 +15,16 @@ import { DEFAULT_PORT } from './settings.ts'
  */
 const MAX_SEEDS = 100
 
-/** The minimum time between joins, in milliseconds. It applies only to joins that an incoming probe triggers. */
+/** The minimum time between joins that are triggered by incoming probes, in milliseconds. */
 const PROBER_JOIN_INTERVAL_MS = 1000
 
 /** A seed lookup that takes longer than this causes a warning, but is not canceled. */
 const SLOW_LOOKUP_MS = 5000
 
-/** How often this node pings the seeds that it could not join. It pings them only while it is alone or not ready. */
+/**
+ * How often this node pings the seeds through which it failed to join. The pings run only while the node is alone or
+ * not ready.
+ */
 const SEED_PING_INTERVAL_MS = 500
 
 type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
@@ -36,12 +39,15 @@ export interface SeedsContext {
   readonly warn: (warning: NodeWarning) => void
 }
 
-/** Joins one address, as part of an attempt to join all seeds. */
+/** Joins the cluster through one seed address. */
 type JoinPeer = (peer: PeerId) => Promise<SeedOutcome>
 
-/** Resolves and joins a node's seeds concurrently, including the seeds that plugins add. */
+/** Resolves a node's seeds, including those that plugins add, and joins them concurrently. */
 export class Seeds implements RejoinTarget {
-  /** The configured seeds, as discovery sources. A plain address becomes a source that always returns it. */
+  /**
+   * The configured seeds, as discovery sources. A plain address is wrapped in a source that always returns that
+   * address.
+   */
   readonly sources: readonly SeedSource[]
   readonly #context: SeedsContext
   readonly #host: NodeHost
@@ -50,7 +56,7 @@ export class Seeds implements RejoinTarget {
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** Whether to replay missed user events. Set if the node has been a member before. */
   #shouldReplay = false
-  /** The seeds that this node has not joined yet, in ping order. */
+  /** The seeds that this node has not joined yet, in the order in which they will be pinged. */
   readonly #unjoined = new Set<PeerId>()
   #isPinging = false
   #hasMetMember = false
@@ -122,8 +128,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Joins the cluster through `prober`, a member that probed this node while it was alone. This lets a restarted node
-   * rejoin quickly, even without seeds.
+   * Joins the cluster through `prober`, a member whose probe arrived while this node was alone. This lets a restarted
+   * node rejoin quickly, even without seeds.
    */
   joinProber(prober: PeerId): void {
     const now = this.#host.now()
@@ -242,7 +248,8 @@ export class Seeds implements RejoinTarget {
   }
 
   /**
-   * Returns all seeds that plugins have added. Calls each plugin repeatedly, because one call returns only a few seeds.
+   * Returns all seeds that plugins have added. A plugin returns only a few seeds per call, so each plugin is called
+   * repeatedly.
    */
   #allExtraHosts(): readonly HostPort[] {
     const addresses = Array.from({ length: MAX_SEEDS }, () => this.#extras.flatMap((next) => next(undefined))).flat()

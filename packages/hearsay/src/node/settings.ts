@@ -26,7 +26,9 @@ import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type StrictSettings, strictSettings } from './identity.ts'
 import { checkLocation } from './location.ts'
 
-/** The maximum of the `eventBuffer` option. Every push-pull carries the whole buffer, so it must stay small. */
+/**
+ * The upper limit for the `eventBuffer` option. The buffer must stay small, because every push-pull carries all of it.
+ */
 const MAX_EVENT_BUFFER = 65_536
 /** The default port of memberlist and Serf. */
 export const DEFAULT_PORT = 7946
@@ -92,7 +94,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
 }
 
 /**
- * Applies the defaults to options that satisfy {@link BASE_OPTION_RULES}, and validates their contents.
+ * Fills in the defaults and validates the option values. The options must already satisfy {@link BASE_OPTION_RULES}.
  *
  * @throws {HearsayError} If an option is invalid.
  */

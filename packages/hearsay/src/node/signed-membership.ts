@@ -56,7 +56,7 @@ export interface SignedMembershipOwner {
 
 const PURPOSE = 'membership'
 /**
- * Limits how often one member may report failures. The limit depends on who is accused: this node (`self`), its
+ * Rate limits for the failure reports from one member. The limit depends on who is accused: this node (`self`), its
  * previous instance (`earlier`), or any other node (`others`).
  */
 const ACCUSATIONS = {
@@ -64,9 +64,11 @@ const ACCUSATIONS = {
   earlier: { burst: 4, intervalMs: 600_000 },
   others: { burst: 8, intervalMs: 10_000 },
 }
-/** The rate limit for pings that check whether a member has really taken over another member's address. */
+/**
+ * The rate limit for address checks. A check is a ping that verifies that one member has taken over another's address.
+ */
 const ADDRESS_CHECKS = { burst: 2, intervalMs: 1000 }
-/** A signed message may have this size or the maximum datagram size, whichever is larger. */
+/** The size limit of a signed message is this value or the maximum datagram size, whichever is larger. */
 const MAX_SIGNED_BYTES = 4096
 /** The message types that can be signed. Compressed messages are excluded, to prevent decompression bombs. */
 const SIGNED_TYPES: readonly unknown[] = [WIRE_IDS.alive, WIRE_IDS.suspect, WIRE_IDS.dead, WIRE_IDS.user]
@@ -77,8 +79,8 @@ const MAX_AT_ONCE = 32
 const ANYONE = Symbol('anyone')
 
 /**
- * Maps each received message to its signed form, for forwarding. For a member record, the key is its `meta` array,
- * because the member table does not keep the record object.
+ * Maps each received message to its signed form, for forwarding. A member record is keyed by its `meta` array, because
+ * the member table does not keep the record object itself.
  */
 const signedForms = new WeakMap<object, Signed>()
 
@@ -94,8 +96,8 @@ export class SignedMembership {
   /** The signed leaves, by name. */
   readonly #leaves = new BoundedMap<string, Signed>(MAX_REMEMBERED)
   /**
-   * The alive records of members that claim another live member's address, keyed by the claimant's name. A record waits
-   * here until the claimant answers at that address, or the current holder is gone.
+   * Alive records that claim another live member's address, keyed by the claimant's name. A record waits here until the
+   * claimant answers at that address, or until the address's current holder is gone.
    */
   readonly #contested = new BoundedMap<string, Alive>(MAX_REMEMBERED)
   readonly #rates = new RateLimiter<string>(MAX_REMEMBERED)
@@ -103,7 +105,7 @@ export class SignedMembership {
   readonly #prepared = new WeakMap<Uint8Array, Verification>()
   /** The names of the members that are in the member list but have a revoked key. */
   #revoked: readonly string[] = []
-  /** Whether the request that is being handled may be a replay. */
+  /** Whether the current request might be a replay. */
   #isReplayPossible = false
 
   constructor(owner: SignedMembershipOwner) {
@@ -154,7 +156,9 @@ export class SignedMembership {
     return signedRecordOf(this.#owner.swim().find(name) ?? this.#owner.formerRecord(name))?.signer.publicKey
   }
 
-  /** Returns steps that verify the signatures of a large push-pull incrementally. Run them before {@link receive}. */
+  /**
+   * Splits the signature verification of a large push-pull into steps. Run the returned steps before {@link receive}.
+   */
   prepare(message: Message): Steps | undefined {
     return isTable(message) && message.members.length > MAX_AT_ONCE ? this.#prepareTable(message) : undefined
   }
@@ -179,7 +183,7 @@ export class SignedMembership {
     for (const part of partsOf(message)) this.#acks.receive(part as SwimMessage, signer, handle)
   }
 
-  /** When a member departs, gives its address to another member that has claimed the address. */
+  /** Called when a member departs. If another member has claimed the same address, that member gets it. */
   onGone({ peer }: MemberView): void {
     const claim = [...this.#contested.values()].find((record) => record.peer === peer)
     if (claim !== undefined && this.#owner.directory().nameAt(peer) === undefined) this.#award(claim.node)
@@ -221,8 +225,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns the signed form of a message. If another member wrote the message, returns the signed copy that this node
-   * received, or `undefined` if it has none.
+   * Returns the signed form of a message. For another member's message, this is the signed copy that this node
+   * received. Returns `undefined` if there is no such copy.
    */
   #payloadOf(message: Message): Uint8Array | undefined {
     const origin = originOf(message)
@@ -239,8 +243,8 @@ export class SignedMembership {
   }
 
   /**
-   * Replaces each record of an outgoing push-pull with its signed form. A response omits Serf's recent events if the
-   * requester is not a member, or if the request may be a replay.
+   * Replaces each record of an outgoing push-pull with its signed form. Omits Serf's recent events when sending a
+   * request to a non-member, or when answering a request that may be a replay.
    */
   #signTable(to: PeerId, table: PushPull): PushPull {
     const members = table.members.flatMap((record) => {
@@ -312,7 +316,8 @@ export class SignedMembership {
   }
 
   /**
-   * Like {@link #verify}, but fast if this node already has an identical record. That is the usual case in a push-pull.
+   * Like {@link #verify}, but skips the work if this node already has an identical record, as it usually does in a
+   * push-pull.
    */
   #verifyRecord({ node, meta }: Pick<Alive, 'node' | 'meta'>, sender: string): Signed | undefined {
     const known = signedRecordOf(this.#owner.swim().find(node))
@@ -358,8 +363,8 @@ export class SignedMembership {
 
   /**
    * Returns whether a member may use the address that it claims. If another member holds the address, the claimant must
-   * answer a TCP ping there.
-   * @param holder - The live member at the address. Pass it if that member is not in the directory yet.
+   * answer a TCP ping at that address.
+   * @param holder - The live member at the address. Needed only if that member is not in the directory yet.
    */
   #mayUseAddress(record: Alive, holder = this.#owner.directory().nameAt(record.peer)): boolean {
     const { name, host, transport } = this.#owner
@@ -409,8 +414,8 @@ export class SignedMembership {
   }
 
   /**
-   * Returns whether `signer` may announce that `node` has left. If `node` has failed, any member may announce this. If
-   * `node` is live, only `node` itself may.
+   * Returns whether `signer` is allowed to announce that `node` has left. A live member must announce its own leave.
+   * Any member can announce the leave of a failed member.
    */
   #mayLeave({ node }: Pick<LeaveIntent, 'node'>, signer: Signer): boolean {
     const member = this.#owner.swim().find(node)
@@ -462,9 +467,9 @@ export class SignedMembership {
   }
 
   /**
-   * Checks a member record from a push-pull. The record's state comes from the sender, and all other fields come from
+   * Checks a member record from a push-pull. Only `state` is taken from the sender's record. All other fields come from
    * the member's signed message.
-   * @param holders - The live members from the records checked so far, by address.
+   * @param holders - Maps each address to the live member that has it, for the records checked so far.
    */
   #checkRecord(
     record: MemberRecord,

@@ -59,7 +59,10 @@ const LEAVE_TIMEOUT_MS = 15_000
  */
 const FIRST_NODE_GRACE_PROBES = 2
 
-/** The lower bound for a long pause. After a long pause, a node pings all members to check that they still exist. */
+/**
+ * A pause never counts as long if it is shorter than this. After a long pause, a node pings all members to check that
+ * they still exist.
+ */
 const MIN_LONG_PAUSE_MS = 60_000
 
 /** The settings and plugins needed to start a node. The host is supplied separately. */

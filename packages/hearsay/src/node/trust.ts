@@ -29,14 +29,13 @@ const STEP_BYTES = 1 + HASH_BYTES
 /** The maximum depth of a signed Merkle tree. A batch of more than 2^10 items is signed as several trees. */
 const MAX_DEPTH = 10
 /**
- * The low 28 bits of an instance id are random, and this is their range. The next 20 bits are a hash of the member's
- * name.
+ * The range of the random part of an instance id (the low 28 bits). The next 20 bits are a hash of the member's name.
  */
 const INSTANCE_RANGE = 2 ** 28
 const MAX_CACHED = 4096
 const STATEMENT_PURPOSE = 'statement'
 const NO_BYTES = new Uint8Array(0)
-/** Memory for temporary bytes, shared by all nodes in the process. */
+/** Allocates short-lived buffers. All nodes in the process share it. */
 const slab = new Slab()
 
 /** The decoded first part of a signature, which identifies the signer. */
@@ -189,8 +188,8 @@ export class Trust implements Signatures {
   }
 
   /**
-   * Returns a 32-byte secret. This node uses it to mark data as already verified. The secret survives restarts. It
-   * changes when the node's private key, operators or allow-list change.
+   * Returns a 32-byte secret, which this node uses to mark data as already verified. The secret survives restarts. It
+   * changes if the node gets a different private key, operator list or allow-list.
    */
   localSecret(purpose: string): Uint8Array {
     const { privateKey, operators, allow } = this.#settings
@@ -198,7 +197,7 @@ export class Trust implements Signatures {
     return this.hash(concatBytes(encodeUtf8(JSON.stringify(['hearsay secret', purpose, trusted])), privateKey))
   }
 
-  /** Returns a public key in text form. `name` is this node or a known member. */
+  /** Returns the public key of this node or of a known member, in text form. */
   publicKeyOf(name: string): string | undefined {
     return name === this.#owner.name ? this.publicKey : this.#publicKeyOf(name)
   }
@@ -209,8 +208,8 @@ export class Trust implements Signatures {
   }
 
   /**
-   * Stops trusting a public key. Pass the key in text form. The member that uses the key is disconnected and marked as
-   * failed.
+   * Stops trusting a public key, which is given in text form. The member that uses the key is disconnected and marked
+   * as failed.
    */
   revoke(publicKey: string): void {
     if (this.#revoked.has(publicKey)) return

@@ -7,8 +7,8 @@ import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-com
 import { lookUpHost } from './discovery/look-up-host.ts'
 
 /**
- * Looking up the route to one of these addresses finds the default route. The addresses are reserved for documentation
- * (RFC 3849, RFC 5737), so no other route matches them.
+ * Addresses for finding the default route. They are reserved for documentation (RFC 3849, RFC 5737), so a route lookup
+ * matches no other route.
  */
 const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
 /** Matches link-local addresses (fe80::/10 and 169.254.0.0/16), which are valid only on one network segment. */
@@ -36,8 +36,8 @@ export async function resolveAdvertiseAddress(bind: HostPort, { host, port }: Ho
  * Returns the address that a node advertises by default. If `bind` is a wildcard, picks the interface that leads to a
  * seed, or else the interface with the default route.
  *
- * @throws {HearsayError} `ERR_NO_ADVERTISE` if the machine has no usable address, or if it has several and no route
- *   shows which to use.
+ * @throws {HearsayError} `ERR_NO_ADVERTISE` if the machine has no usable address, or if it has several and the routing
+ *   table does not single one out.
  */
 export async function defaultAdvertiseAddress(bind: HostPort, seeds: readonly HostPort[]): Promise<HostPort> {
   const ip = parseIp(bind.host)

@@ -14,7 +14,8 @@ import {
  * true` are grouped by name, and only the latest in each group is kept. All other events, including `gap`, pass through
  * immediately. The iterator ends when `events` ends.
  *
- * @param periods - How long to collect events. Default: until 1 second passes without an event, for at most 3 seconds.
+ * @param periods - How long to collect events. By default, a batch ends after 1 second without an event, or after 3
+ *   seconds in total.
  * @param schedule - Schedules a timer. Default: `setTimeout`.
  * @example
  * for await (const event of coalesce(node.events())) {

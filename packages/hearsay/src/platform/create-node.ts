@@ -14,12 +14,12 @@ import type { PacketFilter } from './packet-filter.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
-/** These warnings mean that the node cannot join its cluster without an operator's help. */
+/** Warning codes. Each one means that the node cannot join its cluster without an operator's help. */
 const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**
- * Returns a plugin that reports warnings through `process.emitWarning()`, once for each code in `CODES`. The plugin
- * stays silent if the application has a logger or a `warning` listener.
+ * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`, and each code
+ * only once. The plugin stays silent if the application has a logger or a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {
@@ -45,9 +45,9 @@ function processWarnings(): Plugin {
  * Creates a node that listens for UDP and TCP on one port.
  *
  * The node detects failures with SWIM (Das et al., 2002) and Lifeguard (Dadgar et al., 2018), and is wire-compatible
- * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. Seeds are joined in the background; `await
- * node.ready()` waits until the node is in a cluster. If the node cannot join, and has neither a `logger` nor a `warning`
- * listener, it prints the reason with `process.emitWarning()`.
+ * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. The node contacts its seeds in the
+ * background; `await node.ready()` waits until the node is in a cluster. If the node cannot join, and has neither a
+ * `logger` nor a `warning` listener, it prints the reason with `process.emitWarning()`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
  *   `ERR_TAGS_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;

@@ -27,8 +27,8 @@ export function createKeyPair(): KeyPair {
 }
 
 /**
- * Binds a member's public key to its name, for the option `strict.certificate`. The certificate is not a secret. It does
- * not expire, and is valid until an operator revokes the key.
+ * Issues a certificate that binds a member's public key to the member's name. Pass it as the `strict.certificate`
+ * option. The certificate is not a secret. It does not expire, and is valid until an operator revokes the key.
  *
  * @returns `hs-cert-` followed by hexadecimal digits.
  * @throws {HearsayError} `ERR_BAD_KEY` if a key is malformed or of the wrong kind; `ERR_BAD_OPTION` for an invalid name.

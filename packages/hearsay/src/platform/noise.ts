@@ -87,8 +87,8 @@ export class NoiseHandshake implements Handshake {
   }
 
   /**
-   * The ephemeral key pair. It is generated on first use, because generating it is expensive. A peer without the
-   * pre-shared key cannot cause it to be generated.
+   * The ephemeral key pair. Generating it is expensive, so it is created on first use. A peer without the pre-shared
+   * key cannot trigger that work.
    */
   get #e(): KeyPair {
     this.#keyPair ??= generateKeyPairSync('x25519')

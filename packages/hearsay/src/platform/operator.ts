@@ -26,9 +26,9 @@ export function createRevocation(request: { readonly publicKey: string; readonly
 }
 
 /**
- * Signs a change of the cluster's keys, and returns an authorization text. No running node is needed. To apply the
- * change, call the matching method of `node.keys` within 10 minutes. Pass the same cluster key as in `change`, and pass
- * the text as `authorization`.
+ * Signs a change to the cluster's keys, and returns an authorization string. No running node is needed. To apply the
+ * change, call the matching method of `node.keys` within 10 minutes. Pass that method the cluster key from `change`,
+ * with the string as the `authorization` option.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  * @example
@@ -48,8 +48,8 @@ export function authorizeKeyChange(change: KeyChange): string {
 /**
  * Verifies the `text` of a proof from `node.proofs()`. It does not need a running node.
  *
- * @param trusted - The cluster's `strict.operators` or `strict.allow`. This setting establishes which key belongs to
- *   the offender's name.
+ * @param trusted - The cluster's `strict.operators` or `strict.allow`. It is used to check that the signing key belongs
+ *   to the named offender.
  * @returns The proven offense, or `undefined` if the text proves nothing about a member of that cluster.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION` if `trusted` is invalid.
  * @example

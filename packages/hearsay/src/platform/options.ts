@@ -33,11 +33,11 @@ export interface SocketOptions {
   readonly bind?: string | undefined
   /**
    * How many consecutive ports to try, starting with the port of `bind`. This lets several processes on a host share
-   * one configuration. Each node binds the first free port, and then joins the node that holds the starting port. The
-   * advertised port is raised by the same amount as the bound port.
+   * one configuration. Each node binds the first free port, and then joins the node that holds the starting port. If
+   * the bound port is N above the starting port, N is also added to the advertised port.
    *
-   * Default: 1. The default is 64 in a `node:cluster` worker and under pm2. It is also 64 if the node has no `name` and
-   * one of its seeds has the same port as `bind`.
+   * Default: 64 in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of its seeds has the
+   * same port as `bind`. Otherwise 1.
    */
   readonly portCount?: number | undefined
   /**
@@ -75,8 +75,8 @@ export interface SocketSettings {
   /** How many consecutive ports to try. */
   readonly portCount: number
   /**
-   * The address to advertise. Port 0 stands for the port that the node binds. Any offset from `portCount` is added to
-   * the port later.
+   * The address to advertise. Port 0 means the port that the node binds. The port does not yet include the offset that
+   * `portCount` can cause.
    */
   readonly advertise: HostPort
   readonly transport: Transport

@@ -18,8 +18,8 @@ export type PacketFilter = (address: string, direction: 'in' | 'out', transport:
 const RETRY_MS = 20
 
 /**
- * The advertised address of the node that opened each outbound connection. The key is the connection's source port and
- * target address.
+ * Maps each outbound connection to the advertised address of the node that opened it. The key combines the connection's
+ * source port and target address.
  */
 const dialers = new Map<string, string>()
 
@@ -111,8 +111,8 @@ export class FilteredNetwork implements Network {
 }
 
 /**
- * A socket that obeys the packet filter. While a direction is blocked, it delays dialing, data and closing in that
- * direction. Delayed steps keep their order.
+ * A socket that obeys the packet filter. While a direction is blocked, the socket delays every step in that direction:
+ * dialing, transferring data and closing. Delayed steps keep their order.
  */
 class FilteredSocket implements Socket {
   /** The real socket. Undefined until the filter has allowed dialing. */

@@ -8,7 +8,7 @@ type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
  * How often a replica checks its connection to the first replica, which listens on the first port of the port range.
- * Keep the interval short, or the first replica may form a separate cluster after a restart.
+ * With a long interval, the first replica could restart and form a separate cluster.
  */
 const FIRST_PORT_CHECK_MS = 500
 /**
@@ -27,8 +27,8 @@ export function defaultName(address: string): string {
 }
 
 /**
- * Returns the options for one of several replicas that share a host and a configuration. The replica that has the first
- * port of the range is the seed for the others.
+ * Returns the options for one of several replicas that share a host and a configuration. The replica on the first port
+ * of the port range is the seed for the others.
  *
  * @param firstPort - The first advertised port of the range.
  * @param address - The address that this replica advertises.
@@ -55,9 +55,9 @@ export function replicaOptions(
 }
 
 /**
- * Returns a plugin that searches the `portCount` consecutive ports of each seed host, until the node is ready. This is
- * needed because, after a reload, the seed's own port may be unused on every host. The plugin does nothing unless the
- * application has set `portCount`.
+ * Returns a plugin that tries `portCount` consecutive ports on each seed host, until the node is ready. After a reload,
+ * it is possible that no host listens on the seed's own port. The plugin does nothing unless the application has set
+ * `portCount`.
  */
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
@@ -84,7 +84,7 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
 
 /**
  * Returns a plugin that watches the replica on the first port of the range. Whenever that replica is missing, this node
- * joins it again. The first replica cannot reconnect by itself after a restart, because it does not know the other
+ * rejoins it. After a restart, that replica cannot reconnect by itself, because it does not know the other replicas'
  * ports.
  */
 function firstPortWatcher(firstAddress: string): Plugin {

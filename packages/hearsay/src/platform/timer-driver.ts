@@ -34,7 +34,7 @@ export class TimerDriver {
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
-  /** The latest value that `now()` has returned. It keeps the time from going backward when the clock is paused. */
+  /** The latest value that `now()` has returned. The clock is never set to an earlier time, even when it is paused. */
   #reportedAt = 0
   /** Whether a handler is running. The clock stands still during a handler. */
   #isHandling = false
@@ -84,7 +84,7 @@ export class TimerDriver {
   }
 
   /**
-   * Runs an input handler. If an event loop stall has not been reported yet, reports it first.
+   * Runs an input handler. Before that, reports any event loop stall that has not been reported yet.
    * @param onError - Called if the handler throws, before the exception is reported to the target.
    */
   handleInput(handler: () => void, onError?: () => void): void {
@@ -210,7 +210,7 @@ export class PausableClock {
     return this.#read() - this.#skippedMs - time
   }
 
-  /** Resumes from the time at which the clock was paused. */
+  /** Restarts the paused clock at the time where it stopped. */
   resume(): void {
     if (this.#pausedAt === undefined) return
     this.#skippedMs = this.#read() - this.#pausedAt

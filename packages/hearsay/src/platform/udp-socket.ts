@@ -5,8 +5,8 @@ import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 
 /**
- * The size of the socket's receive buffer, which absorbs bursts while the event loop is busy. With the OS default size,
- * most of a burst is dropped.
+ * The size of the socket's receive buffer. The buffer absorbs bursts while the event loop is busy. At the OS default
+ * size, most of a burst would be dropped.
  */
 const RECEIVE_BUFFER_BYTES = 4 << 20
 /** The size of the cache of parsed addresses. */

@@ -90,10 +90,7 @@ const MAX_LISTED_ISSUES = 3
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/**
- * A reusable buffer for encoding short strings. Allocating a buffer per string would take ten times as long as the
- * encoding.
- */
+/** A reusable buffer for encoding short strings. Allocating a buffer takes ten times as long as encoding the string. */
 const scratch = new Uint8Array(8192)
 
 /**
@@ -240,7 +237,7 @@ function encodeText(text: string): Uint8Array {
 
 /**
  * Decodes a payload from another member.
- * @param what - Names the payload in the error, such as `the response`.
+ * @param what - What the error message calls the payload, such as `the response`.
  * @throws {HearsayError} `ERR_UNDECODABLE`
  * @example
  * decodeValue(resolveCodec('json'), new Uint8Array([49]), 'the response') // 1

@@ -8,8 +8,8 @@ import type { PluginContext, ProtocolPeers } from '../node/plugin.ts'
 export type Context = Omit<PluginContext, 'stats'>
 
 /**
- * Calls a function that the application supplied. If the function throws, `guarded` emits a warning and returns the
- * fallback. A rejected promise also causes the warning.
+ * Calls a function that the application supplied. If the function throws, emits a warning and returns the fallback. If
+ * it returns a promise that rejects, emits the same warning.
  *
  * @example
  * const isAccepted = guarded(context, 'filter', false, () => JSON.parse('true') === true)
@@ -26,7 +26,7 @@ export function guarded<T>(context: Context, option: string, fallback: T, callba
 }
 
 /**
- * Emits a warning that a function supplied by the application has failed.
+ * Emits a warning about an error in an application callback.
  *
  * @example
  * warnOfCallback(context, 'onExpired', error)
@@ -51,8 +51,8 @@ export function nameOf({ membership }: Context, peer: PeerId): string {
 }
 
 /**
- * Calls `listener` when the first live member with an incompatible protocol version appears, and when the last one
- * disappears.
+ * Calls `listener` when the number of live members with an incompatible protocol version rises from zero or returns to
+ * zero.
  */
 export function watchIncompatible({ membership }: Context, peers: ProtocolPeers, listener: () => void): void {
   let isMixed = false

@@ -16,7 +16,10 @@ export interface DiskMonitor {
    *   removes a small file next to `path`.
    */
   report(subject: string, path: string, error: unknown, retry?: () => Promise<unknown>): void
-  /** Stops reporting and retrying a failed write to `path`. Call it when the file is no longer in use. */
+  /**
+   * Stops reporting a failed write to `path`, and stops retrying the write. Call this method when the file is no longer
+   * in use.
+   */
   clear(path: string): void
 }
 

@@ -6,7 +6,8 @@ import type { Context } from './context.ts'
 const POLL_MS = 10
 
 /**
- * Tracks whether the node has joined or is leaving. Also registers a plugin's `drain` hook, which runs during a leave.
+ * Tracks whether the node has joined, and whether it is leaving. Also registers a plugin's `drain` hook, which runs
+ * while the node leaves.
  */
 export class DrainState {
   readonly #context: Context

@@ -20,14 +20,17 @@ import { NOT_JOINED } from './ready.ts'
 export interface HandleEvents {
   /** A warning that concerns this handle. The node emits the same warning. */
   warning: [warning: NodeWarning]
-  /** The handle has closed, because `close()` was called, its `signal` was aborted or its node closed. Emitted once. */
+  /**
+   * Emitted once, when the handle closes. A handle closes when `close()` is called, its `signal` aborts, or its node
+   * closes.
+   */
   close: []
 }
 
 /**
- * The base class of topics, stores, rings and other objects that a node opens by name. It provides `ready()`, `close()`
- * and the `warning` event. Each listener runs in the asynchronous context in which it was added. A plugin extends this
- * class for its own handles.
+ * The base class of the objects that a node opens by name, such as topics, stores and rings. It provides `ready()`,
+ * `close()` and the `warning` event. Each listener runs in the asynchronous context in which it was added. Plugins
+ * extend this class for their own handles.
  *
  * @example
  * await using orders = node.topic('orders')
@@ -90,8 +93,8 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
    * @param options - Limits how long to wait for other members to confirm the handover. Default: 10 seconds. If the
    *   node leaves during the wait, the timeout of `node.leave()` replaces that default. The result of `node.leave()`
    *   also includes this handle's result.
-   * @returns A report of the state that no member confirmed. If such state is not on disk either, its entry causes an
-   *   `ERR_UNCONFIRMED` warning.
+   * @returns A report of the state that no member confirmed. Each entry in the report causes an `ERR_UNCONFIRMED`
+   *   warning, unless that state is on disk.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
    * @example
    * const { unconfirmed } = await node.topic('orders').close()
@@ -146,9 +149,9 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Releases the handle's resources, and returns the state that it could not hand over. Called once, even if the node
+   * Releases the handle's resources, and returns any state that could not be handed over. Called once, even if the node
    * has already closed.
-   * @param options - The limits for every wait in this method. The `signal` is aborted when the time is up.
+   * @param options - The limits that apply whenever this method waits. The `signal` is aborted when the time is up.
    */
   protected abstract release(options: LeaveOptions): readonly UnconfirmedState[] | Promise<readonly UnconfirmedState[]>
 
@@ -157,7 +160,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
     return { catchUp: () => this.#context.joined, describeWait: () => NOT_JOINED }
   }
 
-  /** Implements `ready()` with a custom `check`. A subclass uses it if its `ready()` takes extra options. */
+  /** Implements `ready()` with a custom `check`. Use this method in a subclass whose `ready()` takes extra options. */
   protected async awaitReady(check: ReadyCheck, options: WaitOptions): Promise<void> {
     this.assertOpen()
     this.#observe()
@@ -208,8 +211,8 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Subscribes the handle to the node's warnings and close event. Call it as late as possible, because a subscribed
-   * handle cannot be garbage collected.
+   * Subscribes the handle to the node's warnings and close event. Call this method as late as possible, because a
+   * subscribed handle cannot be garbage collected.
    */
   #observe(): void {
     this.#stopObserving ??= this.#context.use(observers).observe(this.#subject, {
@@ -320,7 +323,7 @@ interface Observer {
   onNodeClosed(): void
 }
 
-/** The internal plugin that passes a node's warnings to its handles, and tells the handles when the node closes. */
+/** An internal plugin that notifies handles when their node emits a warning or closes. */
 const observers: Plugin<{ observe(subject: string, observer: Observer): () => void; readonly polls: Waiters }> = {
   name: 'handle-observers',
   isInternal: true,

@@ -16,7 +16,7 @@ export class Iterators<T> {
   readonly #streams = new Set<BoundedStream<T>>()
   #isEnded = false
 
-  /** @param context - If given, items that overflow a buffer are counted in `stats().dropped`. */
+  /** @param context - If `context` is given, items that overflow a buffer are counted in `stats().dropped`. */
   constructor(context?: Context) {
     this.#context = context
   }

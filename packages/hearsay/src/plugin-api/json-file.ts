@@ -4,8 +4,8 @@ import type { PluginContext } from '../node/plugin.ts'
 import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
 
 /**
- * The parts of a node that are needed to write a file. `port` goes into temporary file names, so that nodes on one host
- * do not collide.
+ * The parts of a node that are needed to write a file. The names of temporary files include `port`, so that nodes on
+ * one host do not collide.
  */
 export interface FileWriter {
   readonly files: FileSystem
@@ -30,8 +30,8 @@ export function fileWriter(context: Pick<PluginContext, 'host' | 'node' | 'use'>
 }
 
 /**
- * Reads a JSON file. Returns `missing` if the file does not exist, and `undefined` if it is not valid JSON. The
- * parser's error is dropped, because it could quote secrets.
+ * Reads a JSON file. Returns the `missing` argument if the file does not exist. Returns `undefined` if the file is not
+ * valid JSON. The parser's error is dropped, because it could quote secrets.
  * @throws {HearsayError} `ERR_FILE`
  */
 export function readJson(files: FileSystem, path: string, missing: unknown, limit: FileLimit = DEFAULT_LIMIT): unknown {

@@ -7,7 +7,7 @@ interface BaseOperation {
   readonly node: BaseNode
   /**
    * The operation's trace context. For an incoming operation, it comes from the sender. For an outgoing operation, you
-   * can set it in a subscriber of the `start` channel. hearsay then sends it to the receiver.
+   * can set it in a subscriber of the `start` channel. The trace context is then sent to the receiver.
    */
   traceContext?: TraceContext | undefined
   /**

@@ -40,7 +40,7 @@ export function replicaCheck(context: Pick<Context, 'joined'>, replica: Syncing)
   }
 }
 
-/** Returns diagnostic findings if a replica cannot finish syncing because members are suspected or have failed. */
+/** Returns diagnostic findings for a replica whose sync is blocked by suspected or failed members. */
 export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 'missing'>): Finding[] {
   if (missing.length === 0) return []
   const names = escapeForTerminal(missing.slice(0, 10).join(', '))

@@ -6,7 +6,7 @@ import { WrappedEnv } from '../core/wrapped-env.ts'
 import type { Context } from './context.ts'
 
 /**
- * Holds calls of `publish()` until the protocol has room for another message. The calls run in order.
+ * Queues `publish()` calls until the protocol has room for another message. The calls run in order.
  *
  * @example
  * const announcements: Plugin<{ queue: PublishQueue }> = {

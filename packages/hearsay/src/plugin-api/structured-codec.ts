@@ -18,8 +18,8 @@ const TYPES = { integer: 4, double: 5, text: 6, bytes: 7, array: 8, object: 9, d
 const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
 
 /**
- * Encodes a value so that {@link decodeStructured} returns an equal value. Throws if the value cannot be represented
- * exactly. JSON and `structuredClone` would change such a value instead.
+ * Encodes a value so that {@link decodeStructured} returns an equal value. If the value cannot be represented exactly,
+ * this function throws, whereas JSON and `structuredClone` would silently change the value.
  *
  * @throws {HearsayError} `ERR_NOT_PLAIN`
  * @example
@@ -92,7 +92,7 @@ function isDirectInstance(value: object): boolean {
 
 /**
  * Returns whether a value is of a given built-in type. Unlike `instanceof`, this check works across realms and rejects
- * subclasses. To detect imitations of the type, it calls a native method on the value.
+ * subclasses. It also calls a native method on the value, to reject objects that only pretend to have the type.
  */
 function isBuiltIn<T extends object>(value: object, name: string, prototype: T, method: keyof T): value is T {
   if (Object.prototype.toString.call(value) !== `[object ${name}]` || !isDirectInstance(value)) return false

@@ -51,7 +51,7 @@ export class Turn {
     this.#flush = flush
   }
 
-  /** The promise to await if the caller must yield to the event loop, or `undefined` if the caller may continue. */
+  /** If the caller must yield to the event loop, this is the promise to await. Otherwise it is `undefined`. */
   get next(): Promise<void> | undefined {
     return this.#nextTurn
   }
@@ -66,7 +66,7 @@ export class Turn {
       this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
   }
 
-  /** Ends the turn, and resumes the callers that wait for the next one. */
+  /** Ends the turn, and resumes the callers that are waiting for the next turn. */
   end(): void {
     this.#resolve?.()
     this.#nextTurn = this.#resolve = undefined

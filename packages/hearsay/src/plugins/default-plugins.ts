@@ -20,12 +20,14 @@ export interface DefaultPluginOptions
     KeysOptions,
     PartitionPluginOptions,
     SnapshotOptions {
-  /** The timing of `node.aggregate()`. A round takes `periodMs` times `cycles`. Default: 30 seconds. */
+  /**
+   * The timing of `node.aggregate()`. A round takes `periodMs` times `cycles`. By default, a round takes 30 seconds.
+   */
   readonly aggregation?: AggregationSettings | undefined
   /**
-   * Enables topics and broadcasts. Pass an object to also set how long messages are retained. Messages flow only
-   * between members that enable this option, and never reach memberlist or Serf. Default: `true` in the `serf` dialect,
-   * otherwise `false`.
+   * Enables topics and broadcasts. Pass an object instead of `true` to set how long messages are retained. Messages
+   * flow only between members that enable this option, and never reach memberlist or Serf. Default: `true` in the
+   * `serf` dialect, otherwise `false`.
    */
   readonly broadcasts?: boolean | Overrides<RetentionOptions> | undefined
   /**
@@ -86,8 +88,8 @@ const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads:
 const STUBS = new WeakSet<object>()
 
 /**
- * Adds a stub for each method of an optional plugin that is not installed. The stub throws an error that names the
- * plugin. This plugin must be installed last.
+ * Adds a stub for each method of an optional plugin that is not installed. The stub throws an error that says which
+ * plugin is missing. Install `missingPlugins` after all other plugins.
  */
 export const missingPlugins: Plugin = {
   name: 'missing-plugins',

@@ -29,8 +29,8 @@ export class LogLineLimiter {
 
   /**
    * Records a line, and decides whether to write it.
-   * @returns Undefined if the line should be suppressed. Otherwise, the number of similar lines that were suppressed
-   *   since one was last written.
+   * @returns Undefined if the line should be suppressed. Otherwise, how many lines of this kind have been suppressed
+   *   since the last written one.
    */
   take(kind: string): number | undefined {
     const now = this.#now()

@@ -57,8 +57,8 @@ type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = EventEmitter<List
   BaseNode
 
 /**
- * The node methods whose types depend on the node's plugins. Their return types must be exported aliases, so that an
- * application's `.d.ts` files can refer to them.
+ * The node methods whose types depend on the node's plugins. Each return type must be an exported type alias, so that
+ * an application's `.d.ts` files can refer to it.
  */
 interface Observable<P extends readonly AnyPlugin[]> {
   /** See {@link BaseNode.events}. */

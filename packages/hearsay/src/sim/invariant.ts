@@ -33,7 +33,7 @@ export function fingerprintOf(invariant: { readonly name: string; readonly kind?
 }
 
 /**
- * Thrown when an invariant is violated. The seed and time identify the violation for a replay.
+ * Thrown when an invariant is violated. Use the error's seed and time to replay the violation.
  *
  * @example
  * try {

@@ -17,7 +17,7 @@ export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
 /**
  * The disk of a virtual machine. Get one with `net.disk(node)`, or create one to test a plugin without a cluster.
  *
- * All folders exist without being created, and relative paths start at `/`. Operations take no virtual time. A power
+ * You do not need to create folders. Relative paths are resolved against `/`. Operations take no virtual time. A power
  * cut reverts each file to its contents at the last `sync()`. The power cut also undoes each rename or removal that was
  * not followed by `syncFolderOf()`.
  *
@@ -96,8 +96,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Returns a copy of the disk, like a volume snapshot. The copy has the current files, and the committed records of
-   * each durable store. It is safe to call this while the disk is in use.
+   * Returns a copy of the disk, like a volume snapshot. The copy contains the current files and each durable store's
+   * committed records. It is safe to call this while the disk is in use.
    *
    * @example
    * const backup = net.disk(a).clone()
@@ -435,7 +435,7 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   readonly #volume: Volume
   readonly #folder: StorageFolder
   readonly #onFailure: (error: Error) => void
-  /** The previous contents of the records that each uncommitted write replaced, oldest write first. */
+  /** The undo log. For each uncommitted write, oldest first, it holds the records as they were before the write. */
   readonly #undoLog = new Set<readonly StorageWrite[]>()
   #committed = Promise.resolve()
   /** The writes that failed and are waiting for a retry. `growth` is the extra disk space that a write needs. */

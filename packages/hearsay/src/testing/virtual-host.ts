@@ -34,8 +34,8 @@ const EPSILON_MS = 0.0005
 /**
  * One process on a virtual machine. It acts as the node's host and network, and runs as a layer in the simulator.
  *
- * Its event loop behaves like that of Node.js. While a handler blocks, input and timers wait. The handler's own output
- * is also delayed until the block ends.
+ * Its event loop behaves like that of Node.js. While a handler blocks the loop, input and timers are delayed. The
+ * handler's own output is delayed too.
  */
 export class VirtualHost implements NodeHost, Network, TcpProcess {
   readonly machine: VirtualMachine
@@ -72,14 +72,14 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   /** The input that arrived while the process was blocked. */
   readonly #backlog = new Fifo<() => void>()
   /**
-   * The offset that `now` subtracts from the clock. Blocking the process increases it, and `fastForward()` decreases
-   * it.
+   * The offset that `now` subtracts from the clock. The offset grows when the process is blocked, and shrinks on
+   * `fastForward()`.
    */
   #skippedMs = 0
   #unreportedMs = 0
   /**
-   * The time skipped by `fastForward()`. It is subtracted from the next lag report, because the simulator reports a
-   * skip as a pause.
+   * The time skipped by `fastForward()`. The simulator treats a skip as a pause, so this time is subtracted from the
+   * next lag report.
    */
   #excusedMs = 0
   #peakLagMs = 0

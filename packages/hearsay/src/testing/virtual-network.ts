@@ -35,7 +35,8 @@ export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []>
   readonly seed?: number
   /**
    * Extra one-way latency between nodes with different `region` options, in milliseconds. Pass a constant, or a
-   * function of the two regions. The result is added to `latency`. Nodes without a region are not affected. Default: 0.
+   * function of the two regions. The extra latency is added to `latency`. Nodes without a region are not affected.
+   * Default: 0.
    */
   readonly regionLatencyMs?: RegionLatency
   /**
@@ -78,12 +79,12 @@ export interface VirtualMachineOptions {
   readonly disk?: MemoryDisk | undefined
 }
 
-/** The options of `createNode()`, except that the virtual machine's options replace the socket options. */
+/** The options of `createNode()`, with the virtual machine's options in place of the socket options. */
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /**
  * The type of the node that `restart()` or `replace()` returns. `N` is the type of the old node, and `O` is the type of
- * the options. If `O` includes plugins, the new node has those plugins. Otherwise, its type is `N`.
+ * the options. If `O` includes plugins, the new node has those plugins. Otherwise, the new node has type `N`.
  */
 export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] }
   ? Extended<Base, P>
@@ -270,7 +271,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
 
   /**
    * Creates nodes that already know each other. This is much faster than joining, and takes no virtual time. If one of
-   * these nodes restarts, it rejoins through its `join` option, or by default through the first three nodes.
+   * these nodes restarts, it rejoins the cluster using its `join` option. By default, it contacts the first three
+   * nodes.
    *
    * @param options - The options for all nodes. You can also pass a function that takes a node's index (starting at 0)
    *   and returns its options.
@@ -329,8 +331,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
    * Advances virtual time by `ms` milliseconds, rounded to microseconds. If a promise settles meanwhile, the code that
    * awaits it continues at the end of that virtual millisecond.
    *
-   * @param isDone - Return `true` to stop advancing. It is called after each virtual millisecond in which something
-   *   happened.
+   * @param isDone - A callback that returns `true` to stop advancing. It is called after each virtual millisecond in
+   *   which something happened.
    * @example
    * await net.advance(30_000)
    */
@@ -341,9 +343,9 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Jumps `ms` milliseconds ahead without running the nodes, so skipping days is as fast as skipping seconds. Unlike a
-   * {@link pause}, the skip advances the nodes' clocks and counts toward their timeouts. Each overdue node timer fires
-   * once when the simulation continues. A probe that was in flight can therefore time out.
+   * Skips `ms` milliseconds of virtual time without running the nodes. Skipping days is as fast as skipping seconds.
+   * Unlike a {@link pause}, the skip advances the nodes' clocks and counts toward their timeouts. Each overdue node
+   * timer fires once when the simulation continues. A probe that was in flight can therefore time out.
    *
    * Timers created with {@link setTimeout} or {@link setInterval} still fire during the skip, at their scheduled times.
    *
@@ -410,8 +412,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Calls `action` after `delayMs` of virtual time. If `action` throws, the error rejects the call that is advancing
-   * time, such as {@link advance}.
+   * Calls `action` after `delayMs` of virtual time. If `action` throws, the call that is advancing time (such as {@link
+   * advance}) rejects with that error.
    *
    * @returns A function that cancels the timer.
    * @example
@@ -523,7 +525,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Removes all partitions, firewall rules, added loss and added latency.
+   * Removes all partitions and firewall rules, and any injected packet loss or latency.
    *
    * @example
    * net.heal()
@@ -576,7 +578,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Holds a node's incoming and outgoing packets while its timers keep running.
+   * Holds back a node's incoming and outgoing packets. The node's timers keep running.
    *
    * @returns A function that releases the packets.
    * @example
@@ -587,10 +589,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Limits a node to a share of its CPU. Each packet then takes `serviceMs / share` milliseconds to handle, and
-   * incoming packets queue up.
+   * Gives a node only a fraction of its CPU time. Each packet then takes `serviceMs / share` milliseconds to handle,
+   * and incoming packets queue up.
    *
-   * @param share - Above 0 and at most 1.
+   * @param share - The fraction, above 0 and at most 1.
    * @returns A function that removes the limit.
    * @example
    * const undo = net.limitCpu(b, 0.001)
@@ -643,8 +645,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Cuts the power of a node's machine. The disk loses all unsynced data. The peers' connections stay half-open: they
-   * get no reset or refusal, as they would after a {@link crash}.
+   * Cuts the power of a node's machine. The disk loses all unsynced data. The peers' connections stay half-open: the
+   * peers get no reset or refusal. After a {@link crash}, they would get one.
    *
    * @example
    * net.cutPower(b)
@@ -657,7 +659,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Starts a new process on a node's machine, with the same address and disk. A running process is killed first.
+   * Starts a new process on a node's machine, with the same address and disk. If the old process is still running, it
+   * is killed first.
    *
    * @param options - Overrides of the node's options.
    * @returns The new node.
@@ -698,9 +701,9 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
 
   /**
    * Schedules faults, such as those from `randomSchedule()` or `poissonChurn()` in `hearsay/unstable`. Faults identify
-   * machines by {@link indexOf}, and use the same clock as {@link now}. Restart faults behave like {@link restart}. Use
-   * {@link onNode} to get the new node. A fault's trigger can wait for node events: use the event types as keys in
-   * `events`.
+   * machines by {@link indexOf}, and use the same clock as {@link now}. A fault that restarts a node behaves like
+   * {@link restart}, and {@link onNode} gives you the new node. A fault's trigger can wait for node events: use the
+   * event types as keys in `events`.
    *
    * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
    * @throws {RangeError} If a fault is invalid. In that case, no fault is scheduled.
@@ -836,7 +839,7 @@ function cryptoFor(text: string): VirtualCrypto {
   return new VirtualCrypto(() => hashText(`${count++} ${text} key`) >>> 16)
 }
 
-/** Copies every node's member record directly to all other nodes, without gossip. */
+/** Gives every node the member records of all other nodes, without gossip. */
 function introduce(contexts: readonly PluginContext[]): void {
   const records = contexts.map(({ membership }) => membership.ownRecord())
   for (const context of contexts) {

@@ -230,7 +230,7 @@ export class VirtualSocket implements Socket {
     if (this.#needsDrain || this.#hasReadEnd) this.#notify()
   }
 
-  /** Sends a segment, and returns the milliseconds until it has left the machine. */
+  /** Sends a segment. Returns how many milliseconds the segment needs to leave the machine. */
   #send(segment: Segment): number {
     const { sim, ordinals } = this.#tcp
     const { tick, network, counters } = sim.world
@@ -319,7 +319,7 @@ export class VirtualSocket implements Socket {
     this.#process?.input(() => this.#dispatch())
   }
 
-  /** Calls the listener with everything that has happened since the last call. */
+  /** Notifies the listener of everything that has happened since the last dispatch. */
   #dispatch(): void {
     this.#isNotified = false
     while (this.#inbox.length > 0 && !this.#isPaused) this.#read(this.#inbox.shift() as SocketInput)

@@ -51,16 +51,16 @@ export class Backpressure {
   }
 
   /**
-   * Forgets a queue whose messages were dropped. Waiting senders resume asynchronously, so that they learn of the drop
-   * before they resume.
+   * Forgets a queue whose messages were dropped. Blocked senders resume asynchronously, so that they learn of the drop
+   * first.
    */
   remove(queue: QueueAddress): void {
     if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /**
-   * Records that a peer is reading from its socket. Reading counts as progress unless the peer is already stalled. A
-   * stalled peer recovers only when it handles messages.
+   * Records that a peer is reading from its socket. This keeps the peer from being marked as stalled. A peer that is
+   * already stalled recovers only by handling messages.
    */
   onReading(peer: PeerId): void {
     if (!this.#isStalled(peer)) this.reset(peer)

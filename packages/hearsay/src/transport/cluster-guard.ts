@@ -7,7 +7,7 @@ import type { DropLog } from './drop-log.ts'
 import type { TransportOptions } from './ports.ts'
 
 const CODE = 'ERR_FOREIGN_CLUSTER'
-/** Matches the name conflict queries. A joining node sends them before it becomes a member. */
+/** Matches the queries about name conflicts. A joining node sends these queries before it becomes a member. */
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
@@ -23,7 +23,7 @@ export class ClusterGuard {
     this.#drops = drops
   }
 
-  /** Adds the cluster's name to a packet, inside a dummy nack message. */
+  /** Adds the cluster's name to a packet. A dummy nack message carries the name. */
   stampPacket(message: Message): Message {
     const cluster = this.#options.directory.cluster()
     if (cluster === undefined) return message
@@ -51,7 +51,7 @@ export class ClusterGuard {
 
   /**
    * Checks whether a stream message comes from another cluster. If so, returns the refusal to send back. Also logs a
-   * warning when a peer refuses this node for the same reason.
+   * warning if the message is a refusal from a peer in another cluster.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
     const { reason } = message as Partial<Refusal>
@@ -69,8 +69,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Returns whether one message of a packet may be delivered. A query from a known member is accepted without a cluster
-   * name, because Serf agents strip the name when they forward queries.
+   * Returns whether a message from a packet is allowed. Serf agents strip the cluster name when they forward a query,
+   * so queries from known members do not need the name.
    */
   #admits(from: PeerId, part: Stamped, isStamped: boolean): boolean {
     const { directory } = this.#options
@@ -83,9 +83,7 @@ export class ClusterGuard {
     return false
   }
 
-  /**
-   * If the peer's cluster name differs from this node's, logs a warning and returns the reason for refusing the peer.
-   */
+  /** Checks the peer's cluster name. On a mismatch, logs a warning and returns the reason for refusing the peer. */
   #refuse(from: PeerId, theirs: string | undefined, own = this.#options.directory.cluster()): string | undefined {
     if (theirs === undefined || own === undefined || theirs === own) return undefined
     const mismatch = `${JSON.stringify(theirs.slice(0, 64))} and "${own}" are different datacenters`

@@ -34,8 +34,8 @@ const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
 /**
- * A hello message starts with either a token or an instance id. This marker is added to a token to tell the two apart.
- * It is larger than any instance id.
+ * A hello message starts with either a token or an instance id. To tell the two apart, this number is added to every
+ * token. The number is larger than any instance id.
  */
 const TOKEN_MARKER = 2 ** 48
 const ADDRESS_IN_USE = 'another member has this address'
@@ -57,14 +57,14 @@ export class ConnectionPool implements SessionPool {
   readonly #pending = new Map<Connection, () => void>()
   readonly #handshakes: SocketBudget
   readonly #seenHandshakes = new BoundedMap<string, true>(MAX_SEEN_HANDSHAKES)
-  /** The addresses at which no hearsay node answered. Each maps to the time of the last attempt. */
+  /** The time of the last attempt, for each address at which no hearsay node answered. */
   readonly #unsupportedAt = new BoundedMap<string, number>(4096)
   readonly #flushAfterCallback: Session[] = []
   readonly #flushNextTurn: Session[] = []
   #inbound = 0
   #cancelTick: (() => void) | undefined
 
-  /** @param codec - Encodes memberlist's messages without a label or encryption. */
+  /** @param codec - Encodes memberlist's messages. It adds no label and does not encrypt. */
   constructor(context: TransportContext, codec: PacketCodec, listener: PoolListener & Pick<RouterListener, 'send'>) {
     this.context = context
     this.listener = listener
@@ -162,7 +162,7 @@ export class ConnectionPool implements SessionPool {
     return connection.socket
   }
 
-  /** Ends the session at the address `peer`. Does nothing if the node at the other end has not become a member yet. */
+  /** Ends the session with `peer`. Does nothing if that peer has not become a member yet. */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.backpressure.reset(peer)
     const session = this.#sessions.get(peer)
@@ -272,7 +272,10 @@ export class ConnectionPool implements SessionPool {
     })
   }
 
-  /** Registers a connection that has no session yet. Counts it against `budget` instead of any previous budget. */
+  /**
+   * Registers a connection that has no session yet, and counts it against `budget`. The connection is removed from its
+   * previous budget, if any.
+   */
   #addPending(connection: Connection, budget: SocketBudget): void {
     this.#removePending(connection)
     const slot = budget.add(connection.remoteHost, (reason) => this.#refuse(connection, reason))

@@ -36,8 +36,8 @@ const TAG_BYTES = 16
 /** Records up to this size are copied into one buffer before they are written. Larger records are written in parts. */
 const MAX_JOINED_BYTES = 8000
 /**
- * The pre-shared key that tunnels use if the cluster has no key. Tunnels need their own encryption even with TLS,
- * because TLS ends at the relay.
+ * The pre-shared key for tunnels in a cluster that has no key. Tunnels need their own encryption even with TLS, because
+ * TLS ends at the relay.
  */
 const TUNNEL_KEY = new Uint8Array(32)
 
@@ -68,7 +68,7 @@ export interface Failure extends SocketError {
 }
 
 /**
- * Receives the events of a {@link Connection}. An inbound connection's listener may omit the optional callbacks until
+ * Receives the events of a {@link Connection}. For an inbound connection, the optional callbacks are not needed until
  * the peer's hello arrives.
  */
 export interface ConnectionListener {
@@ -94,7 +94,8 @@ export interface ConnectionListener {
   /** Called when an orderly close begins. No more records may be written. */
   onEnding?(connection: Connection): void
   /**
-   * Called last, when the connection has closed. If `failure` is undefined, no records were lost in either direction.
+   * Called when the connection has closed. No other callback follows. If `failure` is undefined, no records were lost
+   * in either direction.
    */
   onClose(connection: Connection, failure: Failure | undefined): void
 }
@@ -130,8 +131,8 @@ export class Connection implements ResumableListener {
   #handshake: Handshake | undefined
   #cipher: RecordCipher | undefined
   /**
-   * The hash of the handshake. In strict mode, a hello's signature also covers this hash, so the hello is valid only on
-   * this connection.
+   * The hash of the handshake. In strict mode, the signature of a hello message covers this hash. The hello is
+   * therefore valid only on this connection.
    */
   #binding = ''
   #cancelDeadline: (() => void) | undefined
@@ -450,8 +451,8 @@ export class Connection implements ResumableListener {
   }
 
   /**
-   * Closes the connection and logs a warning. The warning is skipped if this node dialed a peer that does not run
-   * hearsay.
+   * Closes the connection and logs a warning. Does not warn if this node dialed the connection and the peer does not
+   * run hearsay.
    */
   #reject(reason: string): void {
     if (!this.isOutbound || this.state !== 'preamble')

@@ -48,7 +48,7 @@ export interface TransportContext extends TransportOptions {
   readonly peerKeys: ReadonlyMap<PeerId, Uint8Array>
 }
 
-/** Counts a socket that is closed because of a limit, and warns about it. */
+/** Records that a limit caused a socket to be closed, and logs a warning. */
 export function reportEviction({ counters, drops }: TransportContext, host: string, reason: string): void {
   counters.streamsRejected++
   drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a connection: ${reason}`, host)

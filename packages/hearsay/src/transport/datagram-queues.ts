@@ -38,7 +38,8 @@ export class DatagramQueues {
   }
 
   /**
-   * Queues a message, so that `deliver` is called when it is the sender's turn. Under overload, the message is dropped.
+   * Queues a message. Senders take turns, and `deliver` is called when the message's turn comes. Under overload, the
+   * message is dropped.
    */
   add(from: PeerId, tag: number, size: number, deliver: () => void): void {
     const { control, host, loop } = this.#context

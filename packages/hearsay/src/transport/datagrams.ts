@@ -10,21 +10,24 @@ import { maxMessageBytes, type Outgoing, writeUint } from './frames.ts'
 const NUMBER_BYTES = 6
 /** The size of a datagram's header: the sender's instance id, the receiver's instance id and a counter. */
 const HEADER_BYTES = 3 * NUMBER_BYTES
-/** The bytes that a datagram adds to an envelope: the checksum, the type byte and the header. */
+/** The number of bytes that a datagram adds to an envelope: the checksum, the type byte and the header. */
 export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
 /** A reserved protocol id, which means that the datagram contains a memberlist packet. */
 const PACKET_ID = 0
-/** The retry delays for delivering a datagram whose sender is unknown. The sender may have just joined. */
+/**
+ * The delays between attempts to deliver a datagram from an unknown sender. Retrying helps if the sender has only just
+ * joined.
+ */
 const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
 /**
- * The size of the replay window. A datagram counts as a replay if its counter is this far below the sender's highest
- * counter.
+ * The size of the replay window. A datagram is treated as a replay if its counter is at least this far below the
+ * highest counter from that sender.
  */
 const WINDOW = 1024
 /**
- * If a sender's counter jumps by at most this much, the replay window moves at once. After a larger jump, the counter
- * is stored separately as an outlier.
+ * The largest jump in a sender's counter that moves the replay window immediately. After a larger jump, the counter is
+ * stored separately as an outlier.
  */
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
@@ -34,7 +37,8 @@ type SenderKey = number | string
 
 /**
  * Rejects replayed datagrams, using a sliding window over each sender's counters. A counter far above the window is
- * stored separately and does not move the window. Moving it would make the sender's normal datagrams look like replays.
+ * stored separately and does not move the window. Moving the window that far would make the sender's normal datagrams
+ * look like replays.
  */
 export class ReplayFilter {
   /** The highest counter received from each sender. A failed member keeps its entry, because it may return. */
@@ -110,13 +114,13 @@ export class NativeDatagrams {
   readonly #deliver: Deliver
   readonly #replays = new ReplayFilter()
   /**
-   * The replay filter for memberlist packets. Non-members can send these packets too. If envelopes used the same
-   * filter, non-members could evict members' entries.
+   * The replay filter for memberlist packets, which non-members can also send. Envelopes have a separate filter, so
+   * that non-members cannot evict members' entries from it.
    */
   readonly #packetReplays = new ReplayFilter()
   /**
-   * The last datagram counter for each recent receiver. For any other receiver, the counter starts above `#sent` (the
-   * total number of datagrams sent). No receiver therefore sees a counter twice.
+   * The last datagram counter used for each recent receiver. A receiver with no entry starts above `#sent`, the total
+   * number of datagrams sent. This ensures that no receiver sees a counter twice.
    */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0

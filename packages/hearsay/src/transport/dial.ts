@@ -3,8 +3,8 @@ import type { Socket, SocketListener } from '../host/network.ts'
 import type { TransportContext } from './context.ts'
 
 /**
- * How often a pending dial opens an extra socket. TCP retries a SYN only after 1, 3, 7 and 15 s. Extra sockets cut the
- * gap between SYNs to at most 2 s.
+ * How often a pending dial opens an extra socket. On its own, TCP resends a SYN at 1, 3, 7 and 15 s. The extra sockets
+ * reduce the gap between SYNs to at most 2 s.
  */
 const REDIAL_MS = 4000
 

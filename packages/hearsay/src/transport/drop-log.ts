@@ -1,13 +1,16 @@
 import type { NodeWarning } from 'hearsay-common'
 import type { Finding } from './ports.ts'
 
-/** How long drops must continue to count as persistent. A pause longer than `MAX_PAUSE_MS` restarts the period. */
+/**
+ * Drops count as persistent once they have gone on for this long. A pause longer than `MAX_PAUSE_MS` restarts the
+ * period.
+ */
 const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
 /**
- * The error codes that indicate a misconfiguration. A single drop with such a code produces a finding. The finding
- * lasts for `MISMATCH_MS`.
+ * The error codes that indicate a misconfiguration. If even one packet is dropped with such a code, the node reports a
+ * finding for `MISMATCH_MS`.
  */
 const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
 const MISMATCH_MS = 600_000
@@ -71,7 +74,7 @@ export class DropLog {
     return Object.fromEntries([...this.#drops].map(([code, { count }]) => [code, count]))
   }
 
-  /** Reports drops that persist or indicate a misconfiguration. There is one finding per error code. */
+  /** The findings about drops that persist or that indicate a misconfiguration. There is one finding per error code. */
   get findings(): Finding[] {
     const now = this.#now()
     return [...this.#drops].flatMap(([code, drops]) => {

@@ -10,7 +10,10 @@ export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4, ack: 5 }
 export const MAX_RECORD_BYTES: number = 65_535 - 16
 /** The flow-control window of a queue. The queue starts no new message while this many bytes are in flight. */
 export const WINDOW_BYTES: number = 512 * 1024
-/** Each message counts as this many extra bytes. A byte limit therefore also limits the number of messages. */
+/**
+ * The overhead added to each message's size, in bytes. With this overhead, a byte limit also limits the number of
+ * messages.
+ */
 export const MESSAGE_COST = 256
 
 /** The traffic classes by priority. */
@@ -29,7 +32,7 @@ export interface Outgoing {
   readonly queue: number
   /** The size of the encoded message. */
   readonly size: number
-  /** The encoded message. An envelope is prefixed with its size as a varint. */
+  /** The encoded message. If the message is an envelope, the bytes start with its size as a varint. */
   readonly bytes: Uint8Array
   /** The number of send queues that hold the message. */
   queues: number
@@ -68,7 +71,7 @@ export function classOf(queue: number): number {
   return Math.min(queue % 4, CLASSES.bulk)
 }
 
-/** Returns whether messages whose `queueKey` is `key` go into `queue`. */
+/** Returns whether `queue` takes the messages that have the given `queueKey`. */
 export function hasQueueKey(queue: number, key: number): boolean {
   return Math.floor(queue / 4) % BUCKETS === bucketOf(key)
 }

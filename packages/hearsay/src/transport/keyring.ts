@@ -11,15 +11,15 @@ const VERSION = 1
 const OVERHEAD = 1 + 12 + 16
 const KEY_LENGTHS = [16, 24, 32]
 
-/** How long a removed key is still used to decrypt in-flight traffic. The time is long enough for a slow stream. */
+/** How long a removed key can still decrypt in-flight traffic. This is long enough for a slow stream to finish. */
 const LINGER_MS = 10_000
 
 /** An encryption key, as base64 or raw bytes. */
 export type KeyInput = string | Uint8Array
 
 /**
- * The cluster's encryption keys. The first key encrypts and all keys decrypt, which allows rotation without downtime.
- * Uses AES-GCM, as memberlist does.
+ * The cluster's encryption keys. The first key is used to encrypt, and any key can be used to decrypt. This allows
+ * rotation without downtime. Uses AES-GCM, as memberlist does.
  */
 export class Keyring implements WireCipher {
   readonly overhead: number = OVERHEAD
@@ -28,7 +28,7 @@ export class Keyring implements WireCipher {
   readonly #host: Pick<Host, 'crypto' | 'now'>
   readonly #listeners: (() => void)[] = []
   #keys: readonly Uint8Array[]
-  /** Recently removed keys that can still decrypt, each with its expiry time. */
+  /** Recently removed keys that are still used for decryption. Each has an expiry time. */
   #lingering: readonly { readonly key: Uint8Array; readonly until: number }[] = []
   #lastDecryptionKey: Uint8Array | undefined
 
@@ -61,13 +61,13 @@ export class Keyring implements WireCipher {
     return this.#lastDecryptionKey
   }
 
-  /** A cipher for responding to the last decrypted message. It encrypts with the same key as that message. */
+  /** A cipher for the response to the last decrypted message. It uses the key that decrypted that message. */
   get responseCipher(): WireCipher {
     const key = this.#lastDecryptionKey
     return key === undefined || key === this.#keys[0] ? this : new Keyring([key], this.#host)
   }
 
-  /** Replaces the keys. Removed keys still decrypt for `lingerMs`, by default 10 seconds. */
+  /** Replaces the keys. Removed keys can still be used to decrypt for another `lingerMs` (default: 10 seconds). */
   replace(keys: readonly Uint8Array[], lingerMs: number = LINGER_MS): void {
     const until = this.#host.now() + lingerMs
     const removed = this.#keys.filter((key) => !hasKey(keys, key)).map((key) => ({ key, until }))

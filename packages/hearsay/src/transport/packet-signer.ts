@@ -54,8 +54,8 @@ export class PacketSigner {
   }
 
   /**
-   * How many bytes to leave free in a datagram. A member that forwards the contents may need room for a longer
-   * signature.
+   * How many bytes to leave free in a datagram. Another member may need the space if it forwards the contents with a
+   * longer signature.
    */
   get reservedBytes(): number {
     return MAX_PACKET_SIGNATURE_BYTES - this.#signatures.signatureBytes
@@ -67,8 +67,8 @@ export class PacketSigner {
   }
 
   /**
-   * Wraps `cipher` so that it signs outgoing data for `to`, and rejects incoming data that no trusted member has
-   * signed.
+   * Returns a wrapper around `cipher`. The wrapper signs data that is sent to `to`. It rejects incoming data unless a
+   * trusted member has signed it.
    */
   wrap(cipher: WireCipher, purpose: 'datagram' | 'stream', to?: PeerId): WireCipher {
     const wrapResponse = (): WireCipher => this.wrap(cipher.responseCipher ?? cipher, purpose)

@@ -4,8 +4,8 @@ import type { TransportContext } from './context.ts'
 import type { Finding } from './ports.ts'
 
 /**
- * The UDP payload that fits in 576 bytes, the packet size that every IPv4 host must accept. This size is assumed to
- * work on every path.
+ * The largest UDP payload that fits in a 576-byte packet. Every IPv4 host must accept such a packet, so this payload
+ * size is assumed to work on every path.
  */
 export const MIN_DATAGRAM_BYTES = 548
 /**
@@ -14,14 +14,14 @@ export const MIN_DATAGRAM_BYTES = 548
  */
 const FALLBACK_BYTES = [1232, MIN_DATAGRAM_BYTES]
 /**
- * A path is assumed to drop large datagrams once it has answered this many small pings and no large ping. Random loss
- * causes this in fewer than one in a million checks.
+ * The number of small pings that must be answered, with no large ping answered, to conclude that a path drops large
+ * datagrams. Random loss leads to a wrong conclusion in fewer than one in a million checks.
  */
 const CONCLUSIVE_ACKS = 20
 const RETRY_MS = 250
-/** A path MTU check is abandoned after this many small pings in a row get no answer. */
+/** The number of consecutive unanswered small pings after which a path MTU check is abandoned. */
 const MAX_SILENT = 6
-/** The minimum time between the starts of two path MTU checks. */
+/** The minimum time from the start of one path MTU check to the start of the next. */
 const CHECK_GAP_MS = 1000
 /** How long the result of a path MTU check is trusted. */
 const RECHECK_MS = 60_000
@@ -102,7 +102,7 @@ export class PathMtu {
   }
 
   /**
-   * Repeatedly sends one large and one small ping. Stops when a large ping is answered, when enough small pings are
+   * Sends pairs of pings, one large and one small. Stops when a large ping is answered, when enough small pings are
    * answered, or when the peer proves unreachable.
    */
   #check(peer: PeerId, bytes: number, onEnd: (isLost: boolean) => unknown): void {

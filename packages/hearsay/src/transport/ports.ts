@@ -27,8 +27,8 @@ export interface TransportOptions {
   /** The deadline for dialing, for a handshake and for a stream exchange, in milliseconds. */
   readonly timeoutMs: number
   /**
-   * How long to wait for a member that has stopped reading or does not answer a connection attempt, in milliseconds. At
-   * least `timeoutMs`.
+   * How long to wait for an unresponsive member, in milliseconds. A member is unresponsive if it has stopped reading or
+   * does not answer a connection attempt. The value is at least `timeoutMs`.
    */
   readonly stallMs: number
   /** The storm control settings, or undefined if storm control is off. */
@@ -59,16 +59,16 @@ export interface Directory {
   /** Returns the instance id of the live hearsay member at an address. */
   instanceAt(peer: PeerId): number | undefined
   /**
-   * Returns the id of the latest instance at an address, live or not. Returns `undefined` if that instance does not
-   * support the tunnel protocol.
+   * Returns the id of the latest instance at an address, whether or not it is live. Returns `undefined` if that
+   * instance does not support the tunnel protocol.
    */
   receiverAt(peer: PeerId): number | undefined
   /** Returns the name of the live hearsay member at an address. */
   liveNameAt(peer: PeerId): string | undefined
   /**
    * Returns the address of an instance, or `undefined` if the instance is not live. If the instance was declared
-   * failed, this method also notifies it, so that it can refute the failure. Call this method only for authenticated
-   * traffic.
+   * failed, this method also tells the instance, which can then refute the failure. Call this method only for
+   * authenticated traffic.
    */
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
@@ -79,17 +79,20 @@ export interface Directory {
   isExcluded?(peer: PeerId): boolean
 }
 
-/** Receives the output of a node's transport. The transport never calls it from inside `send` or `disconnect`. */
+/**
+ * Receives the output of a node's transport. The transport never calls this listener from inside `send` or
+ * `disconnect`.
+ */
 export interface TransportListener {
   /**
    * Handles a received message. For an envelope, `from` is always a live member that supports the envelope's protocol.
-   * For any other message, `from` is the source address, unless the message arrived over a connection.
+   * For any other message that arrives in a datagram, `from` is the source address.
    * @param sender - In strict mode, the member that sent a memberlist or Serf message.
    */
   onMessage(from: PeerId, message: Message, sender?: Sender): void
   /**
-   * Returns a generator that checks a message's signatures a few at a time. It runs before `onMessage` is called.
-   * Strict mode uses it for large envelopes and stream messages.
+   * Returns a generator that checks a message's signatures a few at a time. The generator runs before `onMessage` is
+   * called. Strict mode uses this method for large envelopes and stream messages.
    */
   prepare?(from: PeerId, message: Message): Steps | undefined
   onEvent(event: RuntimeEvent): void
@@ -97,11 +100,16 @@ export interface TransportListener {
   onStorm(storm: Storm): void
   /** Returns the channel that is most likely to reach a peer. The transport may call this at any time. */
   channelTo(peer: PeerId): Channel
-  /** Pings a peer in a datagram, padded to `paddedBytes` if given. `onAck` is called if the peer answers. */
+  /**
+   * Pings a peer by datagram. If `paddedBytes` is given, the datagram is padded to that size. `onAck` is called if the
+   * peer answers.
+   */
   ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void
-  /** Called when a path MTU check finds that the large datagrams already sent to a peer were lost. */
+  /** Called when a path MTU check shows that earlier large datagrams did not reach a peer. */
   onDatagramsLost(peer: PeerId): void
-  /** Reports a warning. A flood can cause one call per packet, so the listener must limit the rate. */
+  /**
+   * Reports a warning. During a packet flood there can be one call per packet, so the listener must apply a rate limit.
+   */
   onWarning(warning: NodeWarning): void
 }
 
@@ -109,7 +117,7 @@ export interface TransportListener {
 export interface DrainOptions {
   /** The peer to wait for. Default: all peers that are making progress. */
   readonly to?: PeerId
-  /** If set, the wait covers only the queue with this `queueKey`. Default: all of the protocol's queues. */
+  /** If set, waits only for the queue that has this `queueKey`. By default, waits for all of the protocol's queues. */
   readonly key?: number
   /** Ends the wait when aborted. */
   readonly signal?: AbortSignal | undefined

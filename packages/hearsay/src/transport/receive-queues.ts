@@ -17,17 +17,14 @@ import {
 import type { ReceiveAccount, ReceiveBudget } from './memory-budgets.ts'
 import type { DeliveryLoop } from './scheduler.ts'
 
-/**
- * The maximum bytes from one peer that may wait for delivery. A sender that obeys flow control never reaches this
- * limit.
- */
+/** The maximum number of undelivered bytes per peer. A sender that obeys flow control never reaches this limit. */
 const MAX_BUFFERED_BYTES = 128 * 2 ** 20
 const MAX_QUEUES = 16_384
 const MAX_CREDIT_FRAME_BYTES = 11
 const NO_BYTES = new Uint8Array(0)
 /**
- * A small message is copied if its buffer has at least this size. Otherwise, one message would keep the whole buffer in
- * memory.
+ * A small message is copied out of a buffer of this size or larger. Otherwise, that one message would keep the whole
+ * buffer in memory.
  */
 const LARGE_BUFFER_BYTES = 16_384
 
@@ -40,13 +37,12 @@ export interface Recipient {
    */
   mayDeliver(): boolean
   /**
-   * Handles the single message in `reader`. If that takes several steps, it returns them so that the caller can run
-   * them.
+   * Handles the single message in `reader`. If the work takes several steps, returns the steps for the caller to run.
    */
   deliver(protocol: Protocol, reader: VarintReader): Steps | undefined
   /** Called when a message is skipped, because its protocol is not mounted or the message is too large. */
   onSkipped(error: WireError): void
-  /** Called when the sender is due a flow-control credit, because enough of its bytes have been delivered. */
+  /** Called when enough of the sender's bytes have been delivered to grant the sender a flow-control credit. */
   onCreditDue(): void
   /** Called when memory is available again. {@link ReceiveQueues.isWaiting} is now false. */
   onMemoryGranted(): void
@@ -79,7 +75,7 @@ class ReceiveQueue implements DeliveryQueue {
   bufferedBytes = 0
   /** The number of bytes that have been delivered, but not yet acknowledged to the sender. */
   creditBytes = 0
-  /** The message that is currently being delivered in several steps. Later messages wait for it. */
+  /** The message being delivered, if its delivery takes several steps. Later messages wait for it. */
   slow: { readonly steps: Steps; readonly cost: number } | undefined
   isScheduled = false
   trafficClass: number
@@ -266,7 +262,7 @@ export class ReceiveQueues implements ReceiveAccount {
   }
 
   /**
-   * If the queue has an incomplete message, continues it with bytes from `data`. Returns the number of bytes consumed.
+   * Appends bytes from `data` to the queue's incomplete message, if there is one. Returns the number of bytes consumed.
    */
   #continue(queue: ReceiveQueue, data: Uint8Array, partials: PartialMessages): number {
     const partial = partials.get(queue.id)

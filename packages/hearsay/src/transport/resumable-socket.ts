@@ -37,8 +37,8 @@ const MAX_WINDOW_BYTES = 256 * 1024
 /** The maximum number of received segments to queue while the socket is paused. Even a tiny segment costs memory. */
 const MAX_INBOX_SEGMENTS = 4096
 /**
- * The maximum number of bytes kept for resending. The limit is larger than TCP's own buffers. A connection that exceeds
- * it can no longer switch paths.
+ * The maximum number of bytes kept for resending. This limit is larger than TCP's own buffers. A connection that
+ * exceeds the limit can no longer switch paths.
  */
 const MAX_RETAINED_BYTES = 16 * 2 ** 20
 
@@ -65,7 +65,7 @@ export interface SocketRouter {
   /** Calls {@link ResumableSocket.tick} periodically, until `tick` returns false. */
   watch(socket: ResumableSocket): void
   /**
-   * Called when the TCP socket fails. Starts a search for a route at once, and returns false if no route is possible.
+   * Called when the TCP socket fails. Immediately starts looking for another route. Returns false if there can be none.
    */
   onFailure(socket: ResumableSocket): boolean
   remove(socket: ResumableSocket): void
@@ -89,8 +89,8 @@ export class ResumableSocket implements Socket {
   readonly #isDialer: boolean
   #tcp: Socket | undefined
   /**
-   * The stream's previous TCP socket. It stays open because the peer may still be reading from it. If it closed, the
-   * peer would think that the stream had ended.
+   * The stream's previous TCP socket. It stays open because the peer might still be reading from it, and would mistake
+   * a close for the end of the stream.
    */
   #previousTcp: Socket | undefined
   /** The listener of the TCP socket that is in use. Events from any other socket are ignored. */
@@ -107,7 +107,7 @@ export class ResumableSocket implements Socket {
   #transmitted = 0
   #acked = 0
   #ackedInRecords = 0
-  /** The peer should soon acknowledge all bytes up to this stream offset. Not used in a tunnel. */
+  /** The stream offset up to which this socket expects an acknowledgment soon. Not used in a tunnel. */
   #awaited = 0
   #progressAt = 0
   #windowBytes = MAX_SEGMENT_BYTES
@@ -135,7 +135,10 @@ export class ResumableSocket implements Socket {
     this.#state = isDialer ? 'dialing' : 'open'
   }
 
-  /** Whether the stream can still switch paths. It cannot once it stops keeping unacknowledged bytes for resending. */
+  /**
+   * Whether the stream can still switch paths. Switching is possible only while the stream keeps its unacknowledged
+   * bytes.
+   */
   get canMove(): boolean {
     return this.#isRetaining
   }
@@ -145,7 +148,7 @@ export class ResumableSocket implements Socket {
     return this.#failure !== undefined && this.route === undefined
   }
 
-  /** Whether the peer has answered, and therefore knows the socket. */
+  /** Whether the peer has answered. If so, the peer knows about this socket. */
   get isKnownToPeer(): boolean {
     return this.#received > 0
   }
@@ -194,8 +197,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Gives up on a stream whose TCP socket has failed, and reports that socket's error. Called when the peer turns out
-   * to be directly reachable. A relay would not help in that case.
+   * Closes a stream whose TCP socket has failed, and reports the socket's error. Called when the peer turns out to be
+   * directly reachable, which means that a relay would not help.
    */
   fail(): void {
     const error = this.#failure?.error
@@ -204,7 +207,7 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Moves the stream to a tunnel. The TCP socket stays open until the peer has also switched. Closing it earlier would
+   * Moves the stream to a tunnel. The TCP socket stays open until the peer has also switched. An earlier close would
    * cause an error at the peer.
    */
   moveTo(route: Route): void {
@@ -232,7 +235,7 @@ export class ResumableSocket implements Socket {
     this.#progressAt = Math.min(this.#progressAt, this.#router.host.now() - STALL_MS.direct + STALL_MS.dial)
   }
 
-  /** Records that this end has `delayMs` to acknowledge the bytes that it has read. */
+  /** Schedules an acknowledgment of the bytes read so far. It is due within `delayMs`. */
   oweAck(delayMs: number = ACK_DELAY_MS): void {
     if (this.token === 0 || this.route !== undefined || (delayMs > 0 && Number.isFinite(this.#ackDueAt))) return
     this.#ackDueAt = this.#router.host.now() + delayMs
@@ -255,7 +258,7 @@ export class ResumableSocket implements Socket {
     this.#acknowledge((this.#ackedInRecords += bytes))
   }
 
-  /** Frees the bytes that were kept for resending. Called when the socket will never move to another path. */
+  /** Frees the bytes that were kept for resending. Called once the socket can no longer move to another path. */
   stopRetaining(): void {
     if (this.route !== undefined) return
     this.#isRetaining = false

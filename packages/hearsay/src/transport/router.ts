@@ -20,23 +20,23 @@ const TICK_MS = 250
 const CHECK_INTERVAL_MS = 2000
 const CHECK_TIMEOUT_MS = 500
 /**
- * A tunneled connection returns to the direct path after this many successful checks in a row. This prevents switching
- * back to a flapping link.
+ * A tunneled connection returns to the direct path after this many successful checks in a row. Requiring several checks
+ * keeps the connection off a flapping link.
  */
 const CHECKS_TO_RETURN = 2
 /** A search for a relay starts by probing this many members. The number doubles in each round. */
 const FIRST_ROUND_PROBES = 4
 const MAX_PROBES_PER_TICK = 32
 /**
- * The pace of a search for a relay. The first `after` rounds of probes run one tick apart, and later rounds run
- * `intervalMs` apart.
+ * The timing of a search for a relay. The first rounds of probes run one tick apart. `after` is the number of those
+ * rounds. Later rounds run `intervalMs` apart.
  */
 const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 
 const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
 const ADVICE = 'check the firewalls and routes between them; the direct connection returns by itself'
 
-/** A member that this node reaches through other members, because the direct path is broken. */
+/** A member that this node can reach only through other members, because the direct path is broken. */
 export interface RelayedMember {
   /** The name of the member at the other end. */
   readonly member: string
@@ -53,7 +53,7 @@ export interface RouterListener {
   accept(relayHost: string): ResumableSocket
 }
 
-/** The state of a search for a new path. A socket has a search while it is stalled or relayed. */
+/** The state of a search for a new path. A search exists while its socket is stalled or relayed. */
 class Search {
   readonly nonce: number
   check: Socket | undefined
@@ -65,8 +65,8 @@ class Search {
   round = 0
   nextRoundAt = 0
   /**
-   * The relays of a multi-relay route, if the search has found such a route. Each relay is then probed alone, in case
-   * one is enough.
+   * The relays of a route that the search found, if it has several. Each relay is then probed alone, in case one is
+   * enough.
    */
   shortcuts: Route | undefined
 
@@ -88,7 +88,7 @@ export class Router implements SocketRouter {
   readonly #sockets = new Map<number, ResumableSocket>()
   readonly #watched = new Set<ResumableSocket>()
   readonly #searches = new Map<ResumableSocket, Search>()
-  /** The last answered probe round, by search id. It keeps this node from answering a round twice. */
+  /** For each search id, the last probe round that this node answered. Used to avoid answering a round twice. */
   readonly #replied = new BoundedMap<number, number>(256)
   #probeBudget = MAX_PROBES_PER_TICK
   #cancelTick: (() => void) | undefined

@@ -6,18 +6,21 @@ import { bucketFor, type Sender, type StormControl } from './storm-control.ts'
 
 /** How long the delivery loop may run before it yields to the event loop, in milliseconds. */
 const BUDGET_MS = 4
-/** If a handler takes less time than this, the clock is read only once every {@link FAST_STRIDE} messages. */
+/**
+ * A handler that takes less time than this counts as fast. For a fast handler, the clock is read only once every {@link
+ * FAST_STRIDE} messages.
+ */
 const FAST_MS = 0.25
 const FAST_STRIDE = 4
 /**
- * The handler time that each sender gets per turn. Each message is charged at least 1/64 of this time. Otherwise a turn
- * would never end in a simulation, where handlers take no time.
+ * The handler time that each sender gets per turn. Each message is charged at least 1/64 of this time. Handlers take no
+ * time in a simulation, so without that minimum a turn would never end.
  */
 const QUANTUM_MS = 0.25
 const MIN_MESSAGE_MS = QUANTUM_MS / 64
 /**
- * The maximum handler time that a sender is charged per measurement. Longer measurements may include a pause of the
- * whole process.
+ * The maximum handler time that one measurement can charge to a sender. A longer time may include a pause of the whole
+ * process.
  */
 const MAX_CHARGE_MS = 50
 /** How often to check whether rate-limited senders have tokens again. */
@@ -112,8 +115,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Delivers a sender's messages until its time for this round is used up. A rate-limited sender gets only one message.
-   * Returns the current time.
+   * Delivers a sender's messages until the sender's time slice for this round ends. If the sender is rate-limited,
+   * delivers only one message. Returns the current time.
    */
   #serve(sender: Sender, startedAt: number): number {
     const { queues } = sender
@@ -156,8 +159,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next round of delivery is limited
-   * to the time spent yielding. This leaves time to read the UDP socket, so that probes are not lost.
+   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next round of delivery lasts only
+   * as long as the yield did. That limit leaves time to read the UDP socket, so that probes are not lost.
    */
   #yield(): void {
     const { host } = this.#options

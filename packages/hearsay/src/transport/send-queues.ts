@@ -23,12 +23,18 @@ import type { SendBudget } from './memory-budgets.ts'
 const HIGH_WATER_BYTES = 256 * 1024
 /** The limit on unsent bytes for one peer. Control messages are exempt. */
 const MAX_QUEUED_BYTES = 64 * 2 ** 20
-/** The maximum bytes in flight to one peer. Also the maximum total size of partly sent large messages. */
+/**
+ * The maximum number of bytes in flight to one peer. This also limits the total size of the large messages that are
+ * only partly sent.
+ */
 const MAX_IN_FLIGHT_BYTES = 32 * 2 ** 20
 const MAX_QUEUED_PACKETS = 1024
 /** The maximum bytes that one queue may write in a turn while other queues are waiting. */
 const MAX_FRAGMENT_BYTES = 16_384
-/** The minimum size of a message fragment. It avoids tiny frames, and ensures that a length prefix is never split. */
+/**
+ * The minimum size of a message fragment. This minimum avoids tiny frames, and ensures that a length prefix is never
+ * split.
+ */
 const MIN_FRAGMENT_BYTES = 1024
 const MAX_FRAME_HEADER_BYTES = 8
 
@@ -126,8 +132,8 @@ export class SendQueues {
   }
 
   /**
-   * Adds `bytes` of credit to a queue's flow-control window, once the peer has delivered those bytes. Call {@link
-   * resume} afterwards.
+   * Adds `bytes` of credit to a queue's flow-control window. Call it when the peer reports those bytes as delivered,
+   * and then call {@link resume}.
    */
   credit(id: number, bytes: number): void {
     const queue = this.#queues.get(id)
@@ -163,7 +169,7 @@ export class SendQueues {
     }
   }
 
-  /** Releases waiting senders and returns the unsent messages. The object must not be used afterwards. */
+  /** Unblocks the senders that are waiting, and returns the unsent messages. The object must not be used afterwards. */
   discard(): Message[] {
     const queues = [...this.#queues.values()]
     for (const queue of queues) this.#backpressure.remove(queue)
@@ -179,8 +185,8 @@ export class SendQueues {
   }
 
   /**
-   * Returns whether flow control lets a queue send. A partly sent message may always be completed, because the receiver
-   * grants credit only for whole messages.
+   * Returns whether flow control lets a queue send. A queue is always allowed to finish a partly sent message, because
+   * the receiver grants credit only for whole messages.
    */
   #canSend(queue: SendQueue): boolean {
     const size = queue.messages.first?.size

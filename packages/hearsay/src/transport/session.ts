@@ -26,10 +26,7 @@ const QUIET_MS = 20
 /** How long to hold messages from an unknown or failed sender. The sender may become a live member in that time. */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
-/**
- * A receiver reports its progress each time it has read this many bytes. It skips the report if it has recently sent
- * something.
- */
+/** A receiver reports its progress each time it has read this many bytes, unless it has just sent other data. */
 const PROGRESS_BYTES = 16_384
 
 /** The record that is being assembled. Shared by all nodes in the process. */
@@ -40,8 +37,8 @@ export interface Hello {
   /** The instance id that the sender expects the receiver to have, or 0 if unknown. */
   readonly expected: number
   /**
-   * The id that the dialer gave the connection. The id is needed to move the connection to a relay. 0 if the connection
-   * cannot move.
+   * The connection's id, chosen by the dialer. It is needed to move the connection to a relay. 0 if the connection
+   * cannot be moved.
    */
   readonly token: number
   readonly record: Alive
@@ -52,7 +49,7 @@ export interface Hello {
 export interface PoolListener {
   /** Handles an encoded memberlist packet. */
   onPacket(from: PeerId, bytes: Uint8Array, sender: Sender | undefined): void
-  /** Handles an encoded message. `from` is known to support the message's protocol. */
+  /** Handles an encoded message. The sender is known to support the message's protocol. */
   onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader, signer: Signer | undefined): Steps | undefined
   /** Receives a runtime event. This callback may run synchronously during `send` or `disconnect`. */
   onEvent(event: RuntimeEvent): void
@@ -78,8 +75,8 @@ export interface SessionPool {
  * Manages the connections and message queues for one peer instance. The queues belong to the session, so they survive
  * when a connection is replaced. A queue is allocated only while it is in use.
  *
- * Two rules keep messages in order across connections. First, no connection is dialed or answered while an earlier
- * connection is closing. Second, when a new connection delivers its first record, all earlier connections are
+ * Two rules keep messages in order across connections. First, the session neither dials nor accepts a connection while
+ * an earlier one is closing. Second, when a new connection delivers its first record, all earlier connections are
  * destroyed.
  */
 export class Session implements ConnectionListener, Recipient {
@@ -99,11 +96,11 @@ export class Session implements ConnectionListener, Recipient {
   #paused: Set<Connection> | undefined
   #sending: SendQueues | undefined
   #receiving: ReceiveQueues | undefined
-  /** The peer id that is reported as the sender of received envelopes. */
+  /** Received envelopes are attributed to this peer id. */
   #sender: PeerId
   #cancelHold: (() => void) | undefined
   #isClosed = false
-  /** Whether the peer has dialed a connection to carry its memberlist packets, instead of sending them as datagrams. */
+  /** Whether the peer has dialed a fallback connection, which carries its memberlist packets in place of datagrams. */
   #isFallback = false
   #wasRelayed = false
   /** If set, the session must dial the peer again over `route`, even if there is nothing to send. */
@@ -118,8 +115,8 @@ export class Session implements ConnectionListener, Recipient {
   #stalledTicks = -1
   #idleTicks = 0
   /**
-   * How many ticks the peer has held receive memory without completing a message. A tick counts only if other peers are
-   * waiting for memory.
+   * The number of ticks during which the peer has held receive-buffer memory without completing a message. A tick
+   * counts only if other peers are waiting for memory.
    */
   #hoardingTicks = 0
   #ticks = 0
@@ -160,7 +157,7 @@ export class Session implements ConnectionListener, Recipient {
     return true
   }
 
-  /** Starts a timeout that closes the connection unless the peer shows that it is reading. */
+  /** Starts a timeout. The connection closes if the peer shows no sign of reading before the timeout expires. */
   expectProgress(): void {
     if (this.#stalledTicks < 0) this.#stalledTicks = 0
   }
@@ -264,7 +261,7 @@ export class Session implements ConnectionListener, Recipient {
     this.close('ERR_NOT_A_MEMBER')
   }
 
-  /** Hands the queued messages to the socket and closes the session, because the node is closing. */
+  /** Hands the queued messages to the socket and closes the session. Called when the node is closing. */
   release(): void {
     this.#isClosed = true
     this.flush(true)
@@ -422,7 +419,7 @@ export class Session implements ConnectionListener, Recipient {
     connection.destroy(reason)
   }
 
-  /** Handles a frame. Returns whether the frame shows that the peer is reading. */
+  /** Handles a frame. Returns true if the frame proves that the peer is reading from the connection. */
   #onFrame(connection: Connection, reader: VarintReader): boolean {
     const type = reader.next()
     if (type === FRAME.data || type === FRAME.packet) connection.socket.oweAck()
@@ -508,7 +505,8 @@ export class Session implements ConnectionListener, Recipient {
 
   /**
    * Accepts the peer's inbound connection, or dials the peer if there is something to send. If both nodes have dialed
-   * and sent a hello, the connection from the lower instance id wins. The other connection carries no messages.
+   * and sent a hello, the node with the lower instance id keeps its connection. The other connection carries no
+   * messages.
    */
   #connect(): void {
     const { context } = this.#pool
@@ -555,7 +553,8 @@ export class Session implements ConnectionListener, Recipient {
   }
 
   /**
-   * Holds received messages until their sender is a live member. Drops them if that takes longer than `remainingMs`.
+   * Holds received messages until their sender is a live member. Drops the messages if the sender is still not live
+   * after `remainingMs`.
    */
   #hold(remainingMs: number): void {
     const { host, directory, loop } = this.#pool.context

@@ -3,13 +3,13 @@ import { checkOptions, numbers, type Overrides, withDefaults } from 'hearsay-com
 /** Limits on a node's incoming traffic, per second. Each limit allows a burst of one second's worth of traffic. */
 export interface StormOptions {
   /**
-   * The maximum number of messages per second from one member. A large message counts as several: one per KiB, rounded
+   * The maximum number of messages per second from one member. A large message counts as one message per KiB, rounded
    * up. Default: `Infinity`.
    */
   readonly memberRate: number
   /**
-   * The maximum number of messages per second from all members combined. The members share this limit equally. Each
-   * message counts as its size in KiB, rounded up. Default: `Infinity`.
+   * The maximum number of messages per second from all members combined. The members share this limit equally. A large
+   * message counts as several: one per KiB, rounded up. Default: `Infinity`.
    */
   readonly totalRate: number
   /**
@@ -27,7 +27,7 @@ export interface StormSource {
    * Messages per second, including messages dropped by load shedding. A batch of topic messages counts as one message.
    */
   readonly rate: number
-  /** The fraction of its time that this node spends handling these messages, from 0 to 1. */
+  /** The fraction of time (0 to 1) that this node spends handling these messages. */
   readonly load: number
 }
 
@@ -44,7 +44,10 @@ export interface Storm {
   readonly durationMs: number
   /** The number of packets and messages dropped because of overload since the node started. */
   readonly shed: number
-  /** The five senders that caused the most load in the current or last storm. Ties are ranked by message rate. */
+  /**
+   * The five senders that caused the most load in the current or most recent storm. Senders with equal load are ranked
+   * by message rate.
+   */
   readonly senders: readonly StormSource[]
   /**
    * The five message types that caused the most load. Packets that were dropped before decoding have the type

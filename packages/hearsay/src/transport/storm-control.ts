@@ -17,17 +17,17 @@ const WINDOWS = { toStart: 2, toEnd: 4 }
 const MAX_LOAD = 0.7
 /**
  * The time budget for incoming packets, in milliseconds per second. Once it is used up, each sender is limited to an
- * equal share. Handling queued messages does not use this budget.
+ * equal share. Time spent on queued messages does not count against this budget.
  */
 const PACKET_MS_PER_SECOND = 500
 /**
- * The most processing time that is charged to a sender for one packet. Any excess is attributed to a process pause or a
- * slow listener.
+ * The maximum processing time that counts against a sender for one packet. Any extra time is blamed on a process pause
+ * or a slow listener.
  */
 const MAX_PACKET_MS = 10
 /**
- * Each sender may send this many packets per window, however costly they are to process. This is ample for failure
- * detection.
+ * Each sender may send this many packets per window, however costly they are to process. This allowance is more than
+ * failure detection needs.
  */
 const MIN_PACKETS = 50
 const TOP = 5
@@ -40,7 +40,7 @@ class Usage {
   busyMs = 0
 }
 
-/** Tracks the load from one member. All non-members share a single `Sender`. */
+/** Tracks the load from one member. Peers that are not members all share a single `Sender`. */
 export class Sender extends Usage {
   packets = 0
   packetMs = 0
@@ -80,7 +80,7 @@ export class StormControl {
   readonly #others: Sender
   readonly #types = new Map<number, Usage>()
   readonly #packetTime = new TokenBucket(PACKET_MS_PER_SECOND)
-  /** The usage counters for the type of message that is being handled. The handler's run time is added to them. */
+  /** The usage counters for the current message's type. The handler's run time is added to them. */
   #type = new Usage()
   #shed = 0
   /** Whether any message was dropped or delayed by a limit in the current measurement window. */
@@ -88,8 +88,7 @@ export class StormControl {
   #windowAt: number
   #startedAt = 0
   /**
-   * Outside a storm, the number of consecutive overloaded measurement windows. During a storm, the number of
-   * consecutive calm windows.
+   * The number of consecutive measurement windows that were overloaded. During a storm, it counts calm windows instead.
    */
   #streak = 0
   #cancelTimer: (() => void) | undefined

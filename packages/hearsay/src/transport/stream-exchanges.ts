@@ -27,7 +27,7 @@ const DIAL_LIMITS: SocketLimits = {
   maxSocketsPerHost: Number.POSITIVE_INFINITY,
 }
 
-/** A TCP ping that has not connected within this time indicates a broken link. */
+/** If a TCP ping has not connected within this time, the link is assumed to be broken. */
 const SLOW_DIAL_MS = 500
 
 /** Receives the output of {@link StreamExchanges}. */
@@ -44,7 +44,10 @@ interface Inbound {
   readonly socket: Socket
   readonly from: PeerId
   readonly deadline: Deadline
-  /** Reads the request. Set to undefined once the request has been handled or rejected, to free its bytes. */
+  /**
+   * The reader for the request. It becomes undefined once the request is handled or rejected, so that its bytes are
+   * freed.
+   */
   reader: StreamReader | undefined
   budget: SocketBudget
   slot: Slot
@@ -312,7 +315,10 @@ export class StreamExchanges {
   }
 }
 
-/** The deadline of a stream exchange. It expires after one timeout without activity, or after two timeouts in total. */
+/**
+ * The deadline of a stream exchange. The exchange may be idle for one timeout period, and may last two periods in
+ * total.
+ */
 class Deadline {
   readonly #host: Host
   readonly #timeoutMs: number
@@ -384,8 +390,8 @@ class Forwarder implements SocketListener {
 }
 
 /**
- * Returns why `response` is not valid for `request`, or undefined if it is valid. A refusal is a valid response to a
- * push-pull, but not to a ping.
+ * Validates `response` against `request`. Returns the problem, or undefined if there is none. A refusal is a valid
+ * response to a push-pull, but not to a ping.
  */
 function responseError(request: Message, response: Message): string | undefined {
   if (request.tag === SWIM_TAGS.pushPull) {

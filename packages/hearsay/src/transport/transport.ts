@@ -58,7 +58,9 @@ export interface TransportStats extends Readonly<TrafficCounters> {
   readonly relayed: readonly RelayedMember[]
   /** The number of incoming messages, packets and connections that were dropped, by error code. */
   readonly dropped: Readonly<Record<string, number>>
-  /** Messages that could not be sent, by error code. A few are normal whenever a member fails. */
+  /**
+   * The number of messages that could not be sent, by error code. It is normal to see a few whenever a member fails.
+   */
   readonly unsent: Readonly<Record<string, number>>
   /** When the TLS certificate expires, in milliseconds since the Unix epoch. Only present with the `tls` option. */
   readonly certificateExpiresAt?: number
@@ -83,8 +85,8 @@ const LOW_PRIORITY: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The tags of messages that are exempt from replay protection. A restarted node accepts these messages even if they
- * were addressed to its previous instance.
+ * The message types that are exempt from replay protection. A restarted node accepts these messages even if they were
+ * addressed to its previous instance.
  */
 const REPEATABLE: ReadonlySet<number> = new Set([
   ...[SWIM_TAGS.ping, SWIM_TAGS.indirectPing, SWIM_TAGS.ack, SWIM_TAGS.nack],
@@ -92,8 +94,8 @@ const REPEATABLE: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The largest input that strict mode verifies at once: an envelope of `bytes` bytes, or a packet of `parts` messages.
- * Signature checks for larger input are spread over time.
+ * The largest input that strict mode verifies in one step. `bytes` limits the size of an envelope, and `parts` limits
+ * the messages in a packet. Larger input is verified in several steps.
  */
 const MAX_AT_ONCE = { bytes: 4096, parts: 32 }
 
@@ -110,15 +112,15 @@ let scratch = new MsgpackWriter()
  */
 let lent: { readonly writer: MsgpackWriter; readonly to: Outgoing } | undefined
 /**
- * Buffers are reused for messages up to this size. Repeatedly allocating large buffers makes V8 run full garbage
- * collections.
+ * The size of the largest message for which a buffer is reused. Reuse matters because frequent large allocations
+ * trigger full garbage collections in V8.
  */
 const MAX_REUSED_BYTES = 2 * 2 ** 20
 
 /**
- * Sends and receives a node's messages on the host's network. memberlist and Serf messages use memberlist's datagrams
- * and streams. hearsay's own messages (envelopes) are exchanged only with live members, in datagrams or over persistent
- * connections.
+ * Sends and receives a node's messages on the host's network. Messages of memberlist and Serf travel in memberlist's
+ * datagrams and streams. Envelopes, which are hearsay's own messages, travel in datagrams or over persistent
+ * connections. Only live members exchange envelopes.
  */
 export class NodeTransport {
   /** The size of the largest message that fits in a datagram, as measured by `sizeOf`. */
@@ -210,7 +212,7 @@ export class NodeTransport {
     return this.#context.control.state.isActive
   }
 
-  /** The members that this node reaches through a relay, which is another member. */
+  /** The members that this node reaches by relaying through another member. */
   get relayed(): readonly RelayedMember[] {
     return this.#pool.router.relayed
   }
@@ -273,7 +275,7 @@ export class NodeTransport {
 
   /**
    * Closes the connection to an instance that has failed, left or been replaced. Messages queued for that instance are
-   * dropped. If it has left, its earlier messages are still read and delivered.
+   * dropped. If the instance has left, messages that it already sent are still read and delivered.
    */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.#pool.disconnect(peer, hasLeft)
@@ -316,8 +318,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns the transport's persistent problems, such as broken links, paths that lose large datagrams, and drops that
-   * have lasted a minute.
+   * Returns the transport's persistent problems, such as broken links, paths that lose large datagrams, and message
+   * drops that have continued for a minute.
    */
   findings(): Finding[] {
     const { drops, unsent, control } = this.#context
@@ -399,8 +401,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a packet. A packet that is too large for the path is split. A single message that is too large goes over the
-   * peer's connection, if one exists.
+   * Sends a packet, splitting it if it is too large for the path. If a single message is still too large, it goes over
+   * the peer's connection, if one exists.
    */
   #sendPacket(to: PeerId, message: Message): void {
     const { paddedBytes } = message as Ping
@@ -472,8 +474,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns whether a message declares this node suspect or dead. A restarted node must refute such a message, even if
-   * it was addressed to the previous instance.
+   * Returns whether a message says that this node is suspected or dead. A restarted node must refute such a message,
+   * even if it was addressed to the node's previous instance.
    */
   #accusesThisNode(part: Message): boolean {
     const content = part.tag === SWIM_TAGS.userData ? detachSignature((part as UserData).payload)?.content : undefined
@@ -575,8 +577,8 @@ export class NodeTransport {
   }
 
   /**
-   * Returns true if `signer` is the member at `from` and makes no claims on behalf of other members. The address alone
-   * proves nothing, because it can be forged.
+   * Returns true if `signer` is the member at the address `from` and makes no claims on behalf of other members. An
+   * address alone proves nothing, because it can be forged.
    */
   #speaksForItself(signer: Signer, from: PeerId, { protocol, message }: Envelope): boolean {
     const { directory } = this.#context
@@ -618,7 +620,9 @@ export class NodeTransport {
     }
   }
 
-  /** Emits an event in the next turn of the event loop, because a protocol handler may be running now. */
+  /**
+   * Emits an event in the next turn of the event loop, so that the event cannot interrupt a running protocol handler.
+   */
   #emitLater(event: RuntimeEvent): void {
     if (this.#isClosed || this.#events.push(event) > 1) return
     this.#context.host.defer(() => this.#emitDue())

@@ -39,9 +39,7 @@ export interface Segment {
    */
   readonly epoch: number
   readonly offset: number
-  /**
-   * How many bytes the sender of this message has read from the other end. The end of the stream counts as one byte.
-   */
+  /** How many bytes this message's sender has received on the stream. The end of the stream counts as one byte. */
   readonly ack: number
   /** Whether the segment opens a new connection. */
   readonly isFirst: boolean

@@ -5,7 +5,7 @@ import { maxOf, minOf } from './measure.ts'
  * Merges independent runs into one set of measurements.
  *
  * Means are averaged. For a minimum or maximum, the most extreme value is kept. A mean's confidence interval is
- * computed from each run's own interval. There are too few runs to use the variation between runs.
+ * computed from the runs' own intervals, because there are too few runs to estimate it from their spread.
  *
  * @throws Error if a measurement from the first run is missing in another run.
  */

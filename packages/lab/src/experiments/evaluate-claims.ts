@@ -1,8 +1,8 @@
 import type { Band, Claim, Experiment, Measurement, Measurements } from './experiment.ts'
 
 /**
- * The outcome of a claim. Only `passes` and `fails` affect whether a run succeeds. The other verdicts are for
- * informative claims, and for claims whose figure was not checked against a source.
+ * The outcome of a claim. Only `passes` and `fails` affect whether a run succeeds. A claim gets one of the other
+ * verdicts if it is only informative, or if its figure has no verified source.
  */
 export type Verdict = 'passes' | 'fails' | 'met' | 'missed' | 'not comparable' | 'informative'
 

@@ -11,8 +11,8 @@ export type { Measurement, Measurements } from './measurement.ts'
  * - `formula`: a value derived from a formula.
  * - `pilot`: the result of an earlier run, which only guards against regression.
  * - `memory`: a published figure that was not checked against its source. It never passes or fails.
- * - `unsourced`: a figure that the research notes attribute to a company without a source. It never passes or fails; a
- *   run only shows whether the model reaches it.
+ * - `unsourced`: a company's figure for which the research notes give no source. It never passes or fails. A run only
+ *   shows whether the model reaches the figure.
  */
 export type Provenance = 'guarantee' | 'source' | 'formula' | 'pilot' | 'memory' | 'unsourced'
 
@@ -29,7 +29,7 @@ export interface Claim {
   readonly text: string
   /** The name of the measurement to check. */
   readonly measure: string
-  /** The published value. Absent if the source gives only a bound or an ordering. */
+  /** The value that the source reports. Absent if the source gives only a bound or an ordering. */
   readonly published?: number
   readonly unit?: string
   readonly provenance: Provenance
@@ -42,8 +42,8 @@ export interface Claim {
 export interface RunContext {
   readonly seed: number
   /**
-   * Scales down the experiment. The value is above 0 and at most 1, where 1 is the full size. Claims are expected to
-   * pass only at full size. Tests use smaller values to check that the experiment runs.
+   * The size of the run, as a fraction of the full experiment. The value is above 0 and at most 1. Claims are expected
+   * to pass only at full size. Tests use smaller values to check that the experiment runs.
    */
   readonly scale: number
   readonly signal: AbortSignal
@@ -51,7 +51,7 @@ export interface RunContext {
   readonly progress: (done: number) => void
 }
 
-/** A published result: its claims, and the code that reproduces it. */
+/** A result from a publication. It consists of the published claims and the code that reproduces them. */
 export interface Experiment {
   /** A unique kebab-case id, such as `demers-rumor-tables`. */
   readonly id: string

@@ -29,7 +29,8 @@ export function formatQuantity(value: number | undefined, unit?: string): string
 }
 
 /**
- * Formats a band as `1.9 to 2.1`, `at least 2` or `at most 5`. Narrow bands get more digits, so that their ends differ.
+ * Formats a band as `1.9 to 2.1`, `at least 2` or `at most 5`. Narrow bands get more digits, so that the two bounds do
+ * not look equal.
  */
 export function formatBand({ min, max }: Band, unit?: string): string {
   if (min !== undefined && max !== undefined) {

@@ -1,7 +1,7 @@
 import type { EvaluatedClaim } from './evaluate-claims.ts'
 import type { Provenance } from './experiment.ts'
 
-/** A section of a report. It has a title, an explanation, and claims that come from similar sources. */
+/** A section of a report. It has a title, an explanation and a list of claims. The claims come from similar sources. */
 export interface ClaimGroup {
   readonly title: string
   readonly explanation: string

@@ -11,7 +11,10 @@ export function meanOf(values: readonly number[]): Measurement {
   return { value: mean, low: mean - half, high: mean + half, n }
 }
 
-/** Returns the proportion of successful trials, with a 95 % Wilson interval, which stays accurate near 0 and 1. */
+/**
+ * Returns the proportion of successful trials and its 95% Wilson interval. This kind of interval stays accurate near 0
+ * and 1.
+ */
 export function proportionOf(hits: number, trials: number): Measurement {
   return { value: hits / trials, ...wilsonInterval(hits, trials), n: trials }
 }
@@ -30,16 +33,16 @@ export function quantile(values: readonly number[], fraction: number, tie: 'lowe
 }
 
 /**
- * Returns the minimum of a non-empty list, as a measurement. Repeated runs of this measurement are combined by minimum,
- * not by mean.
+ * Returns the minimum of a non-empty list, as a measurement. When runs are combined, this measurement keeps their
+ * minimum instead of their mean.
  */
 export function minOf(values: readonly number[]): Measurement {
   return { value: Math.min(...values), n: values.length, extreme: 'min' }
 }
 
 /**
- * Returns the maximum of a non-empty list as a measurement. Repeated runs are combined by taking the maximum, not the
- * mean.
+ * Returns the maximum of a non-empty list as a measurement. Across repeated runs, the measurement keeps the maximum
+ * instead of the mean.
  */
 export function maxOf(values: readonly number[]): Measurement {
   return { value: Math.max(...values), n: values.length, extreme: 'max' }

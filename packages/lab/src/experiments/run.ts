@@ -5,8 +5,8 @@ import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 
 /**
- * Runs one experiment, either in this thread or in a worker thread. The runner reports a progress of 0 when the
- * experiment starts. Concurrent calls are safe, because the runner limits how many experiments run at once.
+ * Runs one experiment, either in this thread or in a worker thread. When the experiment starts, the runner reports its
+ * progress as 0. Concurrent calls are safe, because the runner limits how many experiments run at once.
  */
 export type ExperimentRunner = (experiment: Experiment, context: RunContext) => Promise<Measurements>
 
@@ -14,8 +14,8 @@ export type ExperimentRunner = (experiment: Experiment, context: RunContext) => 
 export interface RunExperimentsOptions {
   readonly seed: number
   /**
-   * The fraction of its full size at which each experiment runs. The fraction must be above 0 and at most 1. Claims may
-   * fail at any scale below 1.
+   * The size of each experiment, as a fraction of its full size. Valid values are above 0 and at most 1. Below 1,
+   * claims may fail.
    */
   readonly scale: number
   /** How many times each experiment is repeated, each time with a different seed. */
@@ -49,7 +49,7 @@ interface ResultBase {
   readonly seconds: number
 }
 
-/** An experiment that ran to completion. Its claims may still fail. */
+/** An experiment that ran to completion, whether or not its claims held. */
 export interface FinishedExperiment extends ResultBase {
   readonly outcome: 'finished'
   readonly measurements: Measurements

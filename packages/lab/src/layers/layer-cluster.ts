@@ -12,7 +12,7 @@ export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {
   readonly sizes?: 'real' | 'compressed'
   /** Returns the size of a message in bytes. Overrides `sizes`. */
   sizeOf?(this: void, message: Message, protocol: Protocol): number
-  /** Whether every message is encoded and decoded. Implies real sizes. Default: false. */
+  /** Whether every message is encoded and decoded. If true, messages also have their real sizes. Default: false. */
   readonly encodes?: boolean
   /** Wraps the codec, for example to corrupt a message. It applies only if `encodes` is set. */
   readonly wrapWire?: (wire: Wire) => Wire
@@ -66,7 +66,7 @@ export class LayerCluster<L> {
   }
 }
 
-/** Creates a simulation without nodes. Use it for processes that create their own stack, or that need no stack. */
+/** Creates a simulation without nodes. Use it for processes that create their own protocol stack or need none. */
 export function createSimulation(options: LayerSimOptions): Simulation {
   const { nodes, sizes, sizeOf: ownSizeOf, encodes = false, wrapWire = (wire) => wire, ...simOptions } = options
   const real = sizes !== undefined || encodes ? simWire(nodes, sizes === 'compressed') : undefined

@@ -31,8 +31,8 @@ export interface SwimSetup {
   /** The protocol versions to advertise. Default: Serf's. */
   readonly versions?: Versions
   /**
-   * Returns the wall-clock time. With this option, the node tolerates process pauses, like hearsay. Without it, the
-   * node handles them like memberlist.
+   * Returns the wall-clock time. If this option is set, the node tolerates process pauses, as hearsay does. Otherwise,
+   * it handles pauses as memberlist does.
    */
   readonly wallClock?: () => number
 }
@@ -40,8 +40,8 @@ export interface SwimSetup {
 /** Options for {@link mountMembership}. */
 export interface MembershipSetup extends SwimSetup {
   /**
-   * How the node joins the cluster. With `'manual'`, the caller starts the join. By default, the seeds are the first
-   * three nodes.
+   * How the node joins the cluster. By default, it uses the first three nodes as seeds. With `'manual'`, the caller
+   * starts the join.
    */
   readonly joining?: SeedJoinOptions | 'manual'
 }

@@ -10,8 +10,8 @@ import type { MountLayers } from './layer-cluster.ts'
  * from the start.
  *
  * The member tables share their common data, so a simulation can hold 10^5 nodes (docs/decisions/0009). A restarted
- * node starts as if it had already joined, and knows only the running nodes. If it knew crashed nodes, it would gossip
- * them back into the cluster.
+ * node starts as if it had already joined, and knows only the running nodes. Otherwise, it would gossip crashed nodes
+ * back into the cluster.
  *
  * @param areHearsay - Whether the nodes tolerate process pauses, as hearsay does. If so, each node stores its own list
  *   of all members.

@@ -3,7 +3,7 @@ import type { Latency, NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from './layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 
-/** A timeout in milliseconds, so long that it never fires in a simulation. */
+/** A timeout that is too long to ever fire in a simulation, in milliseconds. */
 export const LONG_TIMEOUT_MS = 3_600_000
 
 /** Options for {@link relayNetwork}. */

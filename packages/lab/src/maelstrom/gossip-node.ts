@@ -28,8 +28,8 @@ const REPAIR: Partial<RepairOptions> = {
 const PLUMTREE: Partial<PlumtreeOptions> = { graftTimeoutMs: 500, graftRetryMs: 500 }
 
 /**
- * Broadcasts updates to all nodes with Plumtree over a star overlay, plus repair. Messages to the same peer are
- * batched.
+ * Broadcasts updates to all nodes, using Plumtree over a star overlay. A repair protocol recovers missed updates.
+ * Messages to the same peer are batched.
  */
 export class GossipNode implements Layer {
   readonly #batcher: MessageBatcher
@@ -54,12 +54,12 @@ export class GossipNode implements Layer {
     this.#updates = this.#stack.add({}, (own) => new UpdateLayer(own, this.#repair, onUpdate))
   }
 
-  /** The hub through which this node receives updates. If this node is a hub, this is its own id. */
+  /** The hub through which this node receives updates. A node that is itself a hub returns its own id. */
   get hub(): PeerId {
     return this.#star.hub
   }
 
-  /** The number of messages received through repair rather than the tree. */
+  /** The number of messages that arrived through repair rather than through the broadcast tree. */
   get repaired(): number {
     return this.#repair.counters.repaired
   }

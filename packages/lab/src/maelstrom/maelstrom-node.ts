@@ -6,7 +6,7 @@ import type { NodeOptions } from './options.ts'
 import type { Reply, Workload } from './workload.ts'
 import { WORKLOADS, type WorkloadName } from './workloads/index.ts'
 
-/** A Maelstrom node: a workload on top of gossip. The same class also runs in the simulator. */
+/** A Maelstrom node, which runs a workload on top of gossip. The simulator uses this class too. */
 export class MaelstromNode implements Layer {
   readonly #workload: Workload
   readonly #gossip: GossipNode | undefined

@@ -4,15 +4,18 @@ import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'
 
 /**
- * The rate limit for publishing: `BURST` messages at once, and then `PER_SECOND`. Repair can recover only the latest
- * 4096 messages. At this rate, that covers a six-minute partition.
+ * The rate limit for publishing: a burst of `BURST` messages, then `PER_SECOND` per second. At this rate, a six-minute
+ * partition can still be repaired, because repair covers the latest 4096 messages.
  */
 const BURST = 50
 const PER_SECOND = 10
 /** The maximum number of updates per message. A full batch is sent immediately. */
 const MAX_UPDATES = 1000
 
-/** Receives each update published by any node, including this one, exactly once and in any order. */
+/**
+ * A callback for the updates that any node publishes, including this node. Each update arrives exactly once, in no
+ * particular order.
+ */
 export type UpdateListener = (update: Json) => void
 
 /** Publishes and receives updates. Updates that exceed the rate limit are batched into one message. */

@@ -29,9 +29,9 @@ const FIELDS = {
 } as const satisfies Record<Command['kind'], readonly string[]>
 
 /**
- * Validates a run from any source, applies its defaults and sorts its actions by time.
+ * Validates an untrusted run description, applies its defaults and sorts its actions by time.
  *
- * @throws RangeError whose message starts with the field's path.
+ * @throws RangeError if a field is invalid. The message starts with the field's path.
  */
 export function checkRun(value: unknown): Run {
   const input = object(value, 'run')

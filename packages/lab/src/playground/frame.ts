@@ -59,11 +59,17 @@ export interface Curve {
   }[]
 }
 
-/** How the latest message or write has spread. The arrays are in order of arrival, and start with the origin. */
+/**
+ * Describes how the latest message or write has spread. The arrays are in order of arrival. Their first entry is the
+ * origin.
+ */
 export interface Arrivals {
   readonly sentAtMs: number
   readonly node: Uint16Array
-  /** The node that the message came from. -1 for the origin, or if the protocol does not report the sender. */
+  /**
+   * The node that the message came from. The value is -1 at the message's origin, or if the protocol does not report
+   * the sender.
+   */
   readonly parent: Int16Array
   /** The hop count of each arrival. It is 0 for the origin, and -1 if the protocol does not report hops. */
   readonly hop: Int16Array
@@ -72,8 +78,8 @@ export interface Arrivals {
 }
 
 /**
- * A snapshot of a simulation. It can be sent with `postMessage()`. The arrays from `states` to `zones` are indexed by
- * node.
+ * A snapshot of a simulation. It can be sent with `postMessage()`. The fields from `states` through `zones` are arrays
+ * with one entry per node.
  */
 export interface Frame {
   readonly nowMs: number
@@ -96,7 +102,8 @@ export interface Frame {
   readonly groups: Uint8Array
   readonly zones: Uint8Array
   /**
-   * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Only the observer's passive links are included.
+   * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Passive links are included only for the
+   * observer.
    */
   readonly edges: { readonly from: Uint16Array; readonly to: Uint16Array; readonly kind: Uint8Array }
   /** A sample of the packets in flight. It holds at most 600 packets. */

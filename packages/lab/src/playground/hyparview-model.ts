@@ -22,9 +22,9 @@ interface Layers {
   readonly gossip: Plumtree | EagerPush
 }
 
-/** The number of shuffle cycles that fill the passive views before the run starts. */
+/** The number of shuffle cycles to simulate before the run starts, in order to fill the passive views. */
 const SETTLING_CYCLES = 8
-/** Plumtree settings as in its paper: every duplicate message prunes a link at once. */
+/** The settings from the Plumtree paper: every duplicate message prunes a link at once. */
 const PLUMTREE = { settleMs: 0, optimizationThreshold: 1000 }
 
 /** Models flooding or Plumtree on a HyParView overlay. The overlay is built before the run starts. */

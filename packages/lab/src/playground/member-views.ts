@@ -22,8 +22,8 @@ const STEP_MS = 250
 const MAX_STEPS = 480
 
 /**
- * A member's crash. For each observer, it holds the milliseconds until the observer suspected the member, and until it
- * declared the member failed.
+ * The detection times for one member's crash, in milliseconds. Each observer has two: the time until it suspected the
+ * member, and the time until it declared the member failed.
  */
 interface Detection {
   readonly member: number
@@ -39,7 +39,7 @@ export class MemberViews {
   /** The opinions, indexed by observer and then by member. */
   readonly #rows: Uint8Array[]
   readonly #quarantines: Set<number>[]
-  /** For each event kind and member, the latest incarnation that was logged. */
+  /** The latest incarnation that was logged, keyed by event kind and member. */
   readonly #logged = new Map<string, number>()
   readonly #series = new TimeSeries()
   readonly #mistakes = { suspicions: 0, failures: 0 }

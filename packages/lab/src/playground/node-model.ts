@@ -194,8 +194,8 @@ export class NodeModel implements Model {
   }
 
   /**
-   * Adds `node` to `nodes` or removes it, depending on `isIn`. Logs the text `start` when the set gets its first node,
-   * and the text `end` when the set becomes empty.
+   * Adds `node` to `nodes` if `isIn` is true, and removes it otherwise. Logs the `start` text when the set gets its
+   * first node, and the `end` text when the set becomes empty.
    */
   #track(nodes: Set<number>, node: number, isIn: boolean, [start, end]: readonly [string, string]): void {
     if (isIn && nodes.size === 0) this.scene.log.add('warn', `${nodeName(node)} ${start}.`)

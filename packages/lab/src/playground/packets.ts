@@ -25,7 +25,7 @@ export class Packets {
   #packets: Packet[] = []
   #purgeAt = 0
 
-  /** @param delayMs - The packet's travel time, even if the packet is lost. */
+  /** @param delayMs - The packet's travel time. A lost packet has one too. */
   add(now: number, from: number, to: number, content: PacketContent, delayMs: number, isLost: boolean): void {
     if (isLost) this.lost++
     if (now >= this.#purgeAt) {

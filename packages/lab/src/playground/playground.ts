@@ -30,7 +30,7 @@ export class Playground {
   #simulator: Simulator
   #queue: Promise<unknown> = Promise.resolve()
 
-  /** Starts a run, and applies its actions at time 0. @throws RangeError if the run is invalid */
+  /** Starts a run, and applies the actions that are scheduled for time 0. @throws RangeError if the run is invalid */
   static async start(input: RunInput): Promise<Playground> {
     const run = checkRun(input)
     const playground = new Playground(run, await Simulator.start(run))
@@ -131,7 +131,10 @@ export class Playground {
     return this.#simulator.model.matrix?.()
   }
 
-  /** Advances toward `toMs` until the real-time budget is spent. Makes some progress even if `budgetMs` is 0. */
+  /**
+   * Advances the simulation toward `toMs` for up to `budgetMs` of real time. Always makes some progress, even if
+   * `budgetMs` is 0.
+   */
   async #advance(simulator: Simulator, toMs: number, budgetMs: number): Promise<boolean> {
     const { scene } = simulator
     const [from, deadline] = [scene.now, performance.now() + budgetMs]

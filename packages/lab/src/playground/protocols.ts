@@ -26,12 +26,12 @@ export interface ProtocolInfo {
   readonly nodes: { readonly default: number; readonly max: number }
   /** The default of `network.latencyMs`. */
   readonly latencyMs: number
-  /** The limit on the total number of messages or writes sent by the actions of one run. */
+  /** The maximum number of messages or writes that a run's actions may send in total. */
   readonly maxMessages: number
   readonly settings: readonly Setting[]
   /** The kinds of action that the protocol supports. */
   readonly actions: readonly Command['kind'][]
-  /** The ways in which a node can lie in this protocol. `none` is not listed. */
+  /** The kinds of lie that a node can tell in this protocol. The list excludes `none`. */
   readonly lies: readonly Lie[]
 }
 

@@ -13,7 +13,7 @@ export class RingModel extends NodeModel {
   readonly #series = new TimeSeries()
   /** For each key, the running nodes that claim it. */
   #owners: (readonly number[])[] = []
-  /** The owner of each key at the moment when the ring first included all running nodes. */
+  /** Each key's original owner, recorded when the ring first included all running nodes. */
   #firstOwners: readonly number[] | undefined
 
   override sample(): void {

@@ -32,8 +32,8 @@ export class RumorModel extends LayerModel<Rumor> implements Model {
   readonly roundMs: number
   readonly #settings: Settings
   /**
-   * The latest rumor. `id` comes from the layers, `loss` is the loss rate at the rumor's start, and `theory` is the
-   * theoretical curve.
+   * The latest rumor. `id` is the result of `broadcast()`. `loss` is the packet loss rate when the rumor started.
+   * `theory` is the predicted spread curve.
    */
   #latest: { readonly id: number; readonly loss: number; theory?: readonly number[] } = { id: -1, loss: 0 }
 

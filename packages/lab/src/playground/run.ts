@@ -14,9 +14,9 @@ export type Lie = 'accuse' | 'corrupt' | 'withhold' | 'none'
 export type Command =
   /** `crash` cuts the machine's power. `restart` starts a crashed or departed node again with empty state. */
   | { readonly kind: 'crash' | 'restart' | 'pause' | 'resume' | 'leave'; readonly nodes: readonly number[] }
-  /** Replaces the current partition. The nodes that are in no group form a group of their own. */
+  /** Partitions the network into `groups`, replacing any existing partition. Unlisted nodes form one more group. */
   | { readonly kind: 'partition'; readonly groups: readonly (readonly number[])[] }
-  /** Ends the partition. Loss and latency stay as they are. */
+  /** Ends the partition. Packet loss and latency do not change. */
   | { readonly kind: 'heal' }
   /** Sets the packet loss of all links, from 0 to 1. */
   | { readonly kind: 'loss'; readonly probability: number }
@@ -75,7 +75,7 @@ export const LIMITS = {
   zones: 8,
   latencyMs: 2000,
   delayMs: 5000,
-  /** The maximum total number of node indexes in a run's actions. */
+  /** The maximum number of node references in all of a run's actions. */
   namedNodes: 20_000,
   linkLength: 200_000,
 } as const

@@ -16,7 +16,7 @@ import type { Action, Command, ProtocolId, Run } from './run.ts'
 import { type Model, Scene } from './scene.ts'
 import { Spread } from './spread.ts'
 
-/** How often a lying node makes a false accusation. The charts get a new sample at every second tick. */
+/** The interval between a lying node's false accusations. The charts are sampled once every two intervals. */
 const TICK_MS = 500
 const BURST_MS = 1000
 /** The simulated CPU time that a node needs per packet, unless it is slowed down. */
@@ -34,7 +34,7 @@ const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
 }
 
 /**
- * Applies a run's actions to a model. It can only move forward in time.
+ * Applies a run's actions to a model. The simulator cannot go back in time.
  *
  * An action is applied after all events and promise callbacks that are due in the same millisecond. A replay therefore
  * gives the same result as the interactive run, no matter how the time is split into `advance()` calls.
@@ -54,7 +54,7 @@ export class Simulator {
   #sentBefore = 0
   #messages = 0
 
-  /** Starts the nodes. Call {@link advance} to apply the actions at time 0. */
+  /** Starts the nodes. The actions scheduled for time 0 are not applied until you call {@link advance}. */
   static async start(run: Run): Promise<Simulator> {
     const scene = new Scene(run)
     return new Simulator(scene, await createModel(scene))

@@ -45,8 +45,8 @@ export class Spread {
   }
 
   /**
-   * Logs when the message has reached half of the nodes, and when it has reached all of them. Call this method whenever
-   * a node first receives the message.
+   * Logs two milestones: the message has reached half of the nodes, and it has reached all of them. Call this method
+   * each time the message reaches a new node.
    */
   logProgress(log: EventLog, now: number, noun: string): void {
     const { size } = this.arrivals

@@ -5,9 +5,9 @@ import { exp, ln, ln1p, randomFloat53 } from 'hearsay-common'
  *
  * With fewer than 10 expected successes it uses inversion (Kachitvichyanukul and Schmeiser, "Binomial random variate
  * generation", CACM 1988, algorithm BINV). Otherwise it uses transformed rejection with a squeeze (Hörmann, "The
- * generation of binomial random variates", JSCS 1993, algorithm BTRS). Log-factorials are too imprecise at 10^12
- * trials, so it computes probabilities with Loader's method ("Fast and accurate computation of binomial probabilities",
- * 2000).
+ * generation of binomial random variates", JSCS 1993, algorithm BTRS). It computes probabilities with Loader's method
+ * ("Fast and accurate computation of binomial probabilities", 2000), because log-factorials are too imprecise at 10^12
+ * trials.
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @param trials - The number of trials, up to 10^15.

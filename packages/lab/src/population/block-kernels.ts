@@ -18,9 +18,9 @@ export class BlockKernels {
   /**
    * Samples Bernoulli bits: for each bit that is clear in `known`, sets the bit in `out` with a given probability.
    *
-   * Each node compares a uniform random number with the probability, one binary digit at a time. The first differing
-   * digit decides, and one random word supplies a digit for 32 nodes. The loop handles two words at once, to reduce
-   * branch mispredictions.
+   * Each node compares a uniform random number with the probability, one binary digit at a time. The first digit that
+   * differs decides the result. One random word supplies one digit to each of 32 nodes. The loop handles two words at
+   * once, to reduce branch mispredictions.
    *
    * @param digits - The probability's binary digits, most significant first, as masks (0 or -1).
    * @returns The number of bits set.
@@ -80,8 +80,7 @@ export class BlockKernels {
   }
 
   /**
-   * Sets `balls` random bits, chosen uniformly with replacement. The bits are among the `size` bits that start at word
-   * `from`.
+   * Sets `balls` random bits, chosen uniformly with replacement from the `size` bits that start at word `from`.
    *
    * @param size - At most 2^22.
    * @returns The number of newly set bits.

@@ -9,8 +9,8 @@ import { SpreadRecorder, type SpreadResult } from './result.ts'
  * The `blocks` engine: stores one bit per node, and processes each round in cache-sized blocks.
  *
  * It never visits individual nodes. Successful pulls are sampled as Bernoulli bits, 32 at a time. Pushes are modeled as
- * balls thrown into bins. The `contacts` engine gives the same distribution of results, but different results for the
- * same seed.
+ * balls thrown into bins. The results have the same distribution as those of the `contacts` engine, but the two engines
+ * differ for a given seed.
  *
  * @throws RangeError unless the stop rule is `all-informed`, incoming calls are unlimited and there are at most 2^30
  *   nodes.
@@ -28,11 +28,11 @@ const MAX_NODES = 0x40000000
 const BLOCK_WORDS = 4096
 const BLOCK_NODES = BLOCK_WORDS * 32
 /**
- * Selects the sampling method. If the probability of reaching a node is at least this value, a round samples all nodes
- * at once. Otherwise, it picks the reached nodes one by one.
+ * The threshold that selects the sampling method. If the probability of reaching a node is at least this value, a round
+ * samples all nodes at once. Otherwise, it picks the reached nodes one by one.
  */
 const DENSE = 1 / 8
-/** The maximum number of binary fraction digits in a double from the range [1/32, 1). */
+/** The maximum number of binary digits after the point, for a double in the range [1/32, 1). */
 const DIGITS = 58
 const STREAM = 0x626c6f63
 
@@ -40,7 +40,7 @@ function isBlockable({ stop, maxIncomingCalls, nodes }: ResolvedSpreadOptions): 
   return stop.kind === 'all-informed' && maxIncomingCalls === Number.POSITIVE_INFINITY && nodes <= MAX_NODES
 }
 
-/** The probabilities of one round, which are the same for every block. */
+/** The probabilities for one round. All blocks share them. */
 interface Round {
   /** The probability that one pull gets a response. */
   readonly answer: number
@@ -52,8 +52,8 @@ interface Round {
 
 interface Dense {
   /**
-   * The Poisson distribution of pushes per node. The mean is deliberately a little low: a sample must be redrawn if it
-   * has more pushes than were actually sent.
+   * The Poisson distribution of pushes per node. A sample must be redrawn if it has more pushes than were actually
+   * sent. The mean is set slightly low to make that less likely.
    */
   readonly pushes: PoissonLoad
   /** The probability that a node gets a response or a push. */
@@ -136,7 +136,7 @@ class BlockRun {
     this.#informed += fresh
   }
 
-  /** Samples a block by picking the reached nodes one by one. It is used when few nodes get a response or a push. */
+  /** Samples a block in which few nodes get a response or a push. Picks those nodes one by one. */
   #fewReached({ pull, answer }: Round, { from, words, size, balls }: Target): number {
     const pulled = this.#scatter(from, words, size, binomial(this.#random, size, pull))
     this.#record.responses += this.#responsesTo(pulled, answer)
@@ -170,8 +170,7 @@ class BlockRun {
   }
 
   /**
-   * Draws a random total for the responses to all callers. `pulled` is the number of callers, and each gets at least
-   * one response.
+   * Randomly samples the total number of responses that `pulled` callers receive. Each caller receives at least one.
    */
   #responsesTo(pulled: number, answer: number): number {
     const { fanout } = this.#options
@@ -192,7 +191,7 @@ interface Target {
   readonly from: number
   readonly words: number
   readonly size: number
-  /** The number of pushes sent to nodes in the block. Pushes to already informed nodes count too. */
+  /** The number of pushes sent to nodes in the block. This includes pushes to nodes that were already informed. */
   readonly balls: number
   readonly known: number
 }

@@ -107,7 +107,7 @@ class ContactRun {
     for (let i = 0; i < this.#calls; i++) if (randomFloat(this.#random) < loss) this.#peers[i] = LOST
   }
 
-  /** Lets each node accept only one incoming call in this round. The call is chosen at random. */
+  /** Limits each node to one incoming call in this round. The accepted call is chosen at random. */
   #limitIncomingCalls(): void {
     const incoming = new Int32Array(this.#options.nodes)
     const taken = new Int32Array(this.#options.nodes)

@@ -119,7 +119,7 @@ class CountChain {
   }
 }
 
-/** A group of active nodes with equal stop counters. Also holds the outcome of the group's calls. */
+/** A group of active nodes whose stop counters are equal, and the outcome of their calls. */
 interface Cohort {
   readonly activeCount: number
   readonly counter: number

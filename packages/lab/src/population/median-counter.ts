@@ -4,10 +4,11 @@ import type { StopPolicy } from './population.ts'
  * The median-counter algorithm (Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS 2000, section
  * 3). An informed node goes through the states B-1, B-2, …, then C, then D.
  *
- * - B-m becomes B-(m+1) after a round in which most of the node's peers were in B-m, a later B state, or C. After
- *   B-ctrMax comes C.
+ * - B-m becomes B-(m+1) after a round in which most of the node's peers were in B-m, a later B state, or C. The state
+ *   after B-ctrMax is C.
  * - A node in C stays active for ctrMax + 1 more rounds, then enters D and stops.
- * - A node informed by a node in B starts in B-1. A node informed only by nodes in C starts in C.
+ * - A node starts in B-1 if it learns the rumor from a node in B. It starts in C if it learns the rumor only from nodes
+ *   in C.
  */
 export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number

@@ -6,8 +6,8 @@ import { binomial } from './binomial.ts'
  * follows the exact distribution.
  *
  * Each step gives every empty bin a Poisson-distributed number of balls. This is equivalent to throwing the same total
- * number uniformly. The step aims for slightly fewer balls than remain, and is redrawn if it uses too many. Steps
- * repeat until few balls remain, and those are thrown one by one.
+ * number uniformly. A step aims to use almost all remaining balls. If it uses too many, it is sampled again. The last
+ * few balls are thrown one by one.
  *
  * @param random - Returns a uniformly random unsigned 32-bit integer.
  * @example
@@ -49,7 +49,7 @@ function poissonHits(random: () => number, balls: number, bins: number): [hit: n
   }
 }
 
-/** Returns a Poisson mean that is low enough for samples to rarely exceed `balls`. */
+/** Returns a mean for a Poisson distribution, chosen so that samples rarely exceed `balls`. */
 export function safePoissonMean(balls: number): number {
   return Math.max(0.5 * balls, balls - 4 * Math.sqrt(balls))
 }
@@ -67,7 +67,7 @@ export class PoissonLoad {
     for (let j = 1; j + 1 < tails.length; j++) this.#more.push((tails[j + 1] as number) / (tails[j] as number))
   }
 
-  /** Samples the total number of balls in a set of non-empty bins. `hit` is the number of bins. */
+  /** Samples the total number of balls in `hit` bins, each of which holds at least one ball. */
   ballsIn(random: () => number, hit: number): number {
     let balls = hit
     let atLeast = hit

@@ -18,7 +18,7 @@ export type StopRule =
   | {
       readonly kind: 'median-counter'
       readonly ctrMax: number
-      /** The round after which all nodes stop. Karp uses O(ln n). */
+      /** The round after which all nodes stop. Karp et al. use O(ln n) rounds. */
       readonly cutOff: number
     }
 
@@ -32,7 +32,7 @@ export interface SpreadOptions {
    * Default: 1.
    */
   readonly fanout?: number
-  /** The probability that a call fails in both directions. At least 0 and below 1; defaults to 0. */
+  /** The probability that a call fails in both directions. Must be at least 0 and less than 1. Default: 0. */
   readonly loss?: number
   /** Defaults to `{ kind: 'all-informed' }`. */
   readonly stop?: StopRule
@@ -40,7 +40,7 @@ export interface SpreadOptions {
   readonly seed: number
   /** The number of initially informed nodes. Defaults to 1. */
   readonly informed?: number
-  /** The run ends after this many rounds at the latest. Defaults to 10,000. */
+  /** The maximum number of rounds in a run. Default: 10,000. */
   readonly maxRounds?: number
   /**
    * Limits each node to one incoming call per round, and rejects the rest (Doerr and Kostrygin, "Randomized rumor
@@ -102,5 +102,5 @@ const STOP_KINDS: readonly StopRule['kind'][] = [
   'median-counter',
 ]
 
-/** The largest population. Node counts up to this size are exact in a double. */
+/** The maximum population size. A double can represent every node count up to this size exactly. */
 const MAX_NODES = 1_000_000_000_000_000

@@ -10,7 +10,7 @@ export class PeerBatchSampler {
 
   /**
    * @param words - The generator's seed: four words, not all zero.
-   * @param nodes - At most 2^21, so that products stay below 2^53.
+   * @param nodes - At most 2^21, so that multiplication results stay below 2^53.
    */
   constructor(words: Int32Array, nodes: number) {
     this.#state = words
@@ -23,7 +23,10 @@ export class PeerBatchSampler {
     for (let from = 0; from < count; from += CHUNK) this.#chunk(callers, peers, from, Math.min(count, from + CHUNK))
   }
 
-  /** Samples peers for one chunk of the callers. V8 optimizes many short calls better than one long loop. */
+  /**
+   * Samples peers for one chunk of `callers`. The work is split into chunks because V8 optimizes a short, frequently
+   * called function better than one long loop.
+   */
   #chunk(callers: Int32Array, peers: Int32Array, from: number, to: number): void {
     const state = this.#state
     const others = this.#others

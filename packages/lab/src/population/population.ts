@@ -8,7 +8,7 @@ export interface StopPolicy {
   staysActive(node: number): boolean
 }
 
-/** Tracks which nodes are informed and which are active (still spreading the rumor), in typed arrays. */
+/** Uses typed arrays to track which nodes are informed and which are active (still spreading the rumor). */
 export class Population {
   readonly nodes: number
   informed = 0

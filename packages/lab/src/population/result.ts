@@ -4,7 +4,7 @@ export interface SpreadMessages {
   readonly pushes: number
   /** Pull requests, whether or not they got a response. */
   readonly pulls: number
-  /** Rumors sent in response to pulls. With the `all-informed` rule, only uninformed nodes pull. */
+  /** The number of rumors sent in response to pulls. With the `all-informed` rule, only uninformed nodes pull. */
   readonly responses: number
 }
 
@@ -17,7 +17,9 @@ export interface SpreadResult {
   readonly messages: SpreadMessages
   /** The fraction of nodes that know the rumor at the end. */
   readonly coverage: number
-  /** The fraction of nodes never informed: 1 - `coverage`, computed without loss of precision. */
+  /**
+   * The fraction of nodes that were never informed. Equals `1 - coverage`, but is computed without loss of precision.
+   */
   readonly residue: number
   /**
    * The mean round in which a node was informed (Demers' t_ave), not counting the initially informed nodes. It is 0 if

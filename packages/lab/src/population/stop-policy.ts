@@ -77,8 +77,8 @@ class Coin implements StopPolicy {
 }
 
 /**
- * A stop policy that counts rounds. Without feedback (the blind variant), every round counts. With feedback, it counts
- * consecutive rounds in which no recipient needed the rumor.
+ * A stop policy that counts rounds. The blind variant counts every round. The feedback variant counts consecutive
+ * rounds in which no recipient needed the rumor.
  */
 class Counter implements StopPolicy {
   readonly #k: number

@@ -11,8 +11,8 @@ export interface SeedJoinOptions {
   /** The delay between join attempts while the node knows no other live member. */
   readonly alone: DelayRange
   /**
-   * The delay between join attempts after the node has found another live member. If omitted, the node stops trying to
-   * join at that point.
+   * The delay between join attempts after the node has found another live member. If omitted, the attempts stop as soon
+   * as a member is found.
    */
   readonly later?: DelayRange
 }

@@ -3,7 +3,7 @@ import type { Fault, FaultSchedule, TraceEntry, TraceKind } from 'hearsay/unstab
 
 /** Options for {@link toChromeTrace}. */
 export interface ChromeTraceOptions {
-  /** Faults to show on their own track, with their actual start times. */
+  /** The faults and the times at which they actually started. The trace shows them on a separate track. */
   readonly schedule?: FaultSchedule
   /**
    * The maximum number of trace entries. Further entries are omitted and counted. Default: 200,000. Trace viewers still
@@ -68,7 +68,7 @@ class ChromeWriter {
   readonly #options: ChromeTraceOptions
   readonly #events: ChromeEvent[] = []
   readonly #tracks = new Set<number>()
-  /** The start time of each node state that has not ended yet, by node and state. */
+  /** The start time of each ongoing node state, keyed by node and state. */
   readonly #since = new Map<string, { readonly node: number; readonly state: string; readonly at: number }>()
   #flows = 0
 
@@ -86,8 +86,8 @@ class ChromeWriter {
   }
 
   /**
-   * Records a node's state change without exporting the trace entry. A node then appears as down even if it crashed
-   * before the exported time range.
+   * Tracks a node's state change without exporting the trace entry. This lets the export show that a node is down, even
+   * if it crashed before the exported time range.
    */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]
@@ -102,7 +102,7 @@ class ChromeWriter {
     this.#event({ ...common, ph: 'e', ts: ticks(Math.max(fault.at, end)) })
   }
 
-  /** Closes open states at `lastMs` and returns all events, including the track names. */
+  /** Ends the states that are still open at `lastMs`. Returns all events, including the track names. */
   finish(lastMs: number): readonly ChromeEvent[] {
     for (const key of [...this.#since.keys()]) this.#endState(key, lastMs)
     const nodeName = this.#options.nodeName ?? ((node) => `node ${node}`)

@@ -2,21 +2,21 @@
 export interface MinimizedList<T> {
   readonly items: readonly T[]
   /**
-   * Whether the list is known to be minimal: without any one of its items, the failure disappears. False if the search
-   * was interrupted.
+   * Whether the list is known to be minimal, meaning that removing any one item makes the failure disappear. False if
+   * the search was interrupted.
    */
   readonly isMinimal: boolean
 }
 
 /**
- * Tests whether a sublist fails. The generator yields each test run for the caller to execute. It returns undefined to
- * stop the search.
+ * Tests whether a sublist fails. The generator yields the test runs, and the caller executes them. A result of
+ * undefined stops the search.
  */
 type Test<T, Step, Result> = (part: readonly T[]) => Generator<Step, boolean | undefined, Result>
 
 /**
- * Minimizes a failing list by testing smaller and smaller subsets and their complements. This is ddmin from figure 3 of
- * Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002.
+ * Shrinks a list that makes a test fail, by trying smaller and smaller subsets and their complements. This is ddmin
+ * from figure 3 of Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002.
  */
 export function* ddmin<T, Step, Result>(
   all: readonly T[],

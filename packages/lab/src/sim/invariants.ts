@@ -21,7 +21,8 @@ export type Deadline = number | { readonly healedAtMs: number; readonly withinMs
 
 /**
  * Creates an invariant that requires `predicate` to be true at least once by a deadline. Checks before `healedAtMs` do
- * not count. If the run ends before the deadline, the invariant holds. State is kept per simulation.
+ * not count. If the run ends before the deadline, no violation is reported. Several simulations can share the
+ * invariant.
  *
  * @param everyMs - The check interval, in virtual milliseconds. The interval also limits the timing precision. Default:
  *   10.
@@ -47,7 +48,7 @@ export function eventually<S extends { readonly now: number }>(
 }
 
 /**
- * Creates an invariant that requires `predicate` to be true at least once in the run, to confirm that a scenario was
+ * Creates an invariant: `predicate` must be true at least once in the run. Use it to confirm that a scenario was
  * exercised. A violation is reported by `Simulation.finish()`. State is kept per simulation.
  */
 export function sometimes<S extends object>(

@@ -4,9 +4,9 @@ import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 /**
  * The initial member list, shared by all nodes of a simulated cluster. Every member in it is alive.
  *
- * Each member has a row in this list. A node that changes a row stores the change in its own typed arrays. The row's
- * index in those arrays is called its slot. A row gets its slot when any node first changes it. All nodes use the same
- * slot for that row.
+ * Each member has a row in this list. Each node stores its changes to rows in its own typed arrays. A row's index in
+ * those arrays is called its slot, and is the same on all nodes. The slot is assigned the first time that any node
+ * changes the row.
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
@@ -20,8 +20,8 @@ export class MemberBase {
   /** Caches member views by slot and state, so that nodes can share them. */
   readonly #lastViews: (MemberView | undefined)[] = []
   /**
-   * The number of each membership update. All simulated receivers share one message object, so that object can be the
-   * key.
+   * The number assigned to each membership update. The message object works as a key, because all simulated receivers
+   * share it.
    */
   readonly #updateNumbers = new WeakMap<Message, number>()
   #updateCount = 0
@@ -93,7 +93,7 @@ export class MemberBase {
 
   /**
    * Returns the view of an initial member, with its incarnation and state replaced by the given ones.
-   * @param cacheIndex - An index that identifies the slot and state.
+   * @param cacheIndex - Where to cache the view. Each combination of slot and state has its own index.
    */
   viewWith(row: Row, incarnation: number, state: MemberState, cacheIndex: number): MemberView {
     const last = this.#lastViews[cacheIndex]
@@ -136,5 +136,5 @@ const INCARNATION = 2
 const MAX_VERSION = 3
 const CELLS = 4
 
-/** Marks a row that has no slot, because no node has changed it. */
+/** The slot value of a row that no node has changed yet. */
 const NO_SLOT = -1

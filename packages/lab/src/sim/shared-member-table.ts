@@ -44,7 +44,7 @@ export class SeenUpdates {
   }
 }
 
-/** The rarely changing fields of a member. They are stored only if they differ from the shared member list. */
+/** The member fields that rarely change. They are stored only if they differ from those in the shared member list. */
 interface Identity {
   peer: PeerId
   meta: Uint8Array
@@ -64,8 +64,8 @@ export class SharedMemberTable implements Members {
   #changes: RowChanges | undefined
   #identities: Map<Row, Identity> | undefined
   /**
-   * The updates that this node has seen. The set is cleared when a member becomes alive or is removed. After such a
-   * change, an update that was already seen may have an effect again.
+   * The updates that this node has seen. The set is cleared when a member becomes alive or is removed, because a
+   * repeated update can then have an effect again.
    */
   #seen: SeenUpdates | undefined
   #order: Permutation | undefined
@@ -336,8 +336,8 @@ export class SharedMemberTable implements Members {
 }
 
 /**
- * The member state for each state code. Code 0 means unchanged. `suspect` has two codes. The second one (`SETTLED`)
- * means that further suspect messages have no effect.
+ * The member state for each state code. Code 0 means unchanged. The state `suspect` has two codes. The second one
+ * (`SETTLED`) means that further suspect messages have no effect.
  */
 const STATES: readonly (MemberState | undefined)[] = [undefined, 'alive', 'suspect', 'suspect', 'dead', 'left']
 const UNCHANGED = 0

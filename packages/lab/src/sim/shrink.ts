@@ -11,8 +11,8 @@ function withDuration(fault: Fault, change: (ms: number) => number): Fault | und
 }
 
 /**
- * Returns simpler variants of a fault, simplest first. Each variant removes the trigger, removes or reduces the
- * repetition, or removes the jitter.
+ * Returns simpler variants of a fault, simplest first. Each variant makes one change: no trigger, less or no
+ * repetition, or no jitter.
  */
 function simplerFaults(fault: Fault): Fault[] {
   const { when, ...untriggered } = fault
@@ -23,7 +23,7 @@ function simplerFaults(fault: Fault): Fault[] {
     : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** To shrink a fault that repeats forever, the shrinker tries repetition counts below this limit. */
+/** The shrinker replaces an endlessly repeating fault with one that repeats fewer than this many times. */
 const MAX_TIMES = 1024
 
 function lessFrequent(every: Repetition): Repetition[] {
@@ -88,7 +88,7 @@ export interface ShrinkOptions {
   /** The maximum number of runs. Default: 500. */
   readonly maxRuns?: number
   /**
-   * The smallest cluster size to try. Nodes with the highest index are removed first. By default, no nodes are removed.
+   * The smallest cluster size to try. Nodes are removed from the highest index down. By default, no nodes are removed.
    */
   readonly minNodes?: number
   /** The minimum duration of a shortened fault, in milliseconds. Default: 1000, as in random schedules. */
@@ -171,7 +171,10 @@ class Shrinker {
     return { ...this.#best, traceHash: this.#hash, runs: this.#runs, isMinimal, flaky: this.#flaky }
   }
 
-  /** Removes faults. Returns whether every remaining fault is known to be necessary for the failure. */
+  /**
+   * Removes the faults that are not needed for the failure. Returns whether every remaining fault is known to be
+   * necessary.
+   */
   *#faults(): Steps<boolean> {
     const best = this.#best
     if (best.schedule.length > 0 && (yield* this.#try({ ...best, schedule: [] })) === true) return true

@@ -45,8 +45,8 @@ export class CsvRow {
 }
 
 /**
- * The folder given with `--data`. If no folder was given, every read returns `undefined`, and the study generates its
- * input instead. If a parser throws, the error becomes a {@link DataError} that gives the file and line.
+ * Reads from the folder that `--data` specifies. Without `--data`, every read returns `undefined`, and the study
+ * generates its input instead. If a parser throws, the error becomes a {@link DataError} that gives the file and line.
  */
 export class DataFolder {
   /** The files that were read. */
@@ -81,7 +81,7 @@ export class DataFolder {
     return lines?.map((line, index) => this.#at(file, index + 1, () => parseLine(line)))
   }
 
-  /** Reads a binary file. The parser's errors should name the byte offset. */
+  /** Reads a binary file. If `parseBytes` throws, its error should include the byte offset. */
   binary<T>(file: string, parseBytes: (bytes: Buffer) => T): T | undefined {
     const bytes = this.#read(file)
     return bytes && this.#at(file, undefined, () => parseBytes(bytes))

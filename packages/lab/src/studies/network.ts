@@ -2,10 +2,10 @@ import type { HearsayNode, StrictOptions } from 'hearsay'
 import type { AnyPlugin, BaseNode } from 'hearsay/plugin-api'
 import type { VirtualNetwork, VirtualNetworkOptions, VirtualNodeOptions } from 'hearsay/testing'
 
-/** The options of a virtual network. A loopback network ignores all of them except `strict`. */
+/** The options of a virtual network. A loopback network uses only `strict`. */
 export type NetworkModel = Omit<VirtualNetworkOptions, 'seed'>
 
-/** The options of `createNode()` without `bind`. A loopback network ignores `clockOffsetMs`. */
+/** The options of `createNode()`, except `bind`. A loopback network ignores `clockOffsetMs`. */
 export type StudyNodeOptions<P extends readonly AnyPlugin[] = []> = Omit<
   VirtualNodeOptions<P>,
   'transport' | 'sourceAddress' | 'disk'
@@ -16,8 +16,8 @@ export interface StudyNetwork {
   /** Milliseconds since the network was created. */
   readonly now: number
   /**
-   * The virtual network, or `undefined` on loopback sockets. Use it to inject faults that sockets do not support, such
-   * as loss or clock drift. Do not use it to advance time.
+   * The virtual network, or `undefined` if the study runs on loopback sockets. Use it to inject faults that real
+   * sockets cannot produce, such as loss or clock drift. Do not use it to advance time.
    */
   readonly virtual: VirtualNetwork | undefined
   /** Starts a node. To join a cluster, pass another node's `address` as the `join` option. */
@@ -31,7 +31,7 @@ export interface StudyNetwork {
   crash(node: BaseNode): void
   /** Stops a node without a graceful leave. Its address stops responding, as after a power failure. */
   cutPower(node: BaseNode): void
-  /** Starts a stopped node again, with the same options, address and files. */
+  /** Restarts a stopped node with the same options, address and files. */
   restart<N extends BaseNode>(node: N): Promise<N>
   /** Blocks all traffic between two groups, and returns a function that heals the partition. */
   partition(a: readonly BaseNode[], b: readonly BaseNode[]): () => void
@@ -62,7 +62,8 @@ export interface StudyNetwork {
 }
 
 /**
- * The base class of the virtual and loopback networks. It builds `setInterval`, `sleep` and `until` on `setTimeout`.
+ * The base class of the virtual and loopback networks. It uses `setTimeout` to implement `setInterval`, `sleep` and
+ * `until`.
  */
 export abstract class NetworkClock {
   abstract readonly now: number

@@ -5,8 +5,8 @@ import { type MeasureSettings, searchPlan } from '../experiments/plan/search.ts'
 import type { TrialResult } from '../experiments/plan/trial.ts'
 
 /**
- * Simulates a cluster that uses the LAN profile with the given overrides. If `isConfirmation` is true, these overrides
- * have been tried before, so the trial should use a different seed.
+ * Simulates a cluster that uses the LAN profile with the given overrides. If `isConfirmation` is true, the trial
+ * repeats an earlier one, and should use a different seed.
  */
 export type Trial = (
   swim: Partial<SwimOptions>,
@@ -14,8 +14,8 @@ export type Trial = (
 ) => Promise<Omit<TrialResult, 'killMs' | 'eventMs'>>
 
 /**
- * Runs the settings search of `hearsay-lab plan` with a custom `trial`, because the planner's own trial takes minutes
- * in a large cluster. Candidate settings are computed for at most `MAX_NODES` nodes, but `trial` may simulate more.
+ * Runs the same search as `hearsay-lab plan`, but with a custom `trial`. The planner's own trial would take minutes in
+ * a large cluster. Candidate settings are computed for at most `MAX_NODES` nodes, even if `trial` simulates more.
  *
  * @returns The recommended overrides of the LAN profile. If no settings meet the targets, the result is the closest
  *   candidate.

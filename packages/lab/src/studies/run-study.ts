@@ -14,7 +14,7 @@ import type { Study, StudyParameters, StudyResult } from './study.ts'
 const MIB = 2 ** 20
 
 /**
- * The maximum number of nodes on real sockets. They all share one process, with its event loop and file descriptors.
+ * The maximum number of nodes on real sockets. All of them share the event loop and file descriptors of one process.
  */
 const MAX_REAL_NODES = 64
 
@@ -41,7 +41,10 @@ export class StudyOptionError extends Error {
 
 /** Options for {@link runStudy}. */
 export interface RunStudyOptions {
-  /** A preset of parameters. `real` also selects loopback sockets. Default: `default`. */
+  /**
+   * The name of a parameter preset. The `'real'` preset also makes the study use loopback sockets. Default:
+   * `'default'`.
+   */
   readonly size?: 'default' | keyof Study['sizes']
   /** Overrides of the preset. */
   readonly parameters?: Readonly<Record<string, number>>
@@ -187,8 +190,8 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
 }
 
 /**
- * Marks a claim as informative if its accepted range does not apply to this run's parameters. An informative claim
- * cannot fail.
+ * Marks a claim as `informative`, which means that it cannot fail. Does so only if the claim's accepted range does not
+ * apply to this run's parameters.
  */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
   const isFromNotes = claim.provenance === 'unsourced'

@@ -4,7 +4,7 @@ import { type VirtualNetwork, virtualNetwork } from 'hearsay/testing'
 import { NetworkClock, type NetworkModel, type StudyNetwork, type StudyNodeOptions } from './network.ts'
 
 /**
- * The limit on a scenario's virtual time, not counting skipped time. A scenario that runs longer is assumed to be
+ * The maximum virtual duration of a scenario. Skipped time does not count. A scenario that runs longer is assumed to be
  * stuck.
  */
 const MAX_VIRTUAL_MS = 7 * 24 * 3_600_000
@@ -12,7 +12,7 @@ const MAX_VIRTUAL_MS = 7 * 24 * 3_600_000
 /** A study's network in virtual time. */
 export class SimulatedNetwork extends NetworkClock implements StudyNetwork {
   readonly virtual: VirtualNetwork
-  /** A call of `fastForward` that {@link run} has yet to carry out. */
+  /** A pending `fastForward` call. {@link run} carries it out. */
   #skip: { readonly ms: number; readonly resolve: () => void } | undefined
 
   constructor(model: NetworkModel, seed: number) {

@@ -49,7 +49,7 @@ export interface StudyContext<P extends string = string> {
 }
 
 /**
- * A statement that a study checks. If the study runs with non-default parameters, only guarantees must pass. Other
+ * A statement that a study checks. With non-default parameters, a claim must pass only if it is a guarantee. Other
  * claims are just reported.
  */
 export interface StudyClaim extends Claim {
@@ -82,8 +82,8 @@ export interface Study<P extends string = string> {
   readonly seconds: number
   readonly parameters: Readonly<Record<P | 'nodes', StudyParameter>>
   /**
-   * Overrides of the default parameters: `small` for the test suite, `real` for loopback sockets, and `full` for the
-   * scale that the research notes describe.
+   * The parameters that differ from the defaults, for each size: `small` for the test suite, `real` for loopback
+   * sockets, and `full` for the scale that the research notes describe.
    */
   readonly sizes: Readonly<Record<'small' | 'real' | 'full', Partial<StudyParameters<NoInfer<P>>>>>
   readonly claims: readonly StudyClaim[]

@@ -2,15 +2,15 @@ import { availableParallelism } from 'node:os'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 
-/** The maximum number of worker threads. A higher setting is probably a typo. */
+/** The maximum number of worker threads. A request for more is probably a typo. */
 export const MAX_THREADS = 1024
 
 /** The argument that a worker module's default export receives. */
 export interface WorkerTask<Input> {
   readonly input: Input
   /**
-   * The worker reports its progress on this port, as a fraction from 0 to 1. Present only if the caller wants progress
-   * reports.
+   * The port on which the worker reports its progress, from 0 to 1. The port is present only if the caller wants
+   * progress reports.
    */
   readonly progressPort?: MessagePort
 }
@@ -23,7 +23,7 @@ export interface WorkerPoolOptions {
    * The maximum number of tasks assigned to a thread at once. Defaults to 1, so that no task waits behind a long one.
    */
   readonly tasksPerThread?: number
-  /** Terminates the threads. All tasks then reject with the signal's reason. */
+  /** Aborting this signal terminates the threads. All tasks then reject with the signal's reason. */
   readonly signal?: AbortSignal
 }
 

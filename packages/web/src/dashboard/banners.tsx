@@ -24,7 +24,7 @@ export function Observer() {
   )
 }
 
-/** Shows a warning and the age of the data while no updates arrive. */
+/** Shows a warning when updates stop arriving. The warning includes the age of the data. */
 export function ConnectionBanner() {
   if (!isStale.value) return null
   const problem = feedError.value?.message.replace(/\.?$/, '.') ?? 'The agent’s response is overdue.'
@@ -37,7 +37,7 @@ export function ConnectionBanner() {
   )
 }
 
-/** Warns while the observing node is cut off from some members. */
+/** Shows a warning while the observing node is cut off from some members. */
 export function PartitionBanners() {
   if (cluster.value === undefined) return null
   const { name, partition, counts, members } = cluster.value

@@ -13,7 +13,9 @@ type DemoAgent = DemoResponse['agents'][number]
 const PROCESS_TONES = { running: 'ok', starting: 'info', paused: 'warn', down: 'bad' } as const
 const START_TIMEOUT_MS = 60_000
 
-/** The buttons that kill, pause, resume and restart a member. Renders nothing unless `hearsay up` serves the page. */
+/**
+ * The buttons that kill, pause, resume and restart a member. The buttons appear only if `hearsay up` serves the page.
+ */
 export function DemoControls({ name }: { readonly name: string }) {
   const demo = useDemo()
   const agent = demo.data?.agents.find((one) => one.name === name)

@@ -14,7 +14,7 @@ export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
 
 /** The tone of each verdict, worst verdict first. */
 const TONES: Readonly<Record<Verdict, Tone>> = { failed: 'bad', warning: 'warn', ok: 'ok', unknown: 'muted' }
-/** The checks that show a banner when they fail. No other panel would reveal these failures. */
+/** The checks whose failure is shown in a banner, because no panel would reveal it. */
 const BANNERS: Readonly<Record<string, string>> = {
   keys: 'The members’ encryption keys differ.',
   clocks: 'The members’ clocks differ.',
@@ -76,7 +76,7 @@ export function DoctorCard({ poll }: { readonly poll: Poll<LatestDoctorResponse>
   )
 }
 
-/** Renders a check's advice. If the advice suggests `hearsay why`, it links to the member's page. */
+/** Renders the advice for a check. Advice that suggests `hearsay why` gets a link to the member's page. */
 function linkAdvice(advice: string) {
   const [, name, rest] = /^hearsay why (.+?)(, and likewise for the others)?$/.exec(advice) ?? []
   return name === undefined ? advice : ['See the explanation for ', <MemberLink name={name} />, rest]

@@ -23,7 +23,7 @@ const STALE_MS = 5000
 const MAX_TRANSITIONS = 100
 const MAX_SAMPLES = 300
 
-/** The cluster, updated every second. Screens are rendered only once it is defined. */
+/** The cluster's state, updated every second. No screen is rendered while the state is undefined. */
 export const cluster = signal<Cluster | undefined>(undefined)
 /** Whether {@link cluster} is defined. */
 export const hasCluster = computed(() => cluster.value !== undefined)

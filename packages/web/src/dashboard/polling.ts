@@ -2,7 +2,7 @@ import { signal } from '@preact/signals'
 
 /** The current time, from `Date.now()`. It is updated every second while the tab is visible. */
 export const now = signal(Date.now())
-/** When the tab last became visible. Polls pause while it is hidden. */
+/** The time at which the tab last became visible. Polling pauses while the tab is hidden. */
 export const visibleSince = signal(Date.now())
 
 setInterval(() => document.hidden || (now.value = Date.now()), 1000)
@@ -15,7 +15,7 @@ const BURST_BYTES = 1_000_000
 
 /** A token bucket that limits the download rate of polling. A large response delays the next request. */
 export class ByteBudget {
-  /** The time at which the downloads so far would finish if they ran at `BYTES_PER_SECOND`. */
+  /** The time at which all previous downloads would finish at a rate of `BYTES_PER_SECOND`. */
   #paidAt = 0
 
   readonly spend = (bytes: number): void => {

@@ -31,7 +31,7 @@ export function signOut(): void {
   request(SESSION, { method: 'DELETE', token: revoked }).catch((error: ApiError) => (signInError.value = error))
 }
 
-/** Signs in with the token in the address bar, or else with the token of another open tab. */
+/** Signs in with the token in the address bar. If there is none, uses the token of another open tab. */
 export async function startSession(): Promise<void> {
   addEventListener('hashchange', () => void signInFromAddress())
   await signInFromAddress()

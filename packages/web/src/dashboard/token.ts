@@ -28,7 +28,7 @@ function keep(value: string): void {
   withStorage((storage) => storage.setItem(KEY, value))
 }
 
-/** Sends the token to the other tabs. Sending `null` asks them for their token instead. */
+/** Sends the token to the other tabs. Sending `null` asks those tabs to send their token to this one. */
 const send: (message: string | null) => void = otherTabs.postMessage.bind(otherTabs)
 
 function withStorage<T>(use: (storage: Storage) => T): T | undefined {

@@ -22,14 +22,14 @@ interface Result<T> {
 }
 
 /**
- * The polling budget that all screens share. The feed of members has its own budget, so a screen's large response
- * cannot delay it.
+ * The polling budget that all screens share. The member feed has a separate budget, so that a screen's large response
+ * cannot delay the feed.
  */
 const budget = new ByteBudget()
 const RETRY_MS = 5000
 
 /**
- * Polls a route while the component is mounted and the tab is visible. Large responses make it poll less often.
+ * Polls a route while the component is mounted and the tab is visible. Polling slows down when responses are large.
  *
  * @param path - As for `request()`. If it is undefined, no request is sent.
  * @param everyMs - The pause between requests. With `Infinity`, the request is repeated only by `refresh()` or after a

@@ -30,7 +30,7 @@ export function NumberField({ label, unit = '', hint, onChange, ...limits }: Num
 
 interface SliderProps extends Omit<NumberProps, 'onChange'> {
   readonly step: number
-  /** Applies a new value. Resolves when `value` has been updated, or the change has been rejected. */
+  /** Applies a new value. Resolves once the change has been applied to `value` or has been refused. */
   readonly onChange: (value: number) => Promise<void>
 }
 

@@ -21,7 +21,7 @@ export type Request = (Task & Viewpoint) | { readonly kind: 'cancel' }
 export interface Result {
   readonly kind: 'result'
   readonly frame: Frame
-  /** How each node sees the status of every other node, as a matrix stored row by row. Present only if requested. */
+  /** A matrix of the status that each node sees for every other node, stored row by row. Present only if requested. */
   readonly matrix: Uint8Array | undefined
   /** The updated run. Present only if an action has changed the run. */
   readonly run?: Run

@@ -81,8 +81,8 @@ export function sideName(group: number): string {
 }
 
 /**
- * Converts a frame into the data for the topology view. Collects the required legend entries in `used`. If `observer`
- * is given, shows the cluster as that node sees it.
+ * Converts a frame into the data for the topology view. Adds to `used` each entry that the legend must show. If
+ * `observer` is given, shows the cluster as that node sees it.
  */
 export function toPicture(frame: Frame, observer: number | undefined, used: Set<Look>) {
   const use = (look: Look): Look => (used.add(look), look)

@@ -12,7 +12,7 @@ import { Transport, virtualTime } from './transport.tsx'
 const isDrawing = signal(false)
 const isSplit = computed(() => frame.value?.groups.some((group) => group !== 0) === true)
 const hasMemberLists = computed(() => frame.value !== undefined && hasOpinions(frame.value))
-/** The legend entries that have appeared so far. Entries stay so that the legend does not flicker. */
+/** The legend entries that have appeared so far. Entries are never removed, so that the legend does not flicker. */
 const legend = signal<readonly Look[]>([])
 
 /** The live picture of the cluster, with the controls for partitions and time. */
@@ -88,8 +88,8 @@ function PictureLegend() {
 }
 
 /**
- * Shows the progress of a start-up or seek. The style sheet shows this indicator only after a delay, so that it does
- * not flash for short tasks.
+ * A progress indicator for starting up or seeking. The style sheet reveals it after a delay, so that it does not flash
+ * during short tasks.
  */
 function Progress() {
   if (work.value === undefined) return null

@@ -4,7 +4,7 @@ import { DEFAULT_RUN } from './examples.ts'
 import type { Result, Task } from './messages.ts'
 import { WorkerClient } from './worker-client.ts'
 
-/** The largest lag that the simulation still tries to make up, in real milliseconds. */
+/** The most that the simulation tries to catch up after it falls behind, in real milliseconds. */
 const MAX_BACKLOG_MS = 500
 /** The speed is measured over this much real time. */
 const WINDOW_MS = 2000
@@ -12,11 +12,11 @@ const WINDOW_MS = 2000
 const TOLERANCE = 0.85
 
 /**
- * Computes how far the simulation should have advanced at a given real time, independently of the frame rate. Create a
- * new pacer after a pause or a jump.
+ * Maps real time to the simulation time that should have been reached, regardless of the frame rate. Create a new pacer
+ * after a pause or a jump.
  */
 class Pacer {
-  /** The measured speed if the simulation cannot keep up, and otherwise undefined. */
+  /** The speed that the simulation actually reaches, if it is too slow for the requested speed. Otherwise undefined. */
   reducedSpeed: number | undefined
   readonly #speed: number
   #dueMs: number
@@ -32,8 +32,8 @@ class Pacer {
   }
 
   /**
-   * Returns `toMs`, the virtual time that the simulation should reach by `realMs`. Also returns `budgetMs`, the real
-   * time that it may spend on this step.
+   * Plans one step of the simulation. `toMs` is the virtual time to reach by `realMs`. `budgetMs` is the real time
+   * available for the step.
    */
   tick(realMs: number, virtualMs: number): { readonly toMs: number; readonly budgetMs: number } {
     const elapsedMs = realMs - this.#lastRealMs
@@ -79,7 +79,7 @@ export const selected = signal(0)
 export const observer = signal<number | undefined>(undefined)
 /** The latest virtual time that the run has reached with its current actions. */
 export const furthestMs = signal(0)
-/** The startup or seek that is in progress. `done` is the completed fraction, if known. */
+/** The task in progress: starting the simulation, or seeking to a time. `done` is the completed fraction, if known. */
 export const work = signal<{ readonly task: Task; readonly done?: number } | undefined>(undefined)
 /** Why the simulation has failed. After a failure, only {@link load} starts a new simulation. */
 export const failure = signal<string | undefined>(undefined)
@@ -91,7 +91,7 @@ export const isReady = computed(() => frame.value !== undefined && failure.value
 let client: WorkerClient | undefined
 let pacer: Pacer | undefined
 let snapshotAt = 0
-/** Whether to also store the current task's frame in `snapshot`. */
+/** Whether the current task's frame should also be saved in `snapshot`. */
 let carriesSnapshot = false
 /** Maps the end time of each forward step to its start time, so that the step can be undone. */
 const steps = new Map<number, number>()
@@ -139,7 +139,7 @@ export function act(command: Command): Promise<void> {
   return perform({ kind: 'act', command })
 }
 
-/** Selects a node. If the page is showing one node's view of the cluster, switches to the selected node's view. */
+/** Selects a node. If the page is showing the cluster as one node sees it, the selected node becomes the viewpoint. */
 export function select(node: number): void {
   selected.value = node
   if (observer.peek() !== undefined) observer.value = node

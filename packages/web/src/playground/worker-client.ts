@@ -1,6 +1,6 @@
 import type { Reply, Request, Result, Task, Viewpoint } from './messages.ts'
 
-/** How long the worker may stay silent during a task. */
+/** A task times out if the worker sends no message for this long. */
 const TIMEOUT_MS = 120_000
 
 /** The callbacks of a {@link WorkerClient}. None is called after `close()`. */
@@ -12,7 +12,10 @@ export interface WorkerListener {
   onError(message: string): void
 }
 
-/** Runs one simulation in a Web Worker. It sends one task at a time, so at most one frame is ever in flight. */
+/**
+ * Runs one simulation in a Web Worker. The client sends the worker one task at a time, so at most one frame is ever in
+ * flight.
+ */
 export class WorkerClient {
   readonly #worker = new Worker(new URL('simulation-worker.js', import.meta.url), { type: 'module' })
   readonly #listener: WorkerListener
@@ -35,8 +38,8 @@ export class WorkerClient {
   }
 
   /**
-   * Queues a task, and resolves when it has ended for any reason. If two seeks are queued in a row, the second cancels
-   * all earlier seeks.
+   * Queues a task, and resolves when the task ends for any reason. A seek that is queued directly after another seek
+   * cancels all earlier seeks.
    */
   perform(task: Task): Promise<void> {
     if (this.#isClosed) return Promise.resolve()

@@ -1,8 +1,8 @@
 import type { Size } from './canvas.ts'
 
 /**
- * How nodes are arranged. `ring` places them on a circle, or in a disc if there are many. `groups` does the same for
- * each group. `force` pulls linked nodes together.
+ * How nodes are arranged. `ring` places them on a circle, or in a disc if there are many. `groups` gives each group its
+ * own circle or disc. `force` pulls linked nodes together.
  */
 export type LayoutKind = 'ring' | 'groups' | 'force'
 
@@ -76,8 +76,8 @@ const BENDS = [0, 0.05, -0.05, 0.1, -0.1, 0.15, -0.15, 0.2, -0.2]
 const MAX_BENT_NODES = 24
 
 /**
- * Returns the control point of a quadratic curve between two nodes. The curve avoids all other nodes, so that they do
- * not look connected. If possible, it also avoids their labels.
+ * Returns the control point of a quadratic curve between two nodes. The curve avoids all other nodes, so that it does
+ * not seem to connect them. If possible, it also avoids their labels.
  */
 export function controlPoint({ x, y, boxes }: Layout, from: number, to: number, radius: number): [number, number] {
   const [a, b] = from < to ? [from, to] : [to, from]
@@ -124,9 +124,9 @@ export function hopDistances(nodes: number, links: readonly { from: number; to: 
 }
 
 /**
- * Runs one step of the force layout, and then stretches the picture to fill its box. The step moves nodes so that
- * screen distances become more proportional to {@link hopDistances} (stress majorization: Gansner, Koren and North,
- * 2004).
+ * Runs one step of the force layout, and then stretches the picture to fill its box. The step moves the nodes toward
+ * positions where screen distances are proportional to {@link hopDistances} (stress majorization: Gansner, Koren and
+ * North, 2004).
  */
 export function relax({ x, y, spacing }: Layout, hops: readonly Uint16Array[], size: Size): void {
   const aspect = size.width / size.height

@@ -9,8 +9,8 @@ import { palette } from './theme.ts'
 export interface Cell {
   readonly tone: Tone
   /**
-   * The cell's label, such as "1.2 ms" or "failed". Labels form two groups: numbers (cells with a `level`) and
-   * statuses. If one label is too wide, its whole group is hidden.
+   * The cell's label, such as "1.2 ms" or "failed". Cells with a `level` have numeric labels, and the rest have status
+   * labels. If one label is too wide, all labels of that kind are hidden.
    */
   readonly text: string
   /** The strength of the color, from 0 to 1. Omit it for a cell that shows a status rather than a number. */

@@ -129,8 +129,8 @@ const COLUMNS: readonly Column<Row>[] = [
 ]
 
 /**
- * A slider that selects how many arrivals are shown. At its right end it reports `Infinity`, so that future arrivals
- * are shown too.
+ * A slider that selects how many arrivals are shown. When moved fully to the right, it reports `Infinity`, so that
+ * future arrivals are shown too.
  */
 function Scrubber(props: { arrivals: readonly Arrival[]; shown: number; onChange: (shown: number) => void }) {
   const { arrivals, shown } = props
@@ -171,8 +171,8 @@ function Scrubber(props: { arrivals: readonly Arrival[]; shown: number; onChange
 }
 
 /**
- * Draws the spread tree, with one row per member and time running left to right. All members share a few SVG paths, so
- * the tree stays fast with thousands of members.
+ * Draws the spread tree, with one row per member and time running left to right. The whole tree uses only a few SVG
+ * paths, so it renders quickly even with thousands of members.
  */
 function Tree({ arrivals, shown }: { readonly arrivals: readonly Arrival[]; readonly shown: number }) {
   const rows = useMemo(() => inTreeOrder(arrivals), [arrivals])
@@ -218,8 +218,8 @@ function kindOf({ hops }: Arrival): number {
 }
 
 /**
- * Orders the arrivals depth first. An arrival becomes the root of a new tree if its sender is unknown, or if the
- * senders form a cycle.
+ * Sorts the arrivals in depth-first order. An arrival starts a new tree if its sender is unknown, or if its chain of
+ * senders forms a cycle.
  */
 function inTreeOrder(arrivals: readonly Arrival[]): { index: number; parentRow: number }[] {
   const children = new Map<string | null, number[]>(arrivals.map(({ member }) => [member, []]))
@@ -236,8 +236,8 @@ function inTreeOrder(arrivals: readonly Arrival[]): { index: number; parentRow: 
 }
 
 /**
- * Returns the path to the arrival with the most hops. In a tie, it picks the latest arrival. The path is traced
- * backwards until a sender is unknown.
+ * Returns the path to the arrival with the most hops. In a tie, the latest arrival wins. If a sender on the path is
+ * unknown, the earlier hops are omitted.
  */
 function longestPath(arrivals: readonly Arrival[]): Arrival[] {
   const byName = new Map<string | null, Arrival>(arrivals.map((arrival) => [arrival.member, arrival]))

@@ -11,7 +11,7 @@ interface Sprite {
 }
 
 const sprites = new Map<string, Sprite>()
-/** A cache per layout. It holds one image of all nodes, and the last sprite drawn for each node. */
+/** The drawing cache for each layout: one image that contains all nodes, and the last sprite drawn for each node. */
 const crowds = new WeakMap<Layout, { readonly canvas: OffscreenCanvas; readonly data: ImageData; drawn: Sprite[] }>()
 
 /**
@@ -28,8 +28,8 @@ export function createStamp(context: CanvasRenderingContext2D) {
 }
 
 /**
- * Draws thousands of nodes that do not move. It copies sprite pixels into one image, which is ten times faster than a
- * draw call per node.
+ * Draws thousands of nodes that do not move. The sprites' pixels are copied into one image. This is ten times faster
+ * than one draw call per node.
  */
 export function drawCrowd(
   context: CanvasRenderingContext2D,

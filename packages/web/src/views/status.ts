@@ -27,7 +27,7 @@ export function lookUp<T>(table: Readonly<Record<string, T>>, key: string): T | 
   return Object.hasOwn(table, key) ? table[key] : undefined
 }
 
-/** Returns the tone of a status. An unknown status is violet. */
+/** Returns the color for a status. Unknown statuses are violet. */
 export function toneOf(status: string, tones: Readonly<Record<string, Tone>> = STATUS_TONES): Tone {
   return lookUp(tones, status) ?? 'violet'
 }

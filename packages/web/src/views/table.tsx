@@ -28,7 +28,7 @@ interface TableProps<Row> {
 
 const COLLATOR = new Intl.Collator('en', { numeric: true })
 
-/** A sortable table. It renders one page at a time, so the number of rows does not matter. */
+/** A sortable table. It renders one page at a time, so it stays fast with any number of rows. */
 export function Table<Row>({ label, rows, columns, rowKey, filter = false, empty, pageSize = 25 }: TableProps<Row>) {
   const [search, setSearch] = useState('')
   const [sort, setSort] = useState({ label: '', sign: 1 })
@@ -126,7 +126,7 @@ export function counted<Row>(label: string, value: (row: Row) => number | null |
   return { label, value, render, numeric: true }
 }
 
-/** Shows a picture's data as a table that the user can open. `render` is called only while the table is open. */
+/** Shows the data behind a picture in a collapsible table. `render` is called only while the table is open. */
 export function TableView({ render }: { readonly render: () => ComponentChildren }) {
   const [isOpen, setOpen] = useState(false)
   return (

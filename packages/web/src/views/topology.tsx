@@ -26,7 +26,7 @@ export interface TopologyNode {
   readonly status?: string | undefined
 }
 
-/** A link between two nodes, which are given by index. The link is gray unless `tone` is set. */
+/** A link between two nodes, identified by their indexes. The link is gray unless `tone` is set. */
 export interface TopologyEdge {
   readonly from: number
   readonly to: number
@@ -65,12 +65,12 @@ interface TopologyProps {
 type Point = readonly [number, number]
 
 const KEY_STEPS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }
-/** The number of frames for which a force layout keeps moving after its links change. */
+/** How many frames a force-directed layout keeps moving after its links change. */
 const RELAX_FRAMES = 90
 /** The maximum number of nodes for which names are drawn. More names would hide the packets. */
 const MAX_NAMED_NODES = 100
 
-/** Draws nodes, links and packets. The caller adds a legend, and a `TableView` with the same nodes. */
+/** Draws nodes, links and packets. The caller must add a legend, and a `TableView` that lists the same nodes. */
 export function Topology(props: TopologyProps) {
   const { label, nodes, edges = [], layout: kind, selected, onSelect, onLasso } = props
   const box = useRef<HTMLDivElement>(null)

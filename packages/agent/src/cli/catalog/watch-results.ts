@@ -6,7 +6,7 @@ import type { ConsulReply } from '../consul-reply.ts'
  */
 export type ChangeFilter = (reply: ConsulReply) => string | undefined
 
-/** The number of event ids that are remembered: twice the number of events that an agent retains. */
+/** How many event ids to remember. An agent retains half this many events. */
 const MAX_SEEN_EVENTS = 512
 
 /**
@@ -29,7 +29,7 @@ function withoutNoise(this: object, field: string, value: unknown): unknown {
   return isIndex || (field === 'Output' && 'CheckID' in this) ? undefined : value
 }
 
-/** Returns a filter that drops the events that it has already seen. */
+/** Returns a filter that drops repeated events. */
 export function newEvents(): ChangeFilter {
   let seen: readonly string[] = []
   return (reply) => {

@@ -67,8 +67,8 @@ async function printContents(value: string, options: { operator?: string; json?:
 }
 
 /**
- * Decodes a public key or a certificate. `value` may also be a file path. The file may hold a public key, a certificate
- * or a private key.
+ * Decodes a public key or a certificate. `value` is either the text itself or a file path. A file can also hold a
+ * private key.
  */
 export async function inspect(value: string): Promise<IdentityContents> {
   const { inspectIdentity } = await import('hearsay/admin')
@@ -77,7 +77,7 @@ export async function inspect(value: string): Promise<IdentityContents> {
 }
 
 /**
- * Reads a file. Throws if the user passed a private key instead of a path. Otherwise, a "file not found" error would
+ * Reads a file. Throws if `file` is a private key instead of a path. Without this check, a "file not found" error would
  * reveal the key.
  */
 function read(file: string): string {

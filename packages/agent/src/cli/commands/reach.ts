@@ -63,7 +63,7 @@ function report(
   process.stderr.write(`all ${asked.length} live members responded\n`)
 }
 
-/** Describes the likely reason why some members did not respond. The reason depends on how many were silent. */
+/** Gives the likely reason why some members did not respond, based on how many were silent. */
 function explainMissingResponses(asked: number, silent: readonly string[]): string {
   const summary = `${asked - silent.length} of ${asked} responded; no response from ${silent.join(', ')}`
   const explanation =

@@ -97,10 +97,10 @@ function stopWithParent(agent: Agent): void {
 }
 
 /**
- * Installs signal handlers: the first signal leaves the cluster gracefully, and the second exits immediately. The
- * handlers also work while the agent is still starting.
+ * Installs signal handlers: on the first signal the agent leaves the cluster gracefully, and on the second it exits
+ * immediately. The handlers also work while the agent is still starting.
  *
- * After SIGTERM, the agent's services stay in the catalog, because the agent may only be restarting. If the host is
+ * After SIGTERM, the agent's services stay in the catalog, because the agent might just be restarting. If the host is
  * shutting down, however, the services are removed.
  */
 function leaveOnSignals(

@@ -61,7 +61,7 @@ function keyRows({ ring, retiring }: StatusResponse['keys'] = { ring: [], retiri
   ]
 }
 
-/** Formats a warning as one line. Appends the peer unless the message already names it. */
+/** Formats a warning as one line. Appends the peer's name unless the message already contains it. */
 function describeWarning({ at, code, message, peer }: StatusResponse['warnings'][number]): string {
   const from = peer === undefined || message.includes(peer) ? '' : ` (${peer})`
   return `${timeOfDay(at)} ${code}: ${message}${from}`

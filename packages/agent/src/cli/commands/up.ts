@@ -33,7 +33,7 @@ const REDRAW_INTERVAL_MS = 200
 const STATE_INTERVAL_MS = 1000
 /**
  * The approximate duration of the demo step that kills an agent and shows its recovery. The step is skipped if
- * `--seconds` is shorter.
+ * `--seconds` leaves less time than this.
  */
 const DRILL_MS = 15_000
 
@@ -110,7 +110,8 @@ async function runLive(
 }
 
 /**
- * Runs the demo without a terminal. Prints one line per event, and may kill an agent to show how the cluster recovers.
+ * Runs the demo without a terminal. Prints one line per event. With the `drill` option, also kills an agent to show how
+ * the cluster recovers.
  */
 async function runUnattended(
   cluster: LocalCluster,

@@ -17,7 +17,7 @@ export interface OperatorOptions extends PoolOptions {
   readonly operatorKey?: string
 }
 
-/** The flag and help text of the option that names the operator's key file. */
+/** The flag and the help text for the operator key file option. */
 export const OPERATOR_KEY_OPTION = [
   '--operator-key <FILE>',
   'in strict mode: the operator’s private key; it signs here, and is not sent to the agent',

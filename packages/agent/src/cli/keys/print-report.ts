@@ -3,7 +3,7 @@ import type { KeysResponse } from '../../index.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import type { Output } from '../output/output.ts'
 
-/** Prints the result of a key listing, one row per key. */
+/** Prints the keys in `response`, one row per key. */
 export function printKeys(output: Output, response: KeysResponse): void {
   if (output.mode === 'json') return output.json(response)
   const { keys, primaryKeys, answered } = response

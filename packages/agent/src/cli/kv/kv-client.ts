@@ -3,7 +3,9 @@ import { notAnAgent } from '../agent-connection.ts'
 import type { ConsulReply } from '../consul-reply.ts'
 import { parseWithBigints } from './lossless-json.ts'
 
-/** An entry as `/v1/kv` returns it. Numbers are bigints, because flags have 64 bits. */
+/**
+ * An entry, in the format that `/v1/kv` returns. Numbers are bigints, because an entry's flags are a 64-bit integer.
+ */
 export interface KvPair {
   readonly Key: string
   /** The value, in base64. */
@@ -13,7 +15,7 @@ export interface KvPair {
   readonly Session?: string
 }
 
-/** Returns the path of a key. Like Consul's CLI, it ignores a leading slash. */
+/** Returns the path for a key. A leading slash in the key is ignored, as in Consul's CLI. */
 export function kvPath(key: string): string {
   return `/v1/kv/${encodeURIComponent(key.replace(/^\//, ''))}`
 }

@@ -12,8 +12,8 @@ export function losslessJson(): typeof LosslessJson {
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
- * Parses JSON whose numbers are all integers. The numbers become bigints. The `lossless-json` package is too slow for
- * large values.
+ * Parses JSON that contains no fractional numbers, and returns the numbers as bigints. The `lossless-json` package is
+ * not used, because it is too slow for large values.
  */
 export function parseWithBigints(json: string): unknown {
   const marked = json.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `{"#":"${token}"}`))

@@ -12,7 +12,7 @@ import { parseWithBigints } from './lossless-json.ts'
 
 const CONCURRENT_READS = 8
 
-/** `hearsay kv export` and `import`, in the format of `consul kv export`. */
+/** Returns the commands `hearsay kv export` and `hearsay kv import`. They use the same format as `consul kv export`. */
 export function transferCommands(): Command[] {
   const exporting = new Command('export')
     .description('print keys as JSON, in the format of "consul kv export"')

@@ -8,10 +8,7 @@ export interface TreeRow {
 
 interface TreeNode {
   readonly arrival: ArrivalLine
-  /**
-   * The tree-drawing characters before this member's name. The lines for the member's children start with `indent`
-   * instead.
-   */
+  /** The tree-drawing characters before this member's name. `indent` is the prefix for its children's lines. */
   readonly prefix: string
   readonly indent: string
 }

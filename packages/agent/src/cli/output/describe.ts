@@ -14,13 +14,13 @@ export function describeTags(tags: Readonly<Record<string, string>>): string {
     .join(', ')
 }
 
-/** Returns, for example, "0.7, from 0.1 to 0.9 on 12 of 14 nodes". */
+/** Formats an aggregate, for example as "0.7, from 0.1 to 0.9 on 12 of 14 nodes". */
 export function describeAggregate({ nodes, contributors, mean, min, max }: AggregateInfo): string {
   const [middle, from, to] = [mean.value, min, max].map((value) => Number(value.toPrecision(4)))
   return `${middle}, from ${from} to ${to} on ${contributors.value.toFixed(0)} of ${nodes.value.toFixed(0)} nodes`
 }
 
-/** Returns text on one line of at most 100 characters. */
+/** Shortens text to a single line of at most 100 characters. */
 export function shorten(text: string): string {
   const line = text.trim().replace(/\s+/g, ' ')
   return line.length > 100 ? `${line.slice(0, 99)}…` : line

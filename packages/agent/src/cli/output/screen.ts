@@ -4,7 +4,7 @@ import { type TerminalSize, terminalSize } from './terminal-size.ts'
 /**
  * Creates a terminal region that can be redrawn in place.
  *
- * If the terminal does not report its size, a default size is set. Otherwise, `log-update` would draw nothing.
+ * If the terminal does not report its size, a default size is set, because `log-update` draws nothing without a size.
  */
 export function createScreen(
   terminal: NodeJS.WritableStream & Partial<TerminalSize>,

@@ -4,7 +4,10 @@ import pc from 'picocolors'
 
 const require = createRequire(import.meta.url)
 
-/** Formats borderless columns, two spaces apart. Cells may contain colors. An empty header is omitted. */
+/**
+ * Formats a table without borders, with two spaces between columns. Cells may contain color codes. An empty header is
+ * omitted.
+ */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const Table = require('cli-table3') as typeof CliTable // on first use: piped and JSON output never need it
   const lines = new Table({

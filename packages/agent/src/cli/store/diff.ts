@@ -30,7 +30,7 @@ async function run(member: string, options: StoreCommandOptions): Promise<void> 
   if (unlisted > 0) process.stderr.write(`at least ${unlisted} more keys differ\n`)
 }
 
-/** Returns the write time, marked "deleted" for a tombstone, or an empty string if the key is absent. */
+/** Formats the time of a write, and appends "deleted" for a tombstone. Returns an empty string if the key is absent. */
 function describeWrite(write: KeyDifferenceLine['local']): string {
   if (write === null) return ''
   return `${dateAndTime(write.writtenAt)}${write.isDeletion ? ' deleted' : ''}`

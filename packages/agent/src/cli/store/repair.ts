@@ -15,7 +15,7 @@ interface RepairOptions extends StoreCommandOptions {
 interface RepairProgress {
   /** The number of records that the agent was missing. */
   fetched: number
-  /** The number of members that are in sync with the agent, as found so far in this repair pass. */
+  /** How many members this repair pass has so far found to be in sync with the agent. */
   equal: number
   members: number
 }

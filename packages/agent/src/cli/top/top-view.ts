@@ -4,7 +4,7 @@ import { colorStatus, describeSources } from '../output/describe.ts'
 import { table } from '../output/table.ts'
 import type { Load, Sort } from './load.ts'
 
-/** The number of screen lines that are not member rows. */
+/** The number of screen lines used for everything except the member rows. */
 const FRAME_LINES = 8
 
 /** Renders the `hearsay top` screen for a terminal with `rows` lines. */

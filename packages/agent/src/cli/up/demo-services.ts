@@ -55,7 +55,7 @@ export class DemoServices {
     void this.#poll(signal)
   }
 
-  /** Toggles whether a node's `web` instance fails with status 503. */
+  /** Toggles a failure of the node's `web` instance. While failing, the instance responds with status 503. */
   toggleFailure({ name }: LocalAgent): void {
     if (!this.#broken.delete(name)) this.#broken.add(name)
   }
@@ -88,7 +88,7 @@ export class DemoServices {
     this.#broken.delete(node)
   }
 
-  /** Polls an agent for the health of the services. It switches to another agent only when that agent stops. */
+  /** Polls one agent for the health of the services. If that agent stops running, polls another agent instead. */
   async #poll(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const running = this.#cluster.agents.filter(({ state }) => state === 'running')

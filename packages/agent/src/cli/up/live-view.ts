@@ -73,7 +73,7 @@ function memberTable({ members, selected }: ViewModel): string {
 }
 
 /**
- * Returns the screen lines about services. They show each service's healthy and critical instances, and example
+ * Returns the lines of the screen's services section: each service's healthy and critical instances, and example
  * commands.
  */
 function serviceLines(view: ServicesView | undefined): string[] {
@@ -102,7 +102,7 @@ function arrivals({ lastEvent }: RecentEvents): string {
   return `${lastEvent.id} from ${lastEvent.by}: ${times.length === 0 ? 'in flight' : times.join(' · ')}`
 }
 
-/** Truncates every line to the terminal width, so that redrawing never wraps. */
+/** Truncates every line to the terminal width, so that no line wraps during a redraw. */
 function truncateLines(block: string, width: number): string {
   return block
     .split('\n')

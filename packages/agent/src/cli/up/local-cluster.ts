@@ -96,7 +96,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     )
   }
 
-  /** Sends a user event from an agent. A line is emitted each time the event reaches an agent. */
+  /** Sends a user event from an agent. Emits a line of output for each agent that receives it. */
   async sendEvent(agent: LocalAgent): Promise<void> {
     if (agent.state !== 'running') return
     const id = `up-${++this.#eventCount}`

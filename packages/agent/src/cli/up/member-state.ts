@@ -3,7 +3,7 @@ import type { LocalAgent } from './local-agent.ts'
 
 /** A member's status according to the other agents. */
 export interface MemberState {
-  /** The member's status, as reported by the largest number of agents. In a tie, the worst status wins. */
+  /** The status that the most agents report for the member. In a tie, the worst status wins. */
   readonly status: MemberStatus | 'unknown'
   /** The number of agents that report this status. */
   readonly agree: number
@@ -33,7 +33,7 @@ export function allSeeAllAlive(agents: readonly LocalAgent[]): boolean {
   )
 }
 
-/** Returns the other running agents that see the member as failed. */
+/** Returns the other running agents that report the member as failed. */
 export function agentsSeeingFailure(name: string, agents: readonly LocalAgent[]): LocalAgent[] {
   return agents.filter(
     (agent) => agent.name !== name && agent.state === 'running' && statusSeenBy(name, agent) === 'failed',

@@ -4,7 +4,7 @@ import { describeLine, type UpLine } from './up-line.ts'
 export interface TrackedEvent {
   readonly id: string
   readonly by: string
-  /** Milliseconds from sending to arrival, by agent name, in order of arrival. */
+  /** Maps each agent's name to the delivery time in milliseconds. The entries are in order of arrival. */
   readonly arrivals: ReadonlyMap<string, number>
 }
 

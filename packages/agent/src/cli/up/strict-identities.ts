@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { createKeyPair, issueCertificate } from 'hearsay'
 
 /**
- * Returns a function that creates a member's temporary identity files and returns the matching `hearsay agent` flags.
+ * Returns a function that creates temporary identity files for a member. That function returns the `hearsay agent`
+ * flags for using the files.
  */
 export function strictIdentities(): (name: string) => string[] {
   const operator = createKeyPair()

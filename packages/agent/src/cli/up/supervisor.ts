@@ -3,10 +3,10 @@ import type { LocalAgent } from './local-agent.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import type { UpLine } from './up-line.ts'
 
-/** How long the cluster runs after converging, before the demo kills an agent. */
+/** The delay between the cluster converging and the demo killing an agent. */
 const DRILL_DELAY_MS = 1500
 
-/** Restarts a demo agent that has exited, but only after all other agents have detected the failure. */
+/** Restarts a demo agent that has exited. The restart waits until all other agents have detected the failure. */
 export class AgentSupervisor {
   readonly #cluster: LocalCluster
   readonly #signal: AbortSignal
@@ -22,7 +22,8 @@ export class AgentSupervisor {
   }
 
   /**
-   * Waits for convergence, kills the last agent, and waits until it has restarted and the cluster has converged again.
+   * Waits for the cluster to converge, and kills the last agent. Then waits for that agent to restart and for the
+   * cluster to converge again.
    */
   async drill(): Promise<void> {
     const victim = this.#cluster.agents.at(-1) as LocalAgent

@@ -48,8 +48,8 @@ function keyChangeCommand(
 }
 
 /**
- * Handles `ERR_UNSUPPORTED`, which a key operation throws if encryption is off. Returns a report in which every live
- * member has the error `message`. Rethrows any other error.
+ * Converts `ERR_UNSUPPORTED` to a report in which every live member has `message` as its error. A key operation throws
+ * `ERR_UNSUPPORTED` if encryption is off. Any other error is rethrown.
  */
 function unencryptedReport(node: HearsayNode, message: string, error: unknown): KeyReport {
   if (!(error instanceof HearsayError) || error.code !== 'ERR_UNSUPPORTED') throw error

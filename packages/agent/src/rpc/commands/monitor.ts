@@ -38,8 +38,8 @@ export const monitor: RpcCommand<MonitorRequest> = {
 }
 
 /**
- * Formats a log line in the format of Go's log package, which Serf clients expect: "2026/11/22 11:09:19 [INFO] member
- * joined".
+ * Formats a log line as Go's log package does, because Serf clients expect that format: "2026/11/22 11:09:19 [INFO]
+ * member joined".
  */
 function toText({ at, level, message, fields }: LogLine): string {
   const time = new Date(at)

@@ -23,7 +23,7 @@ interface Hop {
   readonly body: string | undefined
 }
 
-/** Requests a URL. The status code decides the result, and only the beginning of the body is read. */
+/** Sends a request to a URL. The status code decides the result. Only the beginning of the response body is read. */
 export async function probeHttp(check: Check, signal: AbortSignal): Promise<CheckResult> {
   const { http = '', method = 'GET', body } = check
   const what = `HTTP ${method} ${redactUrl(http)}`

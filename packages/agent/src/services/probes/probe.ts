@@ -40,8 +40,8 @@ export function failure(what: string, error: unknown, signal: AbortSignal): Chec
 const lookups = new Map<string, Parameters<LookupFunction>[2][]>()
 
 /**
- * A DNS lookup function that merges concurrent lookups of the same host. Without merging, lookups would pile up while
- * the name server hangs, because they cannot be cancelled.
+ * A DNS lookup function that merges concurrent lookups of the same host. Lookups cannot be cancelled, so without
+ * merging they would pile up while the name server hangs.
  */
 const sharedLookup: LookupFunction = (host, _options, callback) => {
   const waiting = lookups.get(host) ?? []

@@ -19,8 +19,8 @@ const PROBES: Partial<Record<Check['type'], () => Promise<Probe>>> = {
 }
 
 /**
- * Runs probes periodically. Each check has at most one run in progress, and a hanging run does not delay other checks.
- * If the CPU cannot keep up, checks run less often.
+ * Runs probes periodically. Each check has at most one run in progress, and a run that hangs does not delay other
+ * checks. If the CPU cannot keep up, checks run less often.
  */
 export class ProbeScheduler {
   readonly #due = new TurnQueue(STARTS_PER_TURN)
@@ -30,8 +30,8 @@ export class ProbeScheduler {
   readonly #ownerOf: (check: Check) => string
 
   /**
-   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler picks
-   *   the service with the most running probes, and cancels its oldest probe.
+   * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler finds
+   *   the service that is running the most probes. It cancels that service's oldest probe.
    */
   constructor(ownerOf: (check: Check) => string = () => '') {
     this.#ownerOf = ownerOf

@@ -16,7 +16,7 @@ export async function probeTcp(check: Check, signal: AbortSignal): Promise<Check
   }
 }
 
-/** Connects to `host:port`. Uses TLS if `tlsProtocols` is a list of ALPN protocols. */
+/** Connects to `host:port`. If `tlsProtocols` is an array, uses TLS with those ALPN protocols. */
 export async function openSocket(
   check: Check,
   target: string,

@@ -1,14 +1,14 @@
 import { openSync, readdirSync, readlinkSync, realpathSync } from 'node:fs'
 
 /**
- * The open files that child processes must not inherit, as a map from file descriptor to path. The map is global, in
- * case this module is loaded twice.
+ * The open files that child processes must not inherit, as a map from file descriptor to path. The map is global,
+ * because this module might be loaded twice.
  */
 const files = ((globalThis as Record<symbol, Map<number, string>>)[Symbol.for('hearsay.privateFiles')] ??= new Map())
 let nullDevice: number | undefined
 
 /**
- * Keeps child processes from inheriting an open file. Use it for files that native code, such as LMDB, opens without
+ * Keeps child processes from inheriting an open file. Use it when native code, such as LMDB, opens a file without
  * `O_CLOEXEC`. Linux only.
  */
 export function hideFromPrograms(path: string): void {

@@ -25,7 +25,7 @@ export class ProcessGroup {
     return false
   }
 
-  /** Sends SIGTERM to the group, then SIGKILL if it outlives the grace period. */
+  /** Sends SIGTERM to the group. Sends SIGKILL if the group is still running after the grace period. */
   terminate(): Promise<void> {
     this.#termination ??= this.#terminate()
     return this.#termination

@@ -53,8 +53,9 @@ const LEAVE_FANOUT = 8
 
 /**
  * Cassandra-style membership (Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009;
- * Gossiper.java). Each endpoint publishes a heartbeat counter and key-value state, and reconciles its table with a few
- * peers every second. Liveness is derived from heartbeats, direct or relayed. See README.md for deviations.
+ * Gossiper.java). Each endpoint publishes a heartbeat counter and key-value state. Every second, it reconciles its
+ * table with a few peers. Both direct and relayed heartbeats count as proof that an endpoint is alive. See README.md
+ * for deviations.
  *
  * @example
  * const gossip = new EndpointGossip(env, peers.slice(0, 2), () => new CassandraPhiAccrual())
@@ -125,7 +126,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     return sampleItems(this.neighbors, count, this.#random)
   }
 
-  /** Returns an endpoint's status, or `undefined` if it is unknown. */
+  /** Returns an endpoint's status, or `undefined` for an unknown endpoint. */
   statusOf(peer: PeerId): EndpointStatus | undefined {
     const endpoint = this.#table.get(peer)
     if (endpoint === undefined || endpoint.isGone) return endpoint && 'gone'
@@ -255,8 +256,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   /**
-   * Handles a state request that arrives while this node is still starting. If all seeds are starting and this node is
-   * one of them, it begins to gossip. Otherwise the seeds would wait for each other forever.
+   * Handles a state request that arrives while this node is still starting. If this node is a seed and all other seeds
+   * are starting too, this node begins to gossip. Without this rule, the seeds would wait for each other forever.
    */
   #onOtherShadow(from: PeerId): void {
     if (this.#seeds.includes(from)) this.#shadows.add(from)
@@ -277,8 +278,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   /**
-   * Raises this node's generation or version. This refutes a peer's claim that this node is gone, or that its state has
-   * a higher version.
+   * Raises this node's generation or version, to refute a peer's claim. The peer claims either that this node is gone,
+   * or that this node's state has a higher version.
    */
   #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
@@ -364,7 +365,10 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
 
 const TIMER = { round: 0, alone: 1 } as const
 
-/** The remote endpoints, grouped by status. A seed can also appear in the live or the unreachable group. */
+/**
+ * The remote endpoints, grouped by status. A seed can be in two groups: the seeds, and either the live or the
+ * unreachable endpoints.
+ */
 export interface Contacts {
   readonly live: readonly PeerId[]
   readonly unreachable: readonly PeerId[]

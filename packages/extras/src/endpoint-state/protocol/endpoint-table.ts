@@ -99,8 +99,8 @@ export class EndpointTable {
   }
 
   /**
-   * Compares a peer's digest with the table. Returns the version after which this node lacks updates, or `undefined` if
-   * there is nothing to request.
+   * Compares a peer's digest with the table. If the digest is newer, returns the last version that this node has.
+   * Returns `undefined` if there is nothing to request.
    */
   #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
@@ -121,8 +121,8 @@ function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
 }
 
 /**
- * Compares an endpoint with a peer's digest. Returns the version after which the peer needs updates, or `undefined` if
- * there is nothing to send.
+ * Compares an endpoint with a peer's digest. Returns a version: the peer needs all updates after it. Returns
+ * `undefined` if there is nothing to send.
  */
 function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
   if (theirs === undefined) return isGone ? undefined : 0

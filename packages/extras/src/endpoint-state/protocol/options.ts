@@ -11,7 +11,7 @@ export interface EndpointGossipOptions {
   readonly quarantineMs: number
   /** How long a seed waits for other seeds before starting alone, in milliseconds (`RING_DELAY`). Default: 30000. */
   readonly shadowMs: number
-  /** The maximum number of endpoints. Not in Cassandra. Default: 4096. */
+  /** The maximum number of endpoints. Cassandra has no such limit. Default: 4096. */
   readonly maxEndpoints: number
   /** The maximum number of values per endpoint. Default: 64; Cassandra uses about twenty. */
   readonly maxValues: number

@@ -17,8 +17,8 @@ import type { Mesh, GossipSubRouter } from './router.ts'
 /** Handles announced message ids before {@link ControlReader} requests them. */
 export interface AnnouncementHandler {
   /**
-   * Called when a peer announces a message that this node lacks. Return `true` if the handler will fetch the message
-   * itself, or `false` to request it now.
+   * Called when a peer announces a message that this node lacks. Return `true` if this handler takes over fetching the
+   * message. If it returns `false`, the message is requested immediately.
    */
   onMissing(id: MessageId, topic: string, announcer: PeerId): boolean
   /** Called when a peer announces a message that has already been received. */
@@ -100,8 +100,8 @@ export class ControlReader {
   }
 
   /**
-   * Selects which announced ids to request from the peer. Tracks one random id, to check that the peer really sends
-   * that message.
+   * Selects which announced ids to request from the peer. Also tracks one of the selected ids, chosen at random, to
+   * check that the peer sends that message.
    */
   #trackPromise(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
     const { options, promises, random, env } = this.#router
@@ -224,7 +224,8 @@ export class ControlReader {
 }
 
 /**
- * Queues an unsubscribe message for the next heartbeat. Used when a peer wrongly believes that this node subscribes.
+ * Queues an unsubscribe message for the next heartbeat. Used when a peer wrongly believes that this node subscribes to
+ * the topic.
  */
 export function queueCorrection(peer: Peer, topic: string, maxLength: number): void {
   if (topic.length <= maxLength && peer.corrections.size < MAX_CORRECTIONS) peer.corrections.add(topic)
@@ -251,7 +252,10 @@ function bounded<T>(list: readonly T[] | undefined): readonly T[] {
   return list.length <= MAX_ENTRIES ? list : list.slice(0, MAX_ENTRIES)
 }
 
-/** The maximum number of entries read from each list in an RPC. A node with more topics sends several RPCs. */
+/**
+ * The maximum number of entries that are read from each list in an RPC. If a node's topics exceed this limit, the node
+ * splits them across several RPCs.
+ */
 export const MAX_ENTRIES = 2048
 /** The approximate size of each RPC that returns requested messages. */
 const MAX_RESPONSE_BYTES = 262_144

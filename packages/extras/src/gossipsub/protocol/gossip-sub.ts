@@ -45,8 +45,8 @@ export interface GossipSubConfig {
  * GossipSub (Vyzovitis et al., "GossipSub: Attack-Resilient Message Propagation in the Filecoin and ETH2.0 Networks",
  * 2020; libp2p/specs, gossipsub v1.0 to v1.2).
  *
- * Each topic has a low-degree mesh over which messages are sent in full. Peers outside the mesh get announcements and
- * request the messages they missed. Peers are scored by their behavior. See `README.md` for deviations from the
+ * Each topic has a low-degree mesh. Peers in the mesh get the full messages. Peers outside the mesh get announcements
+ * and request the messages they missed. Peers are scored by their behavior. See `README.md` for deviations from the
  * specification.
  *
  * @example
@@ -66,7 +66,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
   readonly #pendingPeers = new Map<PeerId, { readonly tick: number; readonly subscriptions: Subscription[] }>()
 
   /**
-   * @param sampler - Its neighbor links must be symmetric, and it must emit an event when they change.
+   * @param sampler - Must have symmetric neighbor links, and must emit an event when they change.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(env: Env<Rpc>, sampler: PeerSampler, config: GossipSubConfig = {}) {

@@ -12,7 +12,10 @@ interface PendingRpc {
   readonly ihave: IHave[]
 }
 
-/** GossipSub's periodic maintenance: keeps meshes within their bounds and sends gossip to peers outside them. */
+/**
+ * GossipSub's periodic maintenance. It keeps each mesh within its size limits, and sends gossip to peers outside the
+ * mesh.
+ */
 export class Heartbeat {
   readonly #router: GossipSubRouter
   #outbox = new Map<PeerId, PendingRpc>()
@@ -63,7 +66,10 @@ export class Heartbeat {
     }
   }
 
-  /** Re-sends this node's subscriptions and grafts to a peer, along with any prunes that could not be delivered. */
+  /**
+   * Re-sends this node's subscriptions and graft messages to a peer. Also re-sends any prune messages that could not be
+   * delivered.
+   */
   #refresh(peer: PeerId, lostPrunes: ReadonlySet<string>): void {
     const { meshes, options } = this.#router
     const rpc = this.#rpcFor(peer)
@@ -113,7 +119,7 @@ export class Heartbeat {
     this.#rpcFor(peer).prune.push(this.#router.createPrune(mesh.topic, peer, pruneBackoffMs, withPeerExchange))
   }
 
-  /** Maintains a topic's fanout peers. This node publishes to the topic, but does not subscribe to it. */
+  /** Maintains the fanout peers of a topic that this node publishes to without subscribing. */
   #maintainFanout(topic: string, now: number): void {
     const { fanouts, options, peers, thresholds, scoreOf, random } = this.#router
     const fanout = fanouts.get(topic)
@@ -133,8 +139,8 @@ export class Heartbeat {
   }
 
   /**
-   * Announces cached messages to some peers outside the mesh. `gossipFactor` is the fraction of peers chosen, and
-   * `dLazy` is the minimum number.
+   * Announces cached messages to some peers outside the mesh. It chooses the fraction `gossipFactor` of those peers,
+   * but at least `dLazy` of them.
    */
   #gossip(topic: string, exclude: ReadonlySet<PeerId>): void {
     const { cache, peers, options, thresholds, scoreOf, random, counters } = this.#router

@@ -6,9 +6,11 @@ import type { PeerId } from 'hearsay/core'
  * is assigned to one tree by hash.
  */
 export class LazyLinks {
-  /** Maps each peer to the broadcast trees in which this node has a lazy link to it. */
+  /** For each peer, the broadcast trees in which the link to that peer is lazy. */
   readonly #lazy = new Map<PeerId, Set<number>>()
-  /** The choke messages sent since the last heartbeat. Maps each peer to the numbers of the choked broadcast trees. */
+  /**
+   * The choke messages sent since the last heartbeat. Maps each peer to the broadcast trees for which it was choked.
+   */
   readonly #chokesSent = new Map<PeerId, Set<number>>()
   readonly #trees: number
 

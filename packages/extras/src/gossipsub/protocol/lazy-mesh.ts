@@ -58,7 +58,7 @@ export class LazyMesh implements AnnouncementHandler {
     }
   }
 
-  /** Handles a duplicate message by asking its sender to send only announcements. */
+  /** Handles a duplicate message. Asks the sender to send only announcements from now on. */
   onDuplicate(mesh: Mesh, message: PubSubMessage, from: PeerId): void {
     if (!this.#isEnabled || !mesh.peers.has(from)) return
     const tree = mesh.links.treeFor(message.from)

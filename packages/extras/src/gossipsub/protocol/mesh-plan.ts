@@ -11,7 +11,7 @@ export interface MeshState {
    */
   readonly candidates: () => readonly PeerId[]
   readonly scoreOf: (peer: PeerId) => number
-  /** Returns whether this node dialed the peer. `undefined` if connection direction is unknown. */
+  /** Returns whether this node dialed the peer. This field is `undefined` if connection directions are unknown. */
   readonly isOutbound: ((peer: PeerId) => boolean) | undefined
   /**
    * If set, better peers are added when the mesh's median score is below `threshold`. This field is set only on some
@@ -60,7 +60,7 @@ function surplus(peers: PeerId[], state: MeshState, options: GossipSubOptions, r
   return order.slice(options.d)
 }
 
-/** Reorders the peers so that the first `d` include `dOut` outbound peers, if possible. */
+/** Reorders the peers so that `dOut` of the first `d` peers are outbound, if possible. */
 function outboundFirst(order: PeerId[], { isOutbound }: MeshState, { d, dOut }: GossipSubOptions): PeerId[] {
   if (isOutbound === undefined) return order
   const [first, rest] = [order.slice(0, d), order.slice(d)]

@@ -8,8 +8,8 @@ import type { Mesh, GossipSubRouter } from './router.ts'
 import { MAX_SENDERS, type Seen } from './seen-messages.ts'
 
 /**
- * The result of validating a message. `accept` delivers and forwards it, `reject` drops it and penalizes its senders,
- * and `ignore` only drops it.
+ * The result of validating a message. `accept` delivers and forwards the message. `reject` drops it and penalizes its
+ * senders. `ignore` drops it without a penalty.
  */
 export type Verdict = 'accept' | 'reject' | 'ignore'
 

@@ -79,7 +79,7 @@ export interface Control {
   readonly prune?: readonly Prune[]
   readonly dontWant?: readonly IdList[]
   /**
-   * The broadcast trees on which the receiver should send only message ids, not full messages. The sender can undo this
+   * Asks the receiver to send only message ids, not full messages, on these broadcast trees. The sender can undo this
    * by requesting a message.
    */
   readonly choke?: readonly TreeLink[]
@@ -92,8 +92,8 @@ export interface Rpc extends Message {
   readonly publish?: readonly PubSubMessage[]
   readonly control?: Control
   /**
-   * Asks for the receiver's subscriptions. Set when the sender has just added the receiver as a peer. A hearsay
-   * extension.
+   * Asks for the receiver's subscriptions. The sender sets this flag when it has just added the receiver as a peer. The
+   * flag is a hearsay extension.
    */
   readonly isHello?: boolean
 }

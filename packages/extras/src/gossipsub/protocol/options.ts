@@ -1,13 +1,13 @@
 import { COUNT, DELAY, DURATION, integers, invalidOption, MAX_COUNT, numbers, resolveOptions } from 'hearsay-common'
 
 /**
- * Options for GossipSub. Defaults follow the specification (libp2p/specs, pubsub/gossipsub v1.0 to v1.2) unless another
- * source is named. Options marked "hearsay" are not in the specification.
+ * Options for GossipSub. Unless an option names another source, its default comes from the specification (libp2p/specs,
+ * pubsub/gossipsub v1.0 to v1.2). Options marked "hearsay" are not in the specification.
  */
 export interface GossipSubOptions {
   /** Target mesh size. Default: 6. */
   readonly d: number
-  /** A mesh with fewer peers than this is grown to `d`. Default: 4 (go-libp2p-pubsub uses 5). */
+  /** If a mesh has fewer peers than this, peers are added until it has `d`. Default: 4 (go-libp2p-pubsub uses 5). */
   readonly dLow: number
   /** A mesh with more peers than this is pruned to `d`. Default: 12. */
   readonly dHigh: number
@@ -23,20 +23,23 @@ export interface GossipSubOptions {
   readonly heartbeatMs: number
   /** Number of heartbeats for which messages are cached. Default: 5. */
   readonly historyLength: number
-  /** How long a message keeps being announced, in heartbeats. Default: 3. */
+  /** For how many heartbeats a message is announced. Default: 3. */
   readonly historyGossip: number
   /** How many times a peer may request the same message. Default: 3. */
   readonly retransmissions: number
   /**
-   * The time to live of a fanout list, in milliseconds since the last publish. A fanout list holds the peers to send to
-   * when this node publishes to a topic without subscribing. Default: 60000.
+   * How long a fanout list is kept after the last publish, in milliseconds. When this node publishes to a topic without
+   * subscribing, it sends to the peers in that topic's fanout list. Default: 60000.
    */
   readonly fanoutTtlMs: number
   /** Minimum time for which message ids are kept for deduplication, in milliseconds. Default: 120000. */
   readonly seenTtlMs: number
   /** How long a pruned peer must wait before it rejoins the mesh, in milliseconds. Default: 60000. */
   readonly pruneBackoffMs: number
-  /** How long this node must wait before it rejoins a mesh after unsubscribing, in milliseconds. Default: 10000. */
+  /**
+   * How long this node must wait between unsubscribing from a topic and rejoining its mesh, in milliseconds. Default:
+   * 10000.
+   */
   readonly unsubscribeBackoffMs: number
   /**
    * If a peer tries to rejoin the mesh within this many milliseconds of being pruned, its penalty is doubled. Default:
@@ -65,7 +68,8 @@ export interface GossipSubOptions {
   /** How long a peer has to deliver a requested message before it is penalized, in milliseconds. Default: 3000. */
   readonly followUpMs: number
   /**
-   * The minimum size of a message's data, in bytes, that triggers an IDONTWANT. Default: 1024, as in go-libp2p-pubsub.
+   * A message triggers an IDONTWANT only if its data has at least this many bytes. Default: 1024, as in
+   * go-libp2p-pubsub.
    */
   readonly dontWantBytes: number
   /** Maximum IDONTWANT ids accepted from one peer per heartbeat. Default: 512 (js-libp2p). */
@@ -78,7 +82,7 @@ export interface GossipSubOptions {
   readonly maxTopicLength: number
   /** Maximum subscriptions per peer. Default: 1024 (hearsay). */
   readonly maxTopicsPerPeer: number
-  /** Maximum number of message ids kept for deduplication. Default: 200000 (hearsay). */
+  /** Maximum number of message ids kept for deduplication. Default: 200000 (hearsay's own choice). */
   readonly maxSeenIds: number
   /** Maximum size of the message cache, in bytes. Default: 64 MiB (hearsay's own choice). */
   readonly maxCachedBytes: number
@@ -87,7 +91,10 @@ export interface GossipSubOptions {
    * option is specific to hearsay.
    */
   readonly queueTtlMs: number
-  /** Maximum total size of the messages waiting for a subscriber, in bytes. Default: 4 MiB (hearsay). */
+  /**
+   * Maximum total size of the messages waiting for a subscriber, in bytes. Default: 4 MiB. This option is specific to
+   * hearsay.
+   */
   readonly maxQueuedBytes: number
   /**
    * The maximum number of messages that may await asynchronous validation. Default: 4096. This option is not in the
@@ -102,17 +109,18 @@ export interface GossipSubOptions {
   /** With `lazyMesh`: how long announcements are batched, in milliseconds. Default: 50, as in Plumtree. */
   readonly announceDelayMs: number
   /**
-   * With `lazyMesh`: how long to wait before requesting an announced message, in milliseconds. Default: 300, as in
-   * Plumtree.
+   * How long to wait before requesting an announced message, in milliseconds. Applies only with `lazyMesh`. Default:
+   * 300, as in Plumtree.
    */
   readonly requestDelayMs: number
   /**
-   * With `lazyMesh`: how long to wait before trying the next announcer, in milliseconds. Default: 150, as in Plumtree.
+   * How long to wait for a requested message before asking the next peer that announced it, in milliseconds. Applies
+   * only with `lazyMesh`. Default: 150, as in Plumtree.
    */
   readonly requestRetryMs: number
   /**
-   * With `lazyMesh`: the number of broadcast trees per topic. Default: 1024, which hearsay chose so that publishers
-   * rarely share a tree.
+   * The number of broadcast trees per topic. Applies only with `lazyMesh`. Default: 1024. hearsay chose this default so
+   * that publishers rarely share a tree.
    */
   readonly trees: number
 }
@@ -184,12 +192,13 @@ export interface GossipSubModes {
    */
   readonly floodPublish: boolean
   /**
-   * Whether to ask a mesh peer to send only message ids when it delivers duplicates. See `README.md`. Default: `false`.
+   * Whether to ask a mesh peer that delivers duplicates to send only message ids instead. See `README.md`. Default:
+   * `false`.
    */
   readonly lazyMesh: boolean
   /** Whether messages carry a hop count. The hop count is not part of libp2p. Default: `false`. */
   readonly countHops: boolean
-  /** Whether this node receives the messages that it publishes, if it is subscribed to the topic. Default: `false`. */
+  /** Whether this node receives its own messages on the topics that it subscribes to. Default: `false`. */
   readonly emitSelf: boolean
 }
 

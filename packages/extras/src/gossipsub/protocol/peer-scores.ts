@@ -54,7 +54,7 @@ export class PeerScores {
     if (address !== undefined) this.#count(address, 1)
   }
 
-  /** Removes a peer. A negative score is retained in case the peer returns. */
+  /** Removes a peer. If its score is negative, the score is kept in case the peer returns. */
   remove(peer: PeerId, now: number): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined || entry.leftAt !== undefined) return
@@ -83,8 +83,8 @@ export class PeerScores {
   }
 
   /**
-   * Records a duplicate message. `afterMs` is its delay since the first copy. The peer gets credit only if the delay is
-   * short.
+   * Records a duplicate message. `afterMs` is the delay between the first copy and this one. The peer gets credit only
+   * if the delay is short.
    */
   deliverDuplicate(peer: PeerId, topic: string, afterMs: number): void {
     const score = this.#topic(peer, topic)
@@ -98,7 +98,7 @@ export class PeerScores {
     ;(this.#entries.get(peer) as Entry).known = undefined
   }
 
-  /** Penalizes a peer's behavior `times` times (P7 in the specification). */
+  /** Adds behavior penalties to a peer (P7 in the specification). `times` is the number of penalties. */
   penalize(peer: PeerId, times: number): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined || times === 0) return

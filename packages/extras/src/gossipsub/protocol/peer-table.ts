@@ -11,11 +11,15 @@ export interface Peer {
   requestedBy: number
   dontWants: number
   unknownGrafts: number
-  /** Maps each id from the peer's IDONTWANT messages to the heartbeat at which that entry expires. */
+  /**
+   * The message ids that the peer sent in IDONTWANT messages. The value is the heartbeat at which the entry expires.
+   */
   readonly unwanted: Map<MessageId, number>
-  /** The topics that the peer wrongly lists as this node's subscriptions. The next heartbeat corrects the peer. */
+  /**
+   * The topics that the peer wrongly believes this node subscribes to. The next heartbeat sends the peer a correction.
+   */
   readonly corrections: Set<string>
-  /** The topics for which a prune message to this peer was lost. */
+  /** The topics whose prune messages to this peer were lost. */
   readonly lostPrunes: Set<string>
   /** Whether subscriptions and grafts must be re-sent to the peer, because an RPC was lost. */
   isStale: boolean

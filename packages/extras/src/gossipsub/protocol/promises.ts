@@ -3,13 +3,13 @@ import type { MessageId } from './messages.ts'
 
 /**
  * Checks that peers deliver the messages that they announce (gossipsub v1.1, "Spam protection measures"). When this
- * node requests an announced message, it records a promise. The promise is broken if no peer delivers the message in
- * time.
+ * node requests an announced message, it records the announcement as the peer's "promise". The promise is broken if no
+ * peer delivers the message in time.
  */
 export class GossipPromises {
   readonly #byId = new Map<MessageId, Map<PeerId, number>>()
 
-  /** The number of messages that a peer has promised but not yet delivered. */
+  /** The number of promised messages that have not arrived yet. */
   get size(): number {
     return this.#byId.size
   }

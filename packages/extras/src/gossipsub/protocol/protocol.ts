@@ -74,7 +74,10 @@ const CONTROL = record<Control>({
   choke: entries(record<TreeLink>({ topic: TEXT, trees: list(UINT, 1024) })),
 })
 
-/** GossipSub between hearsay nodes. libp2p's encoding of the same messages is in `codec/libp2p`. */
+/**
+ * The GossipSub protocol, as encoded between hearsay nodes. For libp2p's encoding of the same messages, see
+ * `codec/libp2p`.
+ */
 export const PUBSUB_PROTOCOL: Protocol<Rpc, TopicMessageEvent> = {
   name: 'gossipsub',
   id: 17,
@@ -97,7 +100,7 @@ export const PUBSUB_PROTOCOL: Protocol<Rpc, TopicMessageEvent> = {
   },
 }
 
-/** Returns the number of the send queue that carries a topic's messages. */
+/** Returns the index of the send queue that carries a topic's messages. */
 export function topicQueue(topic: string): number {
   return hashText(topic) >>> 0
 }

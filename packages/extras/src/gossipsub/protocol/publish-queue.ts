@@ -10,7 +10,7 @@ interface QueuedMessage {
 
 /**
  * Holds this node's published messages while their topic has no subscribers. Each message goes to the first few
- * subscribers that appear. Messages expire after a TTL. If the queue is full, the oldest are evicted.
+ * subscribers that appear. Messages expire after a TTL. If the queue is full, the oldest messages are evicted.
  */
 export class PublishQueue {
   readonly #ttlMs: number

@@ -93,8 +93,8 @@ export class GossipSubPublisher {
 const MAX_FANOUTS = 4096
 
 /**
- * Thrown by a publish or subscribe call if its data or topic name is too large. The code is always `ERR_TOO_LARGE`. The
- * error message states the limit.
+ * Thrown when a published message or a topic name is too large. The code is always `ERR_TOO_LARGE`. The error message
+ * states the limit.
  */
 class PubSubError extends Error {
   readonly code = 'ERR_TOO_LARGE'

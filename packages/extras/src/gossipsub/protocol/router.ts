@@ -136,15 +136,15 @@ export class GossipSubRouter {
     })
   }
 
-  /** Creates a prune message with a backoff. With `withPeerExchange`, the message also suggests other peers. */
+  /** Creates a prune message with a backoff. If `withPeerExchange` is true, the message also suggests other peers. */
   createPrune(topic: string, peer: PeerId, backoffMs: number, withPeerExchange: boolean): Prune {
     const peers = withPeerExchange ? this.#peerExchange(topic, peer) : []
     return { topic, peers, backoffS: Math.ceil(backoffMs / 1000) }
   }
 
   /**
-   * Sends a message to `peers`, skipping excluded peers and peers that sent IDONTWANT for it. Returns the number of
-   * recipients.
+   * Sends a message to `peers`. Skips excluded peers, and peers that sent IDONTWANT for the message. Returns the number
+   * of recipients.
    */
   sendMessage(id: MessageId, message: PubSubMessage, peers: Iterable<PeerId>, exclude: readonly PeerId[] = []): number {
     const rpc: Rpc = { tag: PUBSUB_TAGS.rpc, publish: [message] }

@@ -8,15 +8,16 @@ export interface TopicScoreOptions {
   /** The weight of the whole topic. Default: 0.5. */
   readonly topicWeight: number
   /**
-   * The weight of a peer's time in the mesh (P1). Default: 1. The time is counted in units of `timeInMeshQuantumMs`
-   * (default: 1), up to `timeInMeshCap` (default: 3600).
+   * The weight of a peer's time in the mesh (P1). Default: 1. The time is divided by `timeInMeshQuantumMs` (default:
+   * 1), and the result is capped at `timeInMeshCap` (default: 3600).
    */
   readonly timeInMeshWeight: number
   readonly timeInMeshQuantumMs: number
   readonly timeInMeshCap: number
   /**
-   * The weight of the messages that a peer was the first to deliver (P2). Default: 1. The count decays by
-   * `firstDeliveriesDecay` (default: 0.5) and is limited to `firstDeliveriesCap` (default: 2000).
+   * The score weight for first deliveries (P2): messages that a peer delivered before any other peer. Default: 1. The
+   * number of first deliveries decays by `firstDeliveriesDecay` (default: 0.5) and is limited to `firstDeliveriesCap`
+   * (default: 2000).
    */
   readonly firstDeliveriesWeight: number
   readonly firstDeliveriesDecay: number
@@ -35,13 +36,13 @@ export interface TopicScoreOptions {
   readonly meshDeliveriesWindowMs: number
   readonly meshDeliveriesActivationMs: number
   /**
-   * The weight of the penalty for leaving the mesh with too few deliveries (P3b). Default: -1. The penalty is the
-   * delivery deficit squared. It decays by `meshFailureDecay` (default: 0.5).
+   * The weight of penalty P3b, which applies when a peer leaves the mesh after delivering too few messages. Default:
+   * -1. The penalty is the square of the delivery deficit. It decays by `meshFailureDecay` (default: 0.5).
    */
   readonly meshFailureWeight: number
   readonly meshFailureDecay: number
   /**
-   * The weight of the squared number of invalid messages (P4). Default: -1. The count decays by `invalidDecay`
+   * The weight of P4, which is the invalid message count squared. Default: -1. The count decays by `invalidDecay`
    * (default: 0.3).
    */
   readonly invalidWeight: number
@@ -55,8 +56,8 @@ export interface PeerScoreOptions {
   /** The weight of the application-specific score (P5). Default: 10. */
   readonly applicationWeight: number
   /**
-   * The weight of the penalty for too many peers at one address (P6). Default: -5. The penalty is the square of the
-   * number of peers beyond `colocationThreshold` (default: 10).
+   * The weight of the penalty for too many peers at one address (P6). Default: -5. The penalty is `(peers −
+   * colocationThreshold)²`, and applies only above the threshold. `colocationThreshold` defaults to 10.
    */
   readonly colocationWeight: number
   readonly colocationThreshold: number
@@ -74,13 +75,13 @@ export interface PeerScoreOptions {
   readonly decayToZero: number
   /** How long a departed peer's negative score is retained, in milliseconds. Default: one hour. */
   readonly retainMs: number
-  /** The maximum number of retained scores. Default: 10000. This default does not come from js-libp2p. */
+  /** The maximum number of retained scores. Default: 10000. This default is hearsay's own choice. */
   readonly maxRetained: number
   /** No gossip is exchanged with a peer whose score is below this value. Default: -10. */
   readonly gossipThreshold: number
-  /** This node does not publish its messages to a peer whose score is below this value. Default: -50. */
+  /** The minimum score that a peer needs to be sent the messages that this node publishes. Default: -50. */
   readonly publishThreshold: number
-  /** All RPCs from a peer whose score is below this value are ignored. Default: -80. */
+  /** If a peer's score is below this value, all RPCs from that peer are ignored. Default: -80. */
   readonly graylistThreshold: number
   /** This node accepts peer suggestions only from peers with at least this score. Default: 10. */
   readonly peerExchangeThreshold: number

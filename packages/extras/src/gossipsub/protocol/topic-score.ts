@@ -26,7 +26,10 @@ export class TopicScore {
     this.#isActive = false
   }
 
-  /** Records that the peer left the mesh. If it delivered too few messages, it keeps a penalty (P3b). */
+  /**
+   * Records that the peer left the mesh. If the peer delivered too few messages, it gets a penalty that persists after
+   * it leaves (P3b).
+   */
   prune(): void {
     if (this.#graftedAt === undefined) return
     const deficit = this.#deficit()
@@ -39,7 +42,7 @@ export class TopicScore {
     this.deliver()
   }
 
-  /** Records that the peer was the first to deliver a message, or delivered it shortly after the first peer. */
+  /** Records that the peer delivered a message first, or shortly after the first delivery. */
   deliver(): void {
     if (this.#graftedAt === undefined) return
     this.#meshDeliveries = Math.min(this.#options.meshDeliveriesCap, this.#meshDeliveries + 1)

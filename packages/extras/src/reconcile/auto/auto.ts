@@ -19,9 +19,9 @@ const SYMBOL_BYTES = ID_BYTES + 9
 /**
  * Selects the cheapest reconciliation method.
  *
- * It starts with rateless coded symbols, and uses the symbols' counts to estimate how many items differ. Coded symbols
- * are cheapest if less than half of the items differ. The initiator switches to a full list or to ranges if that would
- * be cheaper. A switch wastes at most 5 kB of symbols.
+ * The initiator starts with rateless coded symbols. From the count in each symbol, it estimates how many items differ.
+ * Coded symbols are cheapest if less than half of the items differ. The initiator switches to a full list or to ranges
+ * if that would be cheaper. A switch wastes at most 5 kB of symbols.
  *
  * @example
  * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))

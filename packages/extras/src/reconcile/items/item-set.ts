@@ -2,15 +2,15 @@ import { type Bound, ID_BYTES, type Item } from './item.ts'
 import { ItemTree } from './item-tree.ts'
 import { subtractSum, WORDS } from './sums.ts'
 
-/** Receives a call after each change to an {@link ItemSet}. */
+/** A listener that is called after each change to an {@link ItemSet}. */
 export interface ItemWatcher {
   added(id: Uint8Array): void
   removed(id: Uint8Array): void
 }
 
 /**
- * The sorted set that all reconciliation methods use. It takes O(log n) time to update the set, or to count or sum a
- * range. Each item uses about 60 bytes.
+ * The sorted set used by all reconciliation methods. Updating the set takes O(log n) time, as does counting or summing
+ * a range. Each item uses about 60 bytes.
  *
  * @example
  * const items = new ItemSet()
@@ -41,7 +41,7 @@ export class ItemSet {
     return true
   }
 
-  /** Removes `before` and adds `after`, for example when a row is updated. */
+  /** Removes the item `before` and adds the item `after`. Use it, for example, when a row is updated. */
   replace(before: Item, after: Item): void {
     this.delete(before)
     this.add(after)

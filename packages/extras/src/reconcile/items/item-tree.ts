@@ -19,9 +19,9 @@ interface Change {
 }
 
 /**
- * A weight-balanced search tree (Nievergelt and Reingold, 1973) of item blocks. Each node stores the item count and id
- * sum of its subtree, so ranks and range sums take O(log n) time. Balance depends only on counts, so adversarial items
- * cannot make the tree deep. Node 0 is the null node.
+ * A weight-balanced search tree (Nievergelt and Reingold, 1973) of item blocks. Each node stores the number of items in
+ * its subtree and the sum of their ids, so ranks and range sums take O(log n) time. Balance depends only on counts, so
+ * adversarial items cannot make the tree deep. Node 0 is the null node.
  */
 export class ItemTree {
   readonly #blocks = new ItemBlocks()
@@ -131,7 +131,7 @@ export class ItemTree {
     this.#copy(this.#right[node] as number, from - end, to - end, into, shift + end)
   }
 
-  /** Returns the node whose block holds the item, or would hold it. */
+  /** Returns the tree node whose block holds the item. For an absent item, returns the node where it belongs. */
   #nodeOf(item: Item): number {
     let [node, best, first] = [this.#root, 0, 0]
     while (node !== 0) {

@@ -6,7 +6,7 @@ import type { Responder, Initiator, Difference } from '../protocol.ts'
 
 /** The first byte of each request. */
 export const LIST_TAG = 1
-/** The number of ids per reply. Together they take 1 MiB. */
+/** The number of ids per reply. A full reply holds 1 MiB of ids. */
 const PAGE = 32_768
 
 /** Requests all ids, page by page. This is the cheapest method when most items are missing. */
@@ -57,7 +57,10 @@ export class ListResponder implements Responder {
   }
 }
 
-/** Reads a page of ids. If more pages may follow, also returns the page's last item. @throws {DecodeError} */
+/**
+ * Reads a page of ids. If the page is full, also returns its last item, for requesting the next page. @throws
+ * {DecodeError}
+ */
 function readPage(reply: Uint8Array): { ids: Uint8Array; last: Item | undefined } {
   const reader = new ByteReader(reply)
   const count = reader.integer('the number of ids', 0, PAGE)

@@ -26,16 +26,13 @@ const MAX_LEAF_ITEMS = 4
 const INNER_NODE = MAX_LEAF_ITEMS + 1
 /** The maximum number of tree nodes per request. This keeps each reply within about 2 MB. */
 const MAX_NODES = 16_384
-/**
- * The maximum number of differing tree nodes that may be queued. Beyond this number, it is cheaper to send a full list
- * of ids.
- */
+/** The limit on the queue of differing tree nodes. With more differences, it is cheaper to send a full list of ids. */
 const MAX_OPEN = 1_048_576
 
 /**
- * Reconciles two sets by comparing Merkle trees of their ids (Merkle, 1987). It descends level by level wherever the
- * digests differ. The tree is not stored: the digest of a tree node is computed from the set's range sums in O(log n)
- * time. All items must have time 0.
+ * Reconciles two sets by comparing Merkle trees of their ids (Merkle, 1987). The comparison descends level by level
+ * wherever the digests differ. The tree is not stored: the digest of a tree node is computed from the set's range sums
+ * in O(log n) time. All items must have time 0.
  *
  * @example
  * const reconciler = new Reconciler(new MerkleInitiator(items, key))

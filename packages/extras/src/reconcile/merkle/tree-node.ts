@@ -3,7 +3,7 @@ import type { ItemSet } from '../items/item-set.ts'
 import { type Bound, ID_BYTES } from '../items/item.ts'
 import { wordsToBytes } from '../words.ts'
 
-/** The tree's fanout. One round trip descends four binary levels. */
+/** The tree's fanout. With 16 children, one round trip covers as much as four levels of a binary tree. */
 export const CHILDREN = 16
 /** The depth at which a tree node covers a single id. */
 export const MAX_DEPTH: number = 2 * ID_BYTES
@@ -13,7 +13,7 @@ export interface TreeNode {
   /** The number of nibbles in the prefix. */
   readonly depth: number
   /**
-   * The id prefix shared by all items under this tree node. If it has an odd number of nibbles, it is padded with a
+   * The id prefix shared by all items under this tree node. A prefix with an odd number of nibbles is padded with a
    * zero nibble.
    */
   readonly prefix: Uint8Array
@@ -30,13 +30,15 @@ export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   return { depth: depth + 1, prefix: longer }
 }
 
-/** Returns the set index at which each child starts, followed by the index at which the last child ends. */
+/**
+ * Returns the children's boundaries as indexes into `set`: the start of each child, and then the end of the last child.
+ */
 export function childBounds(set: ItemSet, node: TreeNode): number[] {
   const starts = Array.from({ length: CHILDREN }, (_, child) => set.indexOf(boundOf(childOf(node, child).prefix)))
   return [...starts, endOf(set, node)]
 }
 
-/** Returns the index that follows a tree node's last item. */
+/** Returns the index just past the last item of a tree node. */
 export function endOf(set: ItemSet, { depth, prefix }: TreeNode): number {
   const next = prefix.slice()
   let step = depth % 2 === 0 ? 1 : 16
@@ -71,8 +73,8 @@ export function readNode(reader: ByteReader): TreeNode {
 }
 
 /**
- * Computes a tree node's digest: SipHash-2-4 of its id sum and item count. The secret key keeps an attacker from
- * constructing different sets with the same digest.
+ * Computes a tree node's digest: SipHash-2-4 of its id sum and item count. The hash uses a secret key, so an attacker
+ * cannot construct different sets with the same digest.
  */
 export class NodeDigests {
   readonly #hash: SipHash

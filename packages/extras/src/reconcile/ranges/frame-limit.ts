@@ -19,9 +19,7 @@ export class FrameLimit {
     return length > this.#limit
   }
 
-  /**
-   * Returns how many ids may be added to a message of `length` bytes. The message may exceed its size limit by one id.
-   */
+  /** Returns how many more ids fit in a message of `length` bytes. The last id is allowed to exceed the size limit. */
   idsAfter(length: number): number {
     return Math.max(0, Math.floor((this.#limit - length) / 32) + 1)
   }

@@ -20,7 +20,7 @@ export class RangeReply {
     this.#skippedTo = bound
   }
 
-  /** Writes the skipped range that is still pending. Call this method before writing another range. */
+  /** Writes the pending skip range, if there is one. Call this method before writing another range. */
   flushSkip(): void {
     if (this.#skippedTo !== undefined) this.writer.skip(this.#skippedTo)
     this.#skippedTo = undefined

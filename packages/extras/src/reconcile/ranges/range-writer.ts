@@ -43,8 +43,8 @@ export class RangeWriter {
   }
 
   /**
-   * Truncates the message to `length` bytes. The next range must end at {@link END}. Other bounds are encoded relative
-   * to the previous bound, which the truncation may have removed.
+   * Truncates the message to `length` bytes. The next range must end at {@link END}, the only bound that is not encoded
+   * relative to the previous one. The truncation may have removed that previous bound.
    */
   truncate(length: number): void {
     const kept = this.finish().subarray(0, length)

@@ -7,7 +7,7 @@ import type { RangeWriter } from './range-writer.ts'
 const PARTS = 16
 
 /**
- * Writes the items in the range [from, to). A few items are written as a list of ids. A larger range is written as
+ * Writes the items in the range [from, to). A small range is written as a list of ids. A larger range is written as
  * fingerprints of its subranges.
  */
 export function writeSplit(set: ItemSet, from: number, to: number, bound: Bound, out: RangeWriter): void {

@@ -8,8 +8,8 @@ import { SymbolHasher } from './symbol.ts'
 /** Options for a {@link CodedSet}. */
 export interface CodedSetOptions {
   /**
-   * The maximum number of coded symbols. Each symbol takes 44 bytes. Decoding a set difference of 0.75 × n items needs
-   * n symbols. Default: 262,144 (11 MiB).
+   * The maximum number of coded symbols. Each symbol takes 44 bytes. With n symbols, a set difference of 0.75 × n items
+   * can be decoded. Default: 262,144 (11 MiB).
    */
   readonly maxSymbols: number
   /**
@@ -115,7 +115,8 @@ export class CodedSet implements ItemWatcher {
   }
 
   /**
-   * Computes more symbols, at least doubling their number. Doubling keeps calls rare, as each call scans the whole set.
+   * Computes more symbols. Each call scans the whole set, so it at least doubles the number of symbols to keep calls
+   * rare.
    */
   #extend(target: number): void {
     const from = this.#symbols.length

@@ -41,7 +41,7 @@ export class DifferenceDecoder {
     return this.#found.filter((found) => found.side === side).map(({ symbol }) => wordsToBytes(symbol.words))
   }
 
-  /** Decodes as much as the new coded symbols allow. @throws {ReconcileError} If they are inconsistent. */
+  /** Decodes as much as the new coded symbols allow. @throws {ReconcileError} If the symbols are inconsistent. */
   peel(): void {
     const single: number[] = []
     for (const found of this.#found) this.#subtract(found, single)

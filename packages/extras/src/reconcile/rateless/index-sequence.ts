@@ -4,8 +4,8 @@ const FACTOR_LOW = 0xe4dd58b5
 const FACTOR_HIGH = 0xda942042
 
 /**
- * Maps a source symbol to coded symbols, and generates their indexes. Index i is included with probability 1/(1 + i/2)
- * (Yang, Gilad and Alizadeh, section 4.2). The sequence is derived from the source symbol's hash. It matches the
+ * Generates the indexes of the coded symbols that a source symbol maps to. Index i is included with probability 1/(1 +
+ * i/2) (Yang, Gilad and Alizadeh, section 4.2). The source symbol's hash seeds the sequence. The output matches the
  * reference implementation bit for bit.
  */
 export class IndexSequence {

@@ -15,8 +15,8 @@ const ESTIMATE_SYMBOLS = 128
 const MAX_SYMBOLS_PER_REPLY = 65_536
 
 /**
- * Requests coded symbols until the difference can be decoded. The counts received so far determine the size of each
- * request.
+ * Requests coded symbols until the difference can be decoded. The size of each request depends on the symbols received
+ * so far.
  *
  * Source: Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024.
  *

@@ -4,12 +4,15 @@ export type Hash = (bytes: Uint8Array) => Uint8Array
 /** A content id uses this many bytes of the hash. */
 export const HASH_BYTES = 32
 
-/** The size of the random salt before a payload. The salt gives each broadcast of the same payload a different id. */
+/**
+ * The size of the random salt that precedes a payload. The salt makes the ids differ when the same payload is broadcast
+ * twice.
+ */
 export const SALT_BYTES = 8
 
 /**
  * Returns the content's id: the first 53 bits of its hash. A peer cannot feasibly forge content to match a given id.
- * However, about 2^26 hashes are enough to find two contents that share an id.
+ * However, finding any two inputs with the same id takes only about 2^26 hashes.
  */
 export function contentId(hash: Hash, content: Uint8Array): number {
   return idFromDigest(hash(content))

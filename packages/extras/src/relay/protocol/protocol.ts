@@ -92,8 +92,8 @@ export const BATCH_PROTOCOL: Protocol<BatchMessage, BatchEvent> = {
 }
 
 /**
- * The wire protocol of the stem relay. The stem relay wraps the announce-request relay, so the protocol also includes
- * that relay's messages.
+ * The wire protocol of the stem relay. It includes the messages of the announce-request relay, which the stem relay
+ * wraps.
  */
 export const STEM_PROTOCOL: Protocol<AnnounceMessage | Stem, DeliveredEvent> = {
   name: 'relay',

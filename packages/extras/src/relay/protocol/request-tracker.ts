@@ -16,7 +16,7 @@ export interface RequestLimits {
 
 /** A message that was announced but has not arrived. */
 interface MissingMessage {
-  /** Peers that announced the message and have not been asked for it yet. */
+  /** The peers that announced the message. A peer is removed when the message is requested from it. */
   readonly announcers: PeerId[]
   /** The peer that was asked for the message, or `undefined` if no request has been sent yet. */
   asked: PeerId | undefined
@@ -27,11 +27,11 @@ interface MissingMessage {
 interface PeerState {
   /** The number of outstanding requests. */
   inFlight: number
-  /** The number of ids that the peer has announced, but that this node has not requested from it. */
+  /** The number of ids that the peer has announced and that this node has not requested from that peer. */
   announced: number
   /**
-   * Ids that this peer announced, but that cannot be requested yet because all of their announcers are at the request
-   * limit.
+   * Ids that this peer announced and that cannot be requested yet. Every peer that announced them has reached its
+   * request limit.
    */
   readonly stalled: Set<number>
 }
@@ -84,14 +84,14 @@ export class RequestTracker {
     return this.#peers.get(peer)?.inFlight ?? 0
   }
 
-  /** Returns whether a peer has announced a message and has not been asked for it yet. */
+  /** Returns whether a peer has announced a message, but this node has not yet requested the message from that peer. */
   hasAnnounced(peer: PeerId, id: number): boolean {
     return this.#missing.get(id)?.announcers.includes(peer) === true
   }
 
   /**
-   * Records that a peer announced a missing message. Returns `false` if the message cannot be tracked because of a
-   * limit.
+   * Records that a peer has announced a message that this node lacks. Returns `false` if a limit prevents tracking the
+   * message.
    */
   addAnnouncement(peer: PeerId, id: number): boolean {
     if (!this.#track(peer, id)) return false
@@ -190,7 +190,7 @@ export class RequestTracker {
     this.#release(asked)
   }
 
-  /** Asks the first announcer that is below its in-flight limit. */
+  /** Sends the request to the first announcer that is below its in-flight limit. */
   #requestNext(id: number): void {
     const missing = this.#missing.get(id)
     if (missing === undefined) return

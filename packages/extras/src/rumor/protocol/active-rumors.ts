@@ -19,7 +19,7 @@ export class ActiveRumors {
   readonly #limit: number
   readonly #cutOff: number
   readonly #rumors = new Map<number, ActiveRumor>()
-  /** Cycles skipped while this node was paused. They count toward the age of rumors. */
+  /** The number of cycles that this node missed while it was paused. They count toward the age of rumors. */
   #skipped = 0
 
   /** @param cutOff - The age limit, in cycles. */

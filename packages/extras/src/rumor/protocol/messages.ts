@@ -8,7 +8,7 @@ export const RUMOR_TAGS = {
   bodies: 3,
 } as const
 
-/** The maximum number of rumors per message. That many take about 1000 bytes, excluding payloads. */
+/** The maximum number of rumors per message. A full message takes about 1000 bytes, excluding payloads. */
 export const MAX_ENTRIES = 64
 
 /** A rumor in a message, with or without its payload. */
@@ -40,14 +40,14 @@ export interface RumorResponse extends Message {
   readonly rumors: readonly RumorEntry[]
 }
 
-/** Tells a peer which of the rumors that it sent were new to this node. Each id appears in only one of the lists. */
+/** Tells the sender of some rumors which of them were new to this node. Each id appears in only one of the lists. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** The ids of the rumors that were new. Excludes the ids in `requested`. */
+  /** The ids of the rumors that were new, except those listed in `requested`. */
   readonly needed: readonly number[]
   /** Ids that were already known. */
   readonly redundant: readonly number[]
-  /** The new ids for which the sender requests the payload. */
+  /** The ids of the new rumors whose payloads the sender wants. */
   readonly requested: readonly number[]
 }
 

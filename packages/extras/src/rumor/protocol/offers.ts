@@ -28,7 +28,7 @@ export class Offers {
     return this.#offers.has(peer)
   }
 
-  /** Returns how many of the `requested` payloads a peer may get, and deducts that number from the peer's allowance. */
+  /** Returns how many of the `requested` payloads fit in a peer's allowance, and deducts them from it. */
   take(peer: PeerId, requested: number): number {
     const offer = this.#offers.get(peer)
     if (offer === undefined) return 0

@@ -22,8 +22,8 @@ export interface RumorOptions {
   /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
   /**
-   * How many peers a node contacts per cycle. With `infect-and-die`, the number is per rumor instead. Default: 1, as in
-   * the literature.
+   * How many peers a node contacts per cycle. With `infect-and-die`, it is the number of peers per rumor. Default: 1,
+   * as in the literature.
    */
   readonly fanout: number
   /**

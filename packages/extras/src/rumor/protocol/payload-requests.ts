@@ -16,7 +16,8 @@ interface PendingRequest {
 }
 
 /**
- * Tracks pending requests for the payloads of announced rumors. Limits their number, both in total and per announcer.
+ * Tracks pending requests for the payloads of announced rumors. Limits the number of requests, both in total and per
+ * announcer.
  */
 export class PayloadRequests {
   readonly #requests = new Map<number, PendingRequest>()
@@ -64,7 +65,7 @@ export class PayloadRequests {
     return request.announcers
   }
 
-  /** Starts a cycle. For each request that has timed out, returns the next announcer to ask. */
+  /** Starts a cycle. Returns the next announcer to ask for each timed-out request. */
   startCycle(cycle: number): { readonly peer: PeerId; readonly id: number }[] {
     const next: { peer: PeerId; id: number }[] = []
     for (const [id, request] of this.#requests) {

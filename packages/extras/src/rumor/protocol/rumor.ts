@@ -125,7 +125,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     return active === undefined ? 0 : this.#options.cutOff - this.#active.age(active, this.#cycle)
   }
 
-  /** The sizes of the layer's data structures. Each size has an upper limit. */
+  /** The sizes of the layer's data structures. All of them are bounded. */
   get usage(): { readonly ids: number; readonly bytes: number; readonly requested: number; readonly offers: number } {
     const { size, bytes } = this.#history
     return { ids: size, bytes, requested: this.#requests.size, offers: this.#offers.size }
@@ -239,7 +239,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 
   /**
-   * Returns the rumors to send in response to a pull. Omits the `rumors` that the peer just sent, unless the stopping
+   * Returns the rumors to send in response to a pull. Rumors that the peer just sent are omitted, unless the stopping
    * rule needs to exchange counters.
    */
   #responseTo(rumors: readonly RumorEntry[], cycle: number): readonly RumorEntry[] {
@@ -270,7 +270,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     if (requested.length > 0) this.#scheduleCycle()
   }
 
-  /** Passes a peer's rumor counters to the stopping rule. A rumor that the peer omitted has the counter 0. */
+  /** Passes a peer's rumor counters to the stopping rule. If the peer omitted a rumor, its counter is taken to be 0. */
   #recordPeerStates(rumors: readonly RumorEntry[], cycle: number): void {
     const counters = new Map(rumors.map(({ id, counter }) => [id, counter]))
     for (const { id } of this.#entriesForCycle(cycle)) this.#active.get(id)?.interest.onPeerState(counters.get(id) ?? 0)
@@ -367,7 +367,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 
   /**
-   * Prepares rumors for sending by incrementing their hop counts. With `bodies: 'at-once'`, also attaches the payloads
+   * Returns the rumors to send, with their hop counts incremented. With `bodies: 'at-once'`, also attaches the payloads
    * that fit.
    */
   #toEntries(rumors: readonly RumorEntry[]): RumorEntry[] {

@@ -4,15 +4,15 @@ import type { PeerId, PeerSampler } from 'hearsay/core'
 /** Options for {@link WeightedSampler}. */
 export interface WeightedOptions {
   /**
-   * The fraction of peer selections that ignore the weights, from 0 to 1. These selections keep the cluster from
+   * The fraction of peer selections that ignore the weights, from 0 to 1. Such selections prevent the cluster from
    * splitting into disconnected groups. Default: 0.2 (hearsay's own choice).
    */
   readonly floor?: number
 }
 
 /**
- * Wraps a peer sampler so that it picks peers by weight, for example to prefer nearby peers. A fraction of the choices
- * ignores the weights, so that the cluster does not split into disconnected groups.
+ * Wraps a peer sampler so that it picks peers by weight, for example to prefer nearby peers. Some picks ignore the
+ * weights, so that the cluster does not split into disconnected groups.
  *
  * @example
  * const sameZone = new Set(peers)

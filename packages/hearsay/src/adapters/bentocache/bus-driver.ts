@@ -101,8 +101,8 @@ export class BusDriver {
   }
 
   /**
-   * Clears the local cache when a member restarts or recovers from a failure. This node may have missed invalidations
-   * from that member.
+   * Clears the local cache when a member restarts or recovers from a failure, because this node might have missed that
+   * member's invalidations.
    */
   async #watchMembers(): Promise<void> {
     const failed = new Set<string>()

@@ -10,8 +10,8 @@ export interface LocalCache {
 let lastId = 0
 
 /**
- * Clears an in-memory (L1) driver when its entries may be stale. The guard stores a marker in hearsay's `cache` plugin,
- * which drops possibly stale entries. Each read of the driver checks the marker, and clears the driver if the marker is
+ * Clears an in-memory (L1) driver when its entries may be stale. The guard stores a marker in hearsay's `cache` plugin.
+ * The plugin drops the marker whenever it could be stale. On each read, the guard clears the driver if the marker is
  * gone.
  *
  * @returns The cache that holds the marker, for the caller to close.

@@ -17,8 +17,8 @@ export interface BentoStoreLike {
  * Adds a bus to a bentocache store, and returns the store. When one member writes or deletes a key, every other member
  * invalidates that key in its L1 layer. Stores on different members are matched by name.
  *
- * The whole L1 layer is cleared whenever invalidations may have been missed. A plain `useBus()` driver cannot clear
- * that layer, which is why this function takes the store.
+ * The whole L1 layer is cleared whenever invalidations may have been missed. This function needs the store because a
+ * plain `useBus()` driver cannot clear that layer.
  *
  * @param store - A `bentostore()` that already has its L1 layer.
  * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid.

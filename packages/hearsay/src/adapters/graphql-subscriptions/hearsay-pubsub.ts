@@ -16,8 +16,9 @@ export interface HearsayPubSubOptions {
   /** The maximum number of unread payloads per iterator. Default: 1024. */
   readonly limit?: number | undefined
   /**
-   * What an iterator does if it may have missed payloads. With `'throw'` (default), it unsubscribes and throws
-   * `ERR_MISSED_MESSAGES`, so that the client can subscribe again. With `'continue'`, it skips the missed payloads.
+   * What an iterator does when it detects a possible gap in the payloads. With `'throw'` (default), it unsubscribes and
+   * throws `ERR_MISSED_MESSAGES`, so that the client can subscribe again. With `'continue'`, it skips the missed
+   * payloads.
    */
   readonly onGap?: 'throw' | 'continue' | undefined
 }
@@ -38,8 +39,8 @@ interface Subscriber {
 }
 
 /**
- * If an iterator's buffer is full, a delivery is delayed by this many microtasks. graphql-js needs several microtasks
- * to read each payload. Without the delay, a burst would overflow the buffer even if the subscriber is fast.
+ * How many microtasks a delivery waits if the iterator's buffer is full. The wait lets graphql-js catch up: it needs
+ * several microtasks to read each payload. Otherwise a burst would overflow the buffer, even with a fast subscriber.
  */
 const GRACE_MICROTASKS = 100
 
@@ -113,15 +114,16 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
    * Publishes a payload, and resolves once it is queued for sending. Both local and remote subscribers get a decoded
    * copy.
    *
-   * @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_BAD_OPTION` if the codec rejects the payload; `ERR_TOO_LARGE` above
-   *   16 MiB; `ERR_CLOSED`. Nothing is delivered in these cases.
+   * @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_BAD_OPTION` if the codec rejects the payload; `ERR_TOO_LARGE` if the
+   *   payload exceeds 16 MiB; `ERR_CLOSED`. Nothing is delivered in these cases.
    */
   async publish<K extends keyof Events & string>(trigger: K, payload: Events[K]): Promise<void> {
     await this.#publisher.publish([checkString('a trigger', trigger), encodeValue(this.#codec, payload)])
   }
 
   /**
-   * Subscribes to a trigger, and calls a function with each payload. Only the `gap` event reports missed payloads.
+   * Subscribes to a trigger, and calls a function with each payload. The function is not told about missed payloads;
+   * listen for the `gap` event to detect them.
    *
    * @returns The id to pass to {@link unsubscribe}.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.

@@ -14,9 +14,9 @@ export interface GrpcResolverOptions {
   readonly scheme?: string | undefined
   /**
    * Where the resolver finds servers: in member tags (`'tags'`, the default) or in the service catalog (`'catalog'`).
-   * With `'catalog'`, the `catalog` plugin is installed if necessary, and critical instances get no calls. Query
-   * parameters in the target URI filter the catalog's instances. The parameter `tag` matches a tag. Any other parameter
-   * matches a `meta` field.
+   * With `'catalog'`, the `catalog` plugin is installed if necessary, and instances with critical health get no calls.
+   * Query parameters in the target URI filter the catalog's instances. The parameter `tag` matches a tag. Any other
+   * parameter matches a `meta` field.
    */
   readonly source?: 'tags' | 'catalog' | undefined
 }

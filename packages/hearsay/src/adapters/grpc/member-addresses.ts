@@ -15,8 +15,8 @@ interface Watch {
 }
 
 /**
- * Finds a service's addresses in each member's `grpc.SERVICE` tag. It reads only members that are alive or suspected.
- * This node is included.
+ * Reads a service's addresses from the `grpc.SERVICE` tag of each member that is alive or suspected, including this
+ * node.
  */
 export class MemberAddresses implements AddressSource {
   readonly #context: PluginContext
@@ -47,8 +47,8 @@ export class MemberAddresses implements AddressSource {
   }
 
   /**
-   * Schedules an update of the addresses. The update waits until the node has tried to join, so that gRPC calls made
-   * during startup do not fail.
+   * Schedules an update of the addresses. The update is delayed until the node has tried to join the cluster, so that
+   * gRPC calls made during startup do not fail.
    */
   #schedule(): void {
     if (this.#isScheduled || this.#watches.size === 0) return

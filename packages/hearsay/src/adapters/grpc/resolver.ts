@@ -64,9 +64,9 @@ class Resolver {
   }
 
   /**
-   * Called by grpc-js to ask for addresses. The list is reported only if it has changed. Otherwise, grpc-js would retry
-   * in a busy loop while all servers are down. If the list is empty, every call reports an error, because grpc-js 1.13
-   * forgets earlier errors.
+   * Called by grpc-js to ask for addresses. An unchanged address list is not reported again, because grpc-js would then
+   * retry in a busy loop while all servers are down. An empty list is an exception: it is reported as an error every
+   * time, because grpc-js 1.13 forgets earlier errors.
    */
   updateResolution(): void {
     // grpc-js opens connections when it gets addresses, and they must not belong to the call that came first

@@ -16,8 +16,9 @@ export type Metric = { readonly name: string; readonly help: string } & (
 )
 
 /**
- * Returns a node's metrics, for a program that has its own metrics exporter. Changes of member state are counted from
- * this call on. Applications should use the plugin from `hearsay/prom-client` or `hearsay/opentelemetry` instead.
+ * Returns a node's metrics, for a program that has its own metrics exporter. The metrics count only the member state
+ * changes that happen after this call. Applications should use the plugin from `hearsay/prom-client` or
+ * `hearsay/opentelemetry` instead.
  *
  * @example
  * for (const metric of nodeMetrics(node)) console.log(metric.name, metric.read())
@@ -46,7 +47,7 @@ export function nodeMetrics(node: HearsayNode): Metric[] {
   return [...FAMILIES, ...HISTOGRAMS].map((family) => ({ ...family, read: () => family.read(snapshot()) }) as Metric)
 }
 
-/** The metrics that are exported to one registry or meter, by node name. Only open nodes are included. */
+/** The metrics of each open node, by node name. There is one group per registry or meter. */
 type NodeGroup = Map<string, readonly Metric[]>
 
 /**
@@ -59,8 +60,8 @@ const GROUP = Symbol.for('hearsay.metrics')
  * Exports a node's metrics while the node is running. The label `hearsay_node` holds the node's name.
  *
  * @param target - The registry or meter.
- * @param register - A function that registers the metrics it is given. These metrics report on all nodes that share
- *   `target`, including nodes that are added later.
+ * @param register - Called with the metrics to register. These metrics cover all nodes that share `target`, including
+ *   nodes that are added later.
  */
 export function exportNode(
   context: PluginContext,

@@ -7,7 +7,7 @@ import type { HearsayNode } from '../../plugins/plan-node.ts'
  */
 export type ChangedState = Exclude<MemberStatus, 'leaving'> | 'none'
 
-/** How often this node has seen members make one particular state transition. */
+/** A counter for one kind of member state transition, as observed by this node. */
 export interface StateChange {
   readonly from: ChangedState
   readonly to: ChangedState

@@ -3,7 +3,10 @@ import type { PluginContext } from '../../node/plugin.ts'
 import type { Labels } from '../metrics/family.ts'
 import { exportNode, type Metric } from '../metrics/node-metrics.ts'
 
-/** The subset of OpenTelemetry's `Meter` that hearsay uses. It avoids a dependency on `@opentelemetry/api`. */
+/**
+ * The subset of OpenTelemetry's `Meter` that hearsay uses. With this type, hearsay does not need to depend on
+ * `@opentelemetry/api`.
+ */
 export interface OpenTelemetryMeter {
   createObservableGauge(name: string, options: { description: string }): object
   createObservableCounter(name: string, options: { description: string }): object
@@ -80,7 +83,7 @@ function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 
   }
 }
 
-/** Makes up durations that would turn the histogram `before` into the histogram `after`. */
+/** Returns synthetic durations that account for the difference between two histograms. */
 function addedDurations(before: DurationStats | undefined, after: DurationStats): [ms: number, count: number][] {
   const sumMs = after.sumMs - (before?.sumMs ?? 0)
   const addedUpTo = (i: number): number =>

@@ -12,8 +12,8 @@ export interface PrometheusOptions {
 }
 
 /**
- * A plugin that adds the node's metrics to a prom-client registry, until the node closes. The metrics are computed when
- * the registry is read. Each series has a `hearsay_node` label with the node's name, so several nodes can share a
+ * A plugin that exposes the node's metrics in a prom-client registry while the node is open. The metrics are computed
+ * when the registry is read. Each series has a `hearsay_node` label with the node's name, so several nodes can share a
  * registry.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if `registry` is not a registry.

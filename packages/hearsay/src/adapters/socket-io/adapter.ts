@@ -41,7 +41,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
 
   /**
    * Broadcasts a packet and collects acknowledgements. Calls `onCount` only once, with the number of recipients in the
-   * whole cluster. With one call per server, socket.io would keep waiting for the call from a failed server.
+   * whole cluster. If socket.io expected one call per server, it would keep waiting for a server that has failed.
    */
   override broadcastWithAck(
     packet: Packet,

@@ -18,8 +18,8 @@ import { type AdapterNode, Servers } from './servers.ts'
 /** The maximum time that a server keeps a response open, even if the caller's timeout is longer. */
 const MAX_RESPONSE_MS = 3_600_000
 /**
- * The maximum number of unfinished responses to other servers. At the limit, this server reports each new call as a
- * gap, and the caller times out.
+ * The maximum number of unfinished responses to other servers. At the limit, each new call times out for the caller,
+ * and this server reports the call as a gap.
  */
 const MAX_RESPONSES = 100_000
 const FLUSH_INTERVAL_MS = 5
@@ -28,7 +28,7 @@ const FLUSH_INTERVAL_MS = 5
 export interface Receiver {
   /** The connected clients, by id. */
   readonly sids: ReadonlyMap<string, unknown>
-  /** Runs a command from another server. `response` is defined if the sender waits for a response. */
+  /** Runs a command from another server. `response` is undefined unless the sender expects one. */
   onCommand(command: Command, frames: Frame[], response: Response | undefined, from: string): void
 }
 
@@ -38,7 +38,7 @@ export interface Reporter {
   onGap(gap: TopicGap): void
 }
 
-/** A command sent by this server that is still waiting for responses. */
+/** A command that this server has sent. It is tracked while responses are outstanding. */
 interface Call {
   /** The members that may still respond. Undefined until the node has joined. */
   waiting: Set<Member> | undefined
@@ -155,7 +155,9 @@ export class Channel {
     })
   }
 
-  /** Records which members must respond to a call. These are all members that might be running a socket.io server. */
+  /**
+   * Records the members that are expected to respond to a call: every member that might be running a socket.io server.
+   */
   #expect(call: Call, info: CallInfo, isLate: boolean): void {
     const waiting = (call.waiting = new Set<Member>())
     for (const member of this.#servers.candidates()) {
@@ -294,7 +296,8 @@ export class Channel {
   }
 
   /**
-   * Handles one part of a response. Ignores an empty payload: it only checks whether this node runs a socket.io server.
+   * Handles one part of a response. An empty payload is ignored: peers send it only to check whether this node runs a
+   * socket.io server.
    */
   #onResponse(from: string, payload: Uint8Array): void {
     if (payload.length === 0) return

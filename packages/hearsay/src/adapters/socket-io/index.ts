@@ -13,8 +13,8 @@ export type { AdapterNode } from './servers.ts'
 /** Options for {@link createAdapter}. */
 export interface AdapterOptions {
   /**
-   * A name that separates this application from others in the same cluster. It consists of 1 to 64 letters, digits and
-   * `._:/#-`. Default: `'socket.io'`.
+   * A name that separates this application from others in the same cluster. It has 1 to 64 characters, each a letter, a
+   * digit or one of `._:/#-`. Default: `'socket.io'`.
    */
   readonly key?: string | undefined
   /**
@@ -29,7 +29,7 @@ export interface AdapterOptions {
   readonly onGap?: ((gap: TopicGap) => void) | undefined
   /**
    * Receives the errors that socket.io cannot pass to a caller. For example, emitting an event after the node has
-   * closed causes `ERR_CLOSED`. Default: a process warning.
+   * closed causes `ERR_CLOSED`. By default, each error is emitted as a process warning.
    */
   readonly onError?: ((error: Error) => void) | undefined
 }
@@ -40,8 +40,8 @@ const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
 /**
  * Creates a socket.io adapter that connects the servers of a hearsay cluster. It replaces `@socket.io/redis-adapter`.
  *
- * With this adapter, `emit()` throws `ERR_NOT_PLAIN` and sends nothing if socket.io's parser cannot encode a value. An
- * event above 16 MiB reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
+ * If socket.io's parser cannot encode a value, `emit()` throws `ERR_NOT_PLAIN` and sends nothing. An event above 16 MiB
+ * reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_CLOSED`.
  *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if another

@@ -7,11 +7,13 @@ const NEWLINE = 10
 /** A piece of a packet, as socket.io's parser encodes it. */
 export type Frame = string | Buffer
 
-/** A command that one Socket.IO server sends to the others. It applies to the same namespace on each server. */
+/**
+ * A command that one Socket.IO server sends to the others. Each server applies it to the namespace with the same name.
+ */
 export interface Command {
   readonly type: 'broadcast' | 'join' | 'leave' | 'disconnect' | 'emit' | 'fetch' | 'count'
   readonly nsp: string
-  /** The command applies to the sockets in these rooms. `except` lists the rooms to exclude. */
+  /** The rooms whose sockets the command applies to. `except` lists the rooms to exclude. */
   readonly rooms?: readonly string[] | undefined
   readonly except?: readonly string[] | undefined
   readonly flags?: object | undefined
@@ -36,8 +38,8 @@ export interface CallInfo extends CallId {
 }
 
 /**
- * The header of a message on the adapter's topic. A `remind` message asks one server for its response to a call, in
- * case that server missed the call.
+ * The header of a message on the adapter's topic. A `remind` message asks one server to respond to a call that it might
+ * have missed.
  */
 export type TopicHeader =
   | Command
@@ -54,8 +56,8 @@ export interface ResponseHeader extends CallId {
 }
 
 /**
- * Encodes a message as one line of JSON, followed by the frames. The line holds the header and the frame sizes. To mark
- * a frame as binary, its size is stored as `~size`.
+ * Encodes a message as one line of JSON, followed by the frames. The line holds the header and the frame sizes. A
+ * binary frame's size is stored as `~size`.
  *
  * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_NOT_PLAIN` if the header is not JSON.
  */

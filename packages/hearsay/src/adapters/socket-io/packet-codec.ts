@@ -2,7 +2,7 @@ import { HearsayError } from 'hearsay-common'
 import { type Frame, MAX_MESSAGE_BYTES, serialize } from './messages.ts'
 
 const ACK = 3
-/** The bytes to reserve for a message's header, and for the size field of each frame. */
+/** The number of bytes to reserve for a message's header and for each frame's size field. */
 const OVERHEAD_BYTES = { header: 1024, frame: 10 }
 
 /** A socket.io packet. */

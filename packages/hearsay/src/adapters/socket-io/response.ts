@@ -2,8 +2,8 @@ import { Fifo, type HearsayError } from 'hearsay-common'
 import { encodeMessage, type Frame, type ResponseHeader } from './messages.ts'
 
 /**
- * The approximate size of one part of a response. A response is split into parts because it may be too large for one
- * request.
+ * The approximate size of one part of a response. Each part is sent as a separate request, because a whole response may
+ * exceed the size limit.
  */
 const PART_BYTES = 512 * 1024
 
@@ -53,7 +53,7 @@ export class Response {
     void this.#flush()
   }
 
-  /** Ends the response without notifying the caller, which has timed out. */
+  /** Ends the response after the caller has timed out. The caller is not notified. */
   abandon(): void {
     this.#isSending = true
     this.end()

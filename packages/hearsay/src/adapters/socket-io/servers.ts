@@ -58,7 +58,7 @@ export class Servers {
   }
 
   /**
-   * Sends a payload to a member. Transient errors are retried as long as `isWanted` returns true. Returns whether a
+   * Sends a payload to a member. Retries after transient errors as long as `isWanted` returns true. Returns whether a
    * socket.io server received the payload.
    */
   async send(name: string, payload: Uint8Array | string, isWanted: () => boolean): Promise<boolean> {

@@ -4,7 +4,7 @@ import * as Y from 'yjs'
 import type { ReplicaContext } from '../../features/crdt/index.ts'
 import { YjsState } from './yjs-state.ts'
 
-/** Transaction origin of updates that come from a peer or from another handle on this node. */
+/** The Yjs transaction origin for updates from a peer, or from another handle on this node. */
 const REMOTE_ORIGIN = Symbol('others')
 /** The maximum nesting depth of a value. Deeper values could overflow the stack in Yjs, which breaks the `Y.Doc`. */
 const MAX_DEPTH = 256
@@ -32,10 +32,10 @@ export class YjsDocument {
   }
 
   /**
-   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if the document would exceed 8 MiB,
-   * `ERR_NOT_PLAIN` if a value is nested more than 256 levels deep, or `ERR_CLOSED` after `close()`. Yjs cannot roll
-   * back a failed edit, so the `Y.Doc` then refuses all further edits. Read this property again to get a new `Y.Doc`
-   * without the failed edit.
+   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if the document would exceed 8 MiB. It
+   * throws `ERR_NOT_PLAIN` if a value is nested more than 256 levels deep, and `ERR_CLOSED` after `close()`. Yjs cannot
+   * roll back a failed edit, so the `Y.Doc` then refuses all further edits. Read this property again to get a new
+   * `Y.Doc` without the failed edit.
    */
   get doc(): Y.Doc {
     this.#doc ??= this.#mirror()

@@ -108,8 +108,8 @@ function isEmptyUpdate(update: Uint8Array): boolean {
 }
 
 /**
- * Runs `action` and returns whether it changed the document. If Yjs is still waiting for earlier updates, the result is
- * true as well. That makes anti-entropy fetch them.
+ * Runs `action` and returns whether it changed the document. Also returns true if Yjs is still waiting for earlier
+ * updates, so that anti-entropy fetches those updates.
  */
 function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false

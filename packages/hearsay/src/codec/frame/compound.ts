@@ -1,9 +1,9 @@
 import { type MsgpackReader, truncated } from 'hearsay-common/msgpack'
 
-/** The message type of a compound, which holds several messages. */
+/** The type code of a compound message, which holds several messages. */
 export const COMPOUND = 7
 
-/** The maximum number of parts in a compound message. memberlist 0.2.2 misreads 128 or more. */
+/** The maximum number of parts in a compound message. memberlist 0.2.2 misreads a message with more parts. */
 export const MAX_PARTS = 127
 
 /** The offsets of a compound's parts. */

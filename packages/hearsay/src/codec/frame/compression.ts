@@ -33,7 +33,7 @@ export const COMPRESS_BODY: GoCodec<CompressBody> = struct<CompressBody>([
   ['Buf', blob],
 ])
 
-/** All nodes in the process share one encoder and one decoder, which keep no state between calls. */
+/** The encoder and the decoder keep no state between calls, so all nodes in the process share them. */
 const encoder = new LzwEncoder()
 const decoder = new LzwDecoder()
 
@@ -50,7 +50,7 @@ export function compressIfSmaller(writer: MsgpackWriter, start: number): boolean
   return true
 }
 
-/** Compresses the writer's contents from `start` in place, even if that saves no space. */
+/** Compresses the writer's contents in place, starting at offset `start`. Does so even if that saves no space. */
 export function compress(writer: MsgpackWriter, start: number): void {
   const packed = encoder.encode(writer.view(start))
   writer.truncate(start)
@@ -70,7 +70,7 @@ export function inflate(reader: MsgpackReader, limit: number): Uint8Array {
   return message
 }
 
-/** The size of a compressed message, excluding its data (`Buf`). */
+/** The size of the wrapper around compressed data: everything except the contents of `Buf`. */
 const OVERHEAD: number = 2 + encodeValue(text, 'Algo').length + 1 + encodeValue(text, 'Buf').length
 
 function writePacked(writer: MsgpackWriter, packed: Uint8Array): void {

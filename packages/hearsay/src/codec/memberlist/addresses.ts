@@ -30,8 +30,8 @@ export class Addresses {
   }
 
   /**
-   * Returns the peer id for a message's reply address. Returns `undefined` if the address or port is missing. The reply
-   * then goes to the sender.
+   * Returns the peer id for a message's reply address. If the address or port is missing, returns `undefined`, and the
+   * reply goes to the sender.
    * @throws WireError `ERR_BAD_VALUE` if the address is not 4 or 16 bytes long
    */
   sourceAt(ip: Uint8Array, port: number): PeerId | undefined {

@@ -96,7 +96,7 @@ export class MessageReader {
 
   /**
    * Returns whether a member in a push/pull has a known state and a valid address. Callers must skip an invalid member.
-   * Throwing would make every push/pull fail, because memberlist keeps forwarding invalid members.
+   * They must not throw: memberlist keeps forwarding invalid members, so every push/pull would fail.
    */
   isUsable(node: PushPullNode): boolean {
     return this.addresses.isAddress(node.Addr) && MEMBER_STATES[node.State] !== undefined
@@ -161,8 +161,8 @@ export class MessageReader {
 }
 
 /**
- * Returns the result of `read`, or `undefined` if `read` throws a WireError. If the error's code equals the `fatal`
- * argument, the error is rethrown.
+ * Calls `read`, and returns `undefined` if it throws a WireError. An error with the code given in `fatal` is rethrown
+ * instead.
  */
 function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   try {
@@ -173,7 +173,7 @@ function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   }
 }
 
-/** Reads a stream ack, after its type byte. Its payload is always empty. */
+/** Reads a stream ack, starting after its type byte. The ack's payload is always empty. */
 export function readStreamAck(reader: MsgpackReader): StreamAck {
   return { tag: SWIM_TAGS.streamAck, sequence: ACK.read(reader).SeqNo }
 }

@@ -7,8 +7,8 @@ const COUNT = 6
 const NO_VERSIONS: Versions = Object.freeze([])
 
 /**
- * Decodes lists of protocol versions. If a list equals the previous one, its array is reused, because most members have
- * the same versions.
+ * Decodes lists of protocol versions. Most members have the same versions, so the reader reuses the previous array if
+ * the next list is equal to it.
  */
 export class VersionsReader {
   #last: Versions = NO_VERSIONS

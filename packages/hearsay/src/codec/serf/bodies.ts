@@ -31,7 +31,10 @@ export const SERF_IDS = {
   relay: 9,
 } as const
 
-/** The body of a leave intent (type 0). The leaving node sends it, or an operator forces the leave. */
+/**
+ * The body of a leave intent (type 0). The intent is sent when a node leaves, or when an operator forces a node to
+ * leave.
+ */
 export interface LeaveBody {
   LTime: number
   Node: string
@@ -180,8 +183,7 @@ export interface MemberBody {
 }
 
 /**
- * The codec for a conflict response. The value is `undefined` (nil) if the responder knows no member with the queried
- * name.
+ * The codec for a conflict response. The value is `undefined` (nil) if the responder does not know the queried member.
  */
 export const CONFLICT_RESPONSE: GoCodec<MemberBody | undefined> = nullable(
   struct<MemberBody>([
@@ -200,8 +202,7 @@ export const CONFLICT_RESPONSE: GoCodec<MemberBody | undefined> = nullable(
 )
 
 /**
- * The body of a key request (type 7). It holds the key to install, use or remove. The key is empty in a request to list
- * the keys.
+ * The body of a key request (type 7). It holds the key to install, use or remove. For a list request, the key is empty.
  */
 export interface KeyRequestBody {
   Key: Uint8Array
@@ -235,7 +236,7 @@ export interface UdpAddrBody {
   Zone: string
 }
 
-/** The header of a relayed message (type 9), which names the final destination. */
+/** The header of a relayed message (type 9). The header identifies the final destination. */
 export interface RelayHeader {
   DestAddr: UdpAddrBody
   DestName: string

@@ -1,10 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { encodeValue, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 
-/**
- * Member metadata starts with this byte if it contains tags. Old Serf versions send a plain role name without this
- * byte.
- */
+/** The first byte of member metadata that contains tags. Old Serf versions send a plain role name without this byte. */
 const MAGIC = 0xff
 
 const TAGS = mapOf(text)

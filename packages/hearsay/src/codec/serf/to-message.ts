@@ -16,7 +16,7 @@ import { NS_PER_MS } from './from-message.ts'
 import { decodeFilter } from './query-filters.ts'
 
 /**
- * Decodes a user message (without its leading byte 8) as a Serf message.
+ * Decodes a user message (without its leading type byte, 8) as a Serf message.
  * @param wire - A copy of the reader's input. The message keeps this copy, so that it can be forwarded unchanged.
  * @returns The message, or `undefined` for a type that is not decoded here.
  * @throws WireError

@@ -48,7 +48,7 @@ class ValueReader {
   }
 }
 
-/** The size limit in bytes for each of these: user state, a user message and a compressed message. */
+/** The size limit, in bytes, of a user state, a user message or a compressed message. */
 export const MAX_USER_BYTES = 20_971_520
 
 /** An incremental parser for one stream message. */

@@ -18,7 +18,7 @@ export interface StreamContext {
 }
 
 /**
- * Returns the parser for the stream message of type `id`. An acceptor may receive only requests, and a dialer only
+ * Returns the parser for the stream message of type `id`. An acceptor allows only requests, and a dialer allows only
  * responses. Without this rule, any peer could open a stream and fake an ack from a suspected member.
  * @param mayCompress - Whether a compressed message is allowed. Compressed messages cannot be nested.
  * @throws WireError `ERR_UNKNOWN_MESSAGE` for a type that is not allowed here

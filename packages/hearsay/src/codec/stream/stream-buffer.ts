@@ -3,7 +3,10 @@ import { WireError } from 'hearsay-common'
 /** The maximum size of a stream, in bytes. Decompressed data has the same limit. */
 export const MAX_STREAM = 41_943_040
 
-/** The bytes received on a stream. The buffer grows only as data arrives, so a false length cannot waste memory. */
+/**
+ * Buffers the bytes received on a stream. The buffer grows only as data arrives, so a peer cannot waste memory by
+ * declaring a false length.
+ */
 export class StreamBuffer {
   /** The buffer. Only the first {@link length} bytes are valid. */
   bytes: Uint8Array

@@ -13,9 +13,9 @@ import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.t
 /** The options of `createNode()` that configure {@link accrual}. */
 export interface AccrualPluginOptions {
   /**
-   * Enables a phi accrual failure detector (Hayashibara et al., 2004) alongside SWIM's probes. A member whose phi
-   * reaches the threshold becomes a suspect and can refute the suspicion. Only members that set this option exchange
-   * heartbeats. Serf and memberlist agents never do. Default: disabled.
+   * Enables a phi accrual failure detector (Hayashibara et al., 2004) alongside SWIM's probes. When a member's phi
+   * reaches the threshold, the member becomes a suspect. It can refute the suspicion. Heartbeats are exchanged only
+   * between members that set this option, and never with Serf or memberlist agents. Default: disabled.
    */
   readonly accrual?: Overrides<AccrualOptions> | undefined
 }
@@ -45,7 +45,8 @@ export interface AccrualApi {
 }
 
 /**
- * The default plugin for phi accrual failure detection. The plugin is inactive if `options` is omitted.
+ * Adds phi accrual failure detection. This is one of the default plugins. The plugin is inactive if `options` is
+ * omitted.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  */

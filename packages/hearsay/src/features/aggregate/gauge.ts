@@ -10,7 +10,7 @@ import type { GroupBy } from './group-by.ts'
 export interface GaugeOptions {
   /**
    * Limits the aggregate to members that share this node's region, zone or tag value. To group by a tag, pass a string
-   * such as `'tag:rack'`. In that case, `node.setTags()` can move the node to another group. Default: the whole
+   * such as `'tag:rack'`. If `node.setTags()` changes that tag, the node moves to another group. Default: the whole
    * cluster.
    */
   readonly by?: GroupBy | undefined
@@ -37,8 +37,8 @@ export interface GaugeHost {
  * A number that each node sets locally, such as its load. The nodes' values are aggregated across the cluster or a
  * group, in rounds of 30 seconds. Create a gauge with `node.aggregate()`.
  *
- * `ready()` resolves when a round has completed. Its default timeout is three rounds. This node's value is withdrawn
- * when the node closes its last gauge with this name.
+ * `ready()` resolves when a round has completed. Its default timeout is three rounds. A node's value is withdrawn once
+ * the node has closed all its gauges of the same name.
  *
  * @example
  * const load = node.aggregate('load')
@@ -69,9 +69,9 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
   /**
    * Sets this node's value.
    *
-   * The value normally takes effect in the next 30-second round. A node's first value takes effect at once if it is set
-   * in the first third of a round. Gauges with the same name and `by` on one node share one value; the last `set()`
-   * wins.
+   * The value normally takes effect in the next 30-second round. The exception is a node's first value, which takes
+   * effect at once if it is set in the first third of a round. Within a node, gauges with the same name and the same
+   * `by` option share one value; the last `set()` wins.
    *
    * @param value - A finite number, or a function that is called once per round. If the function does not return a
    *   finite number, this node contributes no value to that round. If the function throws, the node also emits the
@@ -87,8 +87,8 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
 
   /**
    * The result of the last aggregation round. Undefined if this node has not completed a round in its current group, or
-   * if no node had a value. A cluster or group can have at most 64 gauge names. A gauge over that limit has no result,
-   * and causes the warning `ERR_GAUGE_LIMIT`.
+   * if no node had a value. A cluster or group can have at most 64 gauge names. For any further gauge, the result is
+   * also undefined, and the node emits an `ERR_GAUGE_LIMIT` warning.
    */
   get latest(): Aggregate | undefined {
     return this.#host.latest(this)

@@ -17,7 +17,7 @@ import { AGGREGATION_PROTOCOL } from './protocol/protocol.ts'
  * message.
  */
 const MAX_GAUGES = 64
-/** The value callback for a gauge that receives results but contributes no value. */
+/** The value callback for a gauge that only receives results and does not contribute a value. */
 const noValue = (): undefined => undefined
 
 /** The `aggregation` option of `createNode()`. All members must use the same values. */

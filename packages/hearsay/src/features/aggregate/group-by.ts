@@ -6,10 +6,10 @@ const TAG_PREFIX = 'tag:'
 /** The attribute that divides members into groups: their region, their zone, or a tag, as in `'tag:rack'`. */
 export type GroupBy = 'region' | 'zone' | `tag:${string}`
 
-/** The member fields that determine which groups a member belongs to. An empty region or zone counts as not set. */
+/** The member fields that determine a member's groups. An empty region or zone counts as unset. */
 export type GroupAttributes = Pick<Member, 'region' | 'zone' | 'tags'>
 
-/** Returns the name of a member's group, or `undefined` if the member lacks the attribute. */
+/** Returns the name of a member's group. Returns `undefined` if the member lacks the attribute that `by` refers to. */
 export function groupName({ region, zone, tags }: GroupAttributes, by: string): string | undefined {
   if (by === 'region') return region || undefined
   if (by === 'zone') return zone && region ? `${region}/${zone}` : zone || undefined
@@ -19,8 +19,8 @@ export function groupName({ region, zone, tags }: GroupAttributes, by: string): 
 
 /**
  * Validates a gauge's `by` option.
- * @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid, or if `by` is `'region'` or `'zone'` and this node has
- *   none.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid, or if `by` is `'region'` or `'zone'` and this node does
+ *   not set that option.
  */
 export function checkGroupBy(self: GroupAttributes, by: string): void {
   if (by.startsWith(TAG_PREFIX)) return void checkName('tag', by.slice(TAG_PREFIX.length))

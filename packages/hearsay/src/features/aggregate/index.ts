@@ -11,8 +11,8 @@ export type { AggregationSettings } from './gauges.ts'
 /** The methods that {@link aggregate} adds to a node. */
 export interface AggregateApi {
   /**
-   * Registers a gauge that is aggregated across the cluster. Each node sets its own value. Every 30 seconds, it
-   * receives estimates of the mean, sum, minimum, maximum, quantiles and node count. With the option `by`, the
+   * Registers a gauge that is aggregated across the cluster. Each node sets its own value. Every 30 seconds, each node
+   * receives estimates of the mean, sum, minimum, maximum, quantiles and node count. With the `by` option, the
    * estimates cover only the node's own region, zone or other group.
    *
    * @param name - 1 to 128 bytes of UTF-8.
@@ -36,7 +36,7 @@ export interface AggregateApi {
 }
 
 /**
- * Adds aggregates of numeric gauges, across the cluster or by group. It is a default plugin.
+ * A default plugin that aggregates numeric gauges, across the cluster or by group.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example

@@ -1,8 +1,8 @@
 import type { SilenceMatcher } from './protocol/codec/silence.ts'
 
 /**
- * An Alertmanager silence. It mutes every alert that satisfies all of its matchers. Times are in milliseconds since the
- * Unix epoch.
+ * An Alertmanager silence. An alert is muted if it satisfies all of the silence's matchers. Times are in milliseconds
+ * since the Unix epoch.
  */
 export interface Silence {
   readonly id: string

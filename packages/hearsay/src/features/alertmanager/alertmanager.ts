@@ -11,7 +11,7 @@ import { toMs } from './protocol/state-entry.ts'
 
 /** The size limit for one `share()` call. It is well below the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
-/** How many gossip rounds a leaving node waits for its last updates to spread. */
+/** How long a leaving node waits for its last updates to spread, in gossip rounds. */
 const LINGER_ROUNDS = 5
 
 /**
@@ -86,8 +86,8 @@ export class Alertmanager {
   }
 
   /**
-   * Merges `state` into the cluster's state. For each entry, the newer version wins. As in Alertmanager, `state` is
-   * gossiped if it has at most 700 bytes. Otherwise it is sent to every member over a stream.
+   * Merges `state` into the cluster's state. For each entry, the newer version wins. As in Alertmanager, a `state` of
+   * up to 700 bytes is gossiped. A larger one is sent to every member over a stream.
    *
    * @returns Whether the local state changed.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB;

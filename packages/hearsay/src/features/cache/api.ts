@@ -4,9 +4,9 @@ import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 /** Options for the `cache` plugin. */
 export interface CachePluginOptions {
   /**
-   * How long the caches wait for a failed member to return, in milliseconds. The member may still be running behind a
-   * partition, where its invalidations cannot reach this node. During the wait, the caches therefore serve no entry
-   * older than `maxStaleMs`. The timeout applies only on the majority side of a partition. `Infinity` is allowed.
+   * How long the caches wait for a failed member to return, in milliseconds. During the wait, the caches serve no entry
+   * older than `maxStaleMs`. The reason is that the member might still be running behind a partition, and this node
+   * would miss its invalidations. The timeout applies only on the majority side of a partition. `Infinity` is allowed.
    * Default: 300000.
    */
   readonly failedTimeoutMs?: number | undefined
@@ -20,7 +20,8 @@ export interface CacheApi {
     options: CacheOptions<Decoded<C>> & { readonly codec: C },
   ): Cache<Decoded<C>>
   /**
-   * Opens a cache. Each member keeps its own entries. An invalidation reaches every member's cache with this name.
+   * Opens a cache. Each member keeps its own entries. An invalidation applies to the cache of this name on every
+   * member.
    *
    * @param name - 1 to 90 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the cache open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -36,8 +37,8 @@ export interface CacheApi {
 /** Options for `node.cache()`. */
 export interface CacheOptions<T = unknown> {
   /**
-   * The store that holds the entries and decides which to evict. Give each cache its own store. Default: a store that
-   * keeps the latest 10,000 entries.
+   * The store that holds the entries and decides which ones to evict. Give each cache its own store. Default: a store
+   * that keeps the latest 10,000 entries.
    */
   readonly store?: CacheStore | undefined
   /**
@@ -46,9 +47,9 @@ export interface CacheOptions<T = unknown> {
    */
   readonly ttlMs?: number | undefined
   /**
-   * How long this node may still serve a value after a member has invalidated it, in milliseconds. If the node may have
-   * missed an invalidation, it reloads entries older than `maxStaleMs`. A setting below about 5000 causes reloads even
-   * in a healthy cluster. Default: 10000.
+   * How long this node is allowed to keep serving a value after a member has invalidated it, in milliseconds. If the
+   * node might have missed an invalidation, it reloads entries older than `maxStaleMs`. A setting below about 5000
+   * causes reloads even in a healthy cluster. Default: 10000.
    */
   readonly maxStaleMs?: number | undefined
   /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
@@ -110,8 +111,8 @@ export interface WrapOptions {
    */
   readonly signal?: AbortSignal | undefined
   /**
-   * Rejects this call with `ERR_TIMEOUT` after this many milliseconds. The load continues for other callers. Default:
-   * only `loadTimeoutMs` applies.
+   * Rejects this call with `ERR_TIMEOUT` after this many milliseconds. The load continues for other callers. If
+   * omitted, only `loadTimeoutMs` applies.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -120,13 +121,14 @@ export interface WrapOptions {
  * A cache that this node has opened.
  *
  * The cache can be used immediately. `ready()` resolves when every member has confirmed that it sends invalidations to
- * this node. Until then, the node is still joining and may drop cached entries. `close()` removes this node's entries,
- * and its result says whether Redis has missed any invalidations. Invalidations made before `close()` are still sent.
+ * this node. Until then, the node counts as joining, and cached entries might be dropped. `close()` removes this node's
+ * entries, and its result says whether Redis has missed any invalidations. Invalidations made before `close()` are
+ * still sent.
  *
  * An invalidation takes effect on this node at once. If an invalidated key is still loading, the result is not cached.
  * The invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has
  * responded or timed out. They reject with `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument. They reject with
- * `ERR_CLOSED` once the cache has closed, or once this node is leaving and has handed over its state.
+ * `ERR_CLOSED` after the cache has closed. They also do so after this node has handed over its state while leaving.
  */
 export interface Cache<T = unknown> extends Handle<CacheEvents> {
   /** Whether this node is certain that it has received every invalidation older than `maxStaleMs`. */
@@ -160,14 +162,14 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
 /** The events of a cache. */
 export interface CacheEvents extends HandleEvents {
   /**
-   * This node or another member has invalidated entries. `target` is the key, prefix or tag. It is empty if `scope` is
-   * `all`.
+   * Emitted when this node or another member invalidates entries. `target` is the key, prefix or tag, or an empty
+   * string if `scope` is `all`.
    */
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
   /**
-   * This node has dropped all entries, because it may have missed an invalidation. The `reason` `'joined'` is normal in
-   * the first seconds after a node starts. `'unconfirmed'` follows a member failure or a partition. `'suspended'`
-   * follows a jump of the wall clock. A single incident can emit several events.
+   * Emitted when this node drops all entries because it might have missed an invalidation. `reason` gives the cause.
+   * `'joined'` is normal in the first seconds after a node starts. `'unconfirmed'` follows a member failure or a
+   * partition. `'suspended'` follows a jump of the wall clock. A single incident can emit several events.
    */
   gap: [gap: { readonly reason: CacheGapReason }]
 }
@@ -207,8 +209,8 @@ export interface CachePluginStats {
   readonly sent: number
   readonly sentToOtherRegions: number
   /**
-   * The names of the failed members that may still be running. As long as there are any, {@link Cache.isConfirmed} is
-   * `false` for every cache.
+   * The names of the members that are marked as failed but might still be running. While this list is not empty, {@link
+   * Cache.isConfirmed} is `false` for every cache.
    */
   readonly failedMembers: readonly string[]
   readonly caches: readonly CacheStats[]

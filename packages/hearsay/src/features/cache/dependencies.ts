@@ -14,7 +14,7 @@ export interface Origin {
   readonly cache: OriginCache
   readonly key: string
   readonly tags: readonly string[]
-  /** All invalidations before this time are reflected in the value. */
+  /** The value reflects all invalidations before this time. */
   loadedAt: number
   expiresAt: number
   dependencies?: Set<Origin>
@@ -23,7 +23,10 @@ export interface Origin {
 /** The cache that an {@link Origin} belongs to. */
 export interface OriginCache {
   name(): string
-  /** Returns the time up to which a load is known to be valid, or `undefined` if its value must not be served. */
+  /**
+   * Returns the latest time at which a loaded value is known to have been valid. Returns `undefined` if the value must
+   * not be served.
+   */
   validAt(origin: Origin): number | undefined
 }
 
@@ -59,8 +62,8 @@ export function hasValidDependencies(origin: Origin): boolean {
 }
 
 /**
- * Prefixes a value with a line of JSON that lists the load's dependencies. Returns `undefined` if the value cannot be
- * shared.
+ * Prefixes a value with a line of JSON. The line contains the dependencies that were recorded while the value was
+ * loading. Returns `undefined` if the value cannot be shared.
  */
 export function packValue(
   origin: Origin,

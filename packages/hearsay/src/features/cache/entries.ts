@@ -2,7 +2,7 @@ import type { Invalidation } from './protocol/messages.ts'
 import type { CacheStore } from './api.ts'
 import type { Origin } from './dependencies.ts'
 
-/** Once this many tags have been invalidated, a scan removes their entries from the store. */
+/** Once this many tags have been invalidated, the store is scanned to remove the entries that have those tags. */
 const MAX_TAGS = 4096
 
 /** A value, and the load operation that produced it. */
@@ -64,7 +64,7 @@ export class Entries {
     return true
   }
 
-  /** Removes entries and revokes loads. Scans the store at most once. */
+  /** Removes the matching entries, and revokes any matching load that is in progress. Scans the store at most once. */
   invalidate(items: readonly Pick<Invalidation, 'scope' | 'target'>[]): void {
     const prefixes = new Set<string>()
     const tags = new Set<string>()

@@ -16,17 +16,17 @@ export type * from './api.ts'
 
 /**
  * A wall-clock jump above this many milliseconds means that the machine was suspended. The monotonic clock cannot
- * detect this, because it stops during a suspend.
+ * reveal a suspend, because it stops while the machine sleeps.
  */
 const SUSPEND_MS = 1000
 /**
- * How long a leaving node waits for acks of its final message. A short wait is safe: at worst, the other members miss
- * the message and clear their caches.
+ * How long a leaving node waits for acks of its final message. A short wait is safe, because members that miss the
+ * message just clear their caches.
  */
 const FINAL_WAIT_MS = 1000
 
 /**
- * Local caches that are invalidated across the cluster: `node.cache()`.
+ * Adds `node.cache()`, which provides local caches that are invalidated across the cluster.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  * @example

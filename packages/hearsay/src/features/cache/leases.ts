@@ -3,25 +3,26 @@ import type { LeaveOptions } from '../../node/leave.ts'
 import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 
 /**
- * The maximum number of requests that may wait at a key's owner. Beyond this limit, each caller loads the value itself.
+ * The maximum number of requests waiting on the node that owns a key. Beyond this limit, each caller loads the value
+ * itself.
  */
 const MAX_WAITING = 10_000
 
 /**
- * A request to a key's owner. A request with `maxAgeMs` asks for a value no older than that. A request with `lease`
- * ends the lease and supplies the loaded value, if any.
+ * A request to a key's owner. A request with `maxAgeMs` asks for a value of at most that age. A request with `lease`
+ * releases that lease and carries the loaded value, if any.
  */
 type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }
 
 /**
- * The response to a lease request. It holds either another member's value, or a lease to load the value. If it holds
- * neither, the caller loads the value without a lease.
+ * The response to a lease request. It contains a value from another member, or a lease that lets the caller load the
+ * value. If both are absent, the caller loads the value without a lease.
  */
 export interface Grant {
   readonly bytes?: Uint8Array
   /**
-   * An upper bound on the value's age, in milliseconds. It counts from when loading began until the lease was
-   * requested.
+   * An upper bound on the value's age when the lease was requested, in milliseconds. The age counts from the start of
+   * loading.
    */
   readonly ageMs?: number
   readonly lease?: number
@@ -43,7 +44,8 @@ interface Lease {
 /**
  * Combines concurrent loads of a key across the cluster (Nishtala et al., *Scaling Memcache at Facebook*, 2013). The
  * key's owner on the hash ring gives one member a lease to load the value. The owner then passes the value to the other
- * members that asked. The value may be stale, so each receiver checks it against its own applied invalidations.
+ * members that asked. The value may be stale, so each receiver checks it against the invalidations that the receiver
+ * has applied.
  */
 export class Leases {
   readonly #host: Host

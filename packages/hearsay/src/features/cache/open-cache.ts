@@ -43,7 +43,7 @@ export class InvalidationTimes {
     }
   }
 
-  /** Returns an upper bound for the time at which `key` or any of `tags` was last invalidated. */
+  /** Returns the latest time at which `key` or any of `tags` could have been invalidated. */
   latest(key: string, tags: readonly string[]): number {
     const times = [key, ...tags].map((text) => this.#buckets[hashText(text) & (BUCKETS - 1)] as number)
     return Math.max(this.#everythingAt, ...times)
@@ -68,15 +68,15 @@ export interface CacheOwner {
   readonly context: Context
   readonly rings: RingApi
   /**
-   * Returns `host.elapsed()`. If the machine has been suspended, the call first warns the caches that they may have
-   * missed invalidations.
+   * Returns `host.elapsed()`. After the machine wakes from suspension, this method also warns the caches that they may
+   * have missed invalidations.
    */
   now(): number
   /** Returns the watermark: this node has received every invalidation made before this time. */
   watermark(): number
-  /** Whether this node has left, so that the other members no longer send it invalidations. */
+  /** Whether this node has left the cluster. After that, the other members no longer send it invalidations. */
   hasLeft(): boolean
-  /** Waits for `isInRedis`, the result of the Redis update. Then sends the invalidations to the other members. */
+  /** Waits for the Redis update, whose result is `isInRedis`. Then sends the invalidations to the other members. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
   /** Returns an open cache. */
   readonly find: (cache: string) => CacheControl | undefined
@@ -401,7 +401,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   }
 }
 
-/** Builds the report for a cache that stops while some of its invalidations have not yet been applied to Redis. */
+/** Builds the report for a cache that stops before all of its invalidations have reached Redis. */
 export function redisBacklog(name: string): UnconfirmedState {
   const message = `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
   return { kind: 'cache', name, reason: 'timeout', isOnDisk: false, message }

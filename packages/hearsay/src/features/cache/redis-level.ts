@@ -11,23 +11,24 @@ const RETRY_MS = 1000
 const CLOSED_RETRY_MS = 3_600_000
 /**
  * The maximum number of invalidations per Redis call. If Redis is failing and the backlog exceeds ten times this
- * number, one `clear` replaces the backlog.
+ * number, the backlog is replaced with a single `clear`.
  */
 const MAX_ITEMS = 1000
 
 /**
  * The Lua script for all Redis operations.
- * - Each entry is a hash. Its `version` is the start time of its load, in microseconds. Its value is in `value2`.
- * - A miss creates a hash without a value, called a lease. `fill` stores a value only if that lease still exists.
+ * - Each entry is a hash. The field `value2` holds the value. The field `version` holds the time at which the value
+ *   started loading, in microseconds.
+ * - A cache miss creates a lease: a hash that has no value yet. `fill` stores a value only if that lease still exists.
  * - Invalidating a key deletes its hash.
  * - Invalidating a prefix, a tag or the whole cache adds a timestamp, called a mark, to a sorted set. Matching entries
  *   older than the mark are stale.
  * - When marks are trimmed or evicted, the `floor` mark rises. All entries older than `floor` are stale.
  *
- * hearsay 0.2.0 stores values in the field `value`, in a different format. Nodes that run 0.2.0 therefore share
- * invalidations with newer nodes, but not values.
+ * hearsay 0.2.0 stores values in the field `value`, in a different format. As a result, 0.2.0 nodes and newer nodes
+ * share invalidations but not values.
  *
- * KEYS: the marks, then entries. The first argument selects the operation.
+ * `KEYS[1]` is the sorted set of marks, and the other keys are entries. `ARGV[1]` selects the operation.
  */
 const SCRIPT = `
 local marks, entry, operation = KEYS[1], KEYS[2], ARGV[1]
@@ -82,7 +83,10 @@ export class RedisLevel {
   readonly #name: string
   readonly #timeoutMs: number
   readonly #onRecovered: (items: readonly Item[]) => void
-  /** The invalidations that Redis has not confirmed, in order. `isOwn` marks the ones that this node published. */
+  /**
+   * The invalidations that Redis has not confirmed yet, in order. `isOwn` is true if this node published the
+   * invalidation.
+   */
   #backlog: (Item & { readonly isOwn: boolean })[] = []
   /** Resolves when the backlog is empty, or Redis has failed. */
   #flushing: Promise<void> | undefined
@@ -92,7 +96,10 @@ export class RedisLevel {
   #retryUntil = Number.POSITIVE_INFINITY
   errors = 0
 
-  /** @param onRecovered - Called when a retry succeeds, with this node's invalidations that have now reached Redis. */
+  /**
+   * @param onRecovered - Called when a retry succeeds. It receives this node's invalidations that have now reached
+   *   Redis.
+   */
   constructor(
     context: Context,
     client: CacheRedis,
@@ -108,8 +115,8 @@ export class RedisLevel {
   }
 
   /**
-   * Returns a key's entry, or `undefined` if Redis fails. If the entry is missing or stale, this method creates a
-   * lease. The lease lets `fill` store a new value.
+   * Returns a key's entry, or `undefined` if Redis fails. If the entry is missing or stale, also creates a lease, which
+   * `fill` needs in order to store a new value.
    */
   async read(key: string, tags: readonly string[], maxAgeMs: number, leaseMs: number): Promise<RedisEntry | undefined> {
     if (!(await this.#isCurrent())) return undefined
@@ -140,7 +147,7 @@ export class RedisLevel {
     return !this.#isFailing
   }
 
-  /** The invalidations that Redis has not applied. Empty unless Redis is failing. */
+  /** The invalidations that Redis has yet to apply. Returns an empty array unless Redis is failing. */
   get missed(): readonly Item[] {
     return this.#isFailing ? [...this.#applying, ...this.#backlog] : []
   }
@@ -152,7 +159,7 @@ export class RedisLevel {
     if (!isBehind) this.#cancelRetry?.()
   }
 
-  /** Waits for Redis to apply all known invalidations. Returns whether it did. */
+  /** Waits for Redis to apply all known invalidations. Returns true if Redis is then up to date. */
   async #isCurrent(): Promise<boolean> {
     return !this.#isFailing && Promise.resolve(this.#flushing).then(() => !this.#isFailing)
   }

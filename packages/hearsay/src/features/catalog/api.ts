@@ -7,7 +7,7 @@ export type HealthStatus = 'passing' | 'warning' | 'critical'
 
 /** The latest result of a health check. The library does not run checks; the agent does. */
 export interface HealthCheck {
-  /** The check's id, unique among the checks of one service instance, or of one node. */
+  /** The check's id. It is unique within the service instance or node that the check belongs to. */
   readonly id: string
   readonly name: string
   readonly status: HealthStatus
@@ -74,7 +74,10 @@ export interface NodeUpdate extends Partial<Omit<NodeDescription, 'name' | 'chec
   readonly checks?: readonly HealthCheckInput[]
 }
 
-/** A machine that is not a member, such as a managed database, and all of its services. */
+/**
+ * Describes an external machine and all of its services. An external machine, such as a managed database, is not a
+ * member.
+ */
 export interface ExternalNode extends NodeUpdate {
   readonly name: string
   readonly address: string
@@ -100,11 +103,11 @@ export interface CatalogNode extends NodeDescription, Indexed {
   readonly status: HealthStatus
 }
 
-/** An instance of a service in the catalog. It is frozen. */
+/** An instance of a service in the catalog. The object is frozen. */
 export interface ServiceInstance extends Service, Indexed {
   /** The address to connect to: the instance's `address` if set, otherwise its node's address. */
   readonly host: string
-  /** The worst status of all checks on the instance (`checks`) and on its node. */
+  /** The worst status among the instance's checks (`checks`) and the checks of its node. */
   readonly status: HealthStatus
   readonly node: CatalogNode
 }
@@ -114,15 +117,15 @@ export interface ServiceInstance extends Service, Indexed {
  *
  * - `services`: the names and tags that `services()` returns.
  * - `service:NAME`: the instances of one service. The name is in lowercase.
- * - `nodes`: the list of nodes and their descriptions, without their checks.
+ * - `nodes`: the list of nodes, with descriptions but without checks.
  * - `node:NAME`: one node, its checks and its instances.
  * - `checks`: any check of any node or instance.
  */
 export type CatalogResource = 'services' | `service:${string}` | 'nodes' | `node:${string}` | 'checks'
 
 /**
- * Synchronous reads of a local copy of the catalog. Results are frozen. A method returns the same object until the data
- * changes, so you can use a result as a `WeakMap` key.
+ * A local copy of the catalog that you can read synchronously. Results are frozen. Each method returns the same object
+ * until the data changes, so you can use a result as a `WeakMap` key.
  */
 export interface CatalogView {
   readonly datacenter: string
@@ -136,17 +139,17 @@ export interface CatalogView {
    * case-sensitive.
    */
   instances(service: string): readonly ServiceInstance[]
-  /** Returns a node's instances in any state, sorted by id. */
+  /** Returns all instances on a node, whatever their state, sorted by id. */
   instancesOn(node: string): readonly ServiceInstance[]
   /**
    * Returns a number that increases whenever a resource changes or disappears. The number is roughly the time of the
-   * change, in microseconds since the Unix epoch, so a process restart does not lower it.
+   * change, in microseconds since the Unix epoch. It therefore does not drop when the process restarts.
    */
   indexOf(resource: CatalogResource): number
   /** The highest index of any resource. */
   readonly index: number
   /**
-   * Calls a listener after each change, with the resources that changed.
+   * Registers a listener that is called after each change. The listener receives the resources that changed.
    * @returns A function that removes the listener.
    */
   subscribe(listener: (changed: ReadonlySet<CatalogResource>) => void): () => void
@@ -162,8 +165,8 @@ export interface InstanceQuery {
    */
   readonly passing?: boolean | undefined
   /**
-   * Sorts the instances by estimated round-trip time. `true` measures from this node, and a member name measures from
-   * that member. Default: sorted by node name.
+   * Sorts the instances by estimated round-trip time. Pass `true` to measure from this node, or a member's name to
+   * measure from that member. Default: sorted by node name.
    */
   readonly near?: boolean | string | undefined
 }
@@ -185,14 +188,14 @@ export interface WatchOptions extends InstanceQuery {
 export interface CatalogOptions {
   /**
    * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Members of a different datacenter are
-   * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. If this option is omitted, a node created with `createNode()`
-   * may join any datacenter. An agent, however, may join only its own datacenter.
+   * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. If you omit this option in `createNode()`, the node can join
+   * any datacenter. An agent can join only its own datacenter, even if the option is omitted.
    */
   readonly datacenter?: string | undefined
-  /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */
+  /** How long this node's instances stay listed while the node restarts, in milliseconds. Default: 15000. */
   readonly restartGraceMs?: number | undefined
   /**
-   * Identifies the current boot of the host. A changed boot id after a node restart means that the host has rebooted.
+   * Identifies the current boot of the host. If a node restarts with a different boot id, its host must have rebooted.
    * The node's old service instances are then removed at once. Default: unknown.
    */
   readonly bootId?: string | undefined
@@ -204,7 +207,7 @@ export interface CatalogEvents extends HandleEvents {
   change: [changed: ReadonlySet<CatalogResource>]
 }
 
-/** `node.catalog`: the services of all members. It belongs to the node, and closes with it. */
+/** `node.catalog`: the services of all members. The catalog closes when the node closes. */
 export interface Catalog extends EventEmitter<CatalogEvents> {
   /**
    * Adds a service instance to this node, or replaces the one with the same id. The change is visible on this node
@@ -235,8 +238,8 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    */
   setStatus(id: string, status: HealthStatus, output?: string): void
   /**
-   * Returns the instances of a service from this node's copy of the catalog. The call waits until that copy is first
-   * available, so an empty array means that no instance matches.
+   * Returns the instances of a service from this node's copy of the catalog. If the node has no copy yet, the call
+   * waits for one. An empty array therefore always means that no instance matches.
    *
    * @throws {HearsayError} `ERR_TIMEOUT` if the copy did not arrive in time; `ERR_BAD_OPTION`; `ERR_ABORTED`;
    *   `ERR_CLOSED`.
@@ -264,8 +267,8 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
   updateNode(update: NodeUpdate): void
   /**
    * Registers an external node (a machine that is not a member), or replaces an existing one, including all of its
-   * services. Only the differences are gossiped. The external node becomes critical once every member that registered
-   * it has failed.
+   * services. Only the differences are gossiped. The external node's health becomes critical once all the members that
+   * registered it have failed.
    *
    * With `gossip: false`, the external node is visible only on this node, and has no `serfHealth` check.
    *
@@ -276,15 +279,15 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    */
   registerNode(node: ExternalNode, options?: { readonly gossip?: boolean | undefined }): void
   /**
-   * Removes a machine that this node listed with {@link registerNode}.
+   * Removes a machine that this node added with {@link registerNode}.
    *
-   * @returns Whether it was listed.
+   * @returns Whether the machine was registered.
    */
   deregisterNode(name: string): boolean
   /**
    * Tells the cluster that the next `node.leave()` is a restart, during which the services keep running. After that
-   * leave, the services stay listed and healthy for `restartGraceMs`. If the node has a `snapshot`, it rejoins its
-   * previous members after the restart.
+   * leave, the services stay listed and healthy for `restartGraceMs`. If the `snapshot` option is set, the restarted
+   * node reconnects to the members that it knew.
    *
    * @param options - Set `keepServices: false` if the services stop too, as in a reboot. The leave then removes them.
    */
@@ -313,6 +316,9 @@ export interface CatalogStats {
   /** The number of distinct service names. */
   readonly services: number
   readonly instances: Readonly<Record<HealthStatus, number>>
-  /** The restarting members. Their old instances stay listed only until their restart grace period ends. */
+  /**
+   * The names of the members that are restarting. Their old instances stay listed only until the restart grace period
+   * ends.
+   */
   readonly restarting: readonly string[]
 }

@@ -44,8 +44,8 @@ import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
 
 /**
- * How long a node waits before it leaves in order to restart. The delay lets its restart announcement reach the members
- * first.
+ * How long a restarting node waits before it leaves. The delay gives the restart announcement time to reach the other
+ * members.
  */
 const ANNOUNCEMENT_MS = 300
 const DISCOVER_TIMEOUT_MS = 10_000
@@ -67,7 +67,7 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   readonly #watches: Watches
   readonly #waiters: Waiters
   /**
-   * The version that this node's entries had just before the node announced a restart. Undefined if no restart has been
+   * The version of this node's entries just before the node announced a restart. Undefined if no restart has been
    * announced.
    */
   #announcedAfter: number | undefined
@@ -302,8 +302,8 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   }
 
   /**
-   * Removes this node's services when the node starts to leave. If the node is restarting, announces the restart
-   * instead.
+   * Called when this node starts to leave. Removes the node's services, or announces a restart if the node is
+   * restarting.
    */
   async #leave(): Promise<void> {
     const { host, node } = this.#context
@@ -323,20 +323,20 @@ export interface CatalogHooks {
   /** Returns the entries that the node gossips, so that they can be copied to a strongly consistent store. */
   ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries'>>
   /**
-   * Runs `change` without enforcing the size limit for all of a node's entries. The caller must keep the entries within
-   * 1.5 times that limit.
+   * Runs `change` without enforcing the limit on the total size of a node's entries. The caller must keep the total
+   * within 1.5 times that limit.
    */
   withReservedRoom(change: () => void): void
   /**
    * Registers a loader for the external nodes that are not gossiped (`gossip: false`). The catalog is not ready until
    * the loader has finished.
-   * @param load - Called when the first copy of the catalog has arrived. `isInUse` says whether any member has external
-   *   nodes with `gossip: false`. The returned promise must not stay pending after this node closes.
+   * @param load - Called once this node has received its first copy of the catalog. `isInUse` says whether any member
+   *   has external nodes with `gossip: false`. The returned promise must not stay pending after this node closes.
    */
   loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
   /**
-   * Calls `action` when this node joins a cluster that does not know it, or that has marked it as failed. `action` runs
-   * before the node's entries are gossiped.
+   * Calls `action` when this node joins a cluster in which it is unknown or marked as failed. `action` runs before the
+   * node's entries are gossiped.
    */
   onReturn(action: () => void): void
 }

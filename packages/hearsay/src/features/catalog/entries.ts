@@ -8,7 +8,7 @@ const MAX_GRACE_MS = 3_600_000
 /** How a member wants its entries to be treated when it restarts. */
 export interface RestartPolicy {
   readonly graceMs: number
-  /** Whether the member has announced that its next leave is a restart. */
+  /** Whether the member has announced that it will leave only to restart. */
   readonly isAnnounced: boolean
   /**
    * Whether this member has external nodes that it does not gossip. If so, a joining member must load those nodes from

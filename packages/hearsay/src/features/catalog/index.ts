@@ -16,8 +16,8 @@ export { CatalogTable } from './table.ts'
 
 /**
  * Adds `node.catalog`: each member registers its own services, and every member with this plugin has a copy of all
- * services. Changes spread by rumor mongering, and are repaired by Scuttlebutt reconciliation (van Renesse et al.
- * 2008).
+ * services. Changes spread by rumor mongering. Missed changes are recovered by Scuttlebutt reconciliation (van Renesse
+ * et al. 2008).
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example

@@ -30,7 +30,7 @@ interface Owner {
   readonly instance: number
   version: number
   readonly records: Map<string, CatalogRecord>
-  /** The records that the member wrote before it restarted and has not rewritten. */
+  /** The member's records from before its restart. Excludes those that it has written again since. */
   readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
   isFailed: boolean
@@ -41,13 +41,13 @@ interface Owner {
 interface Inherited {
   readonly record: CatalogRecord
   readonly expiresAt: number
-  /** Whether the member has failed since it wrote the record. */
+  /** Whether the member failed after it wrote the record. */
   readonly isFailed: boolean
-  /** The description that the record's node had before the restart. */
+  /** The description of the record's node from before the restart. */
   readonly node: NodeDescription
 }
 
-/** One owner's description of a node. Several members can describe the same external node. */
+/** A node as described by one owner. Several members can describe the same external node. */
 interface Claim {
   readonly node: NodeDescription
   /** The services, by id. */
@@ -57,7 +57,7 @@ interface Claim {
 }
 
 const RANKS = { member: 0, local: 1, external: 2, failedExternal: 3 } as const
-/** A placeholder for the owner of an external node that is not gossiped. No real member has this name. */
+/** The owner name for external nodes that are not gossiped. No real member has this name. */
 const LOCAL = ''
 
 /** Decides what appears in the catalog, based on each member's entries and membership status. */
@@ -71,7 +71,7 @@ export class Listing {
   readonly #claimedBy = new Map<string, readonly string[]>()
   readonly #decoded = new WeakMap<Entry, CatalogRecord | null>()
   readonly #changedOwners = new Set<string>()
-  /** The names that external nodes may not use. They are stored in lowercase, because DNS ignores case. */
+  /** The names that external nodes must not use. The names are stored in lowercase, because DNS ignores case. */
   readonly #reserved = new Set<string>()
 
   constructor(context: Context, datacenter: string, stateOf: (member: string) => OwnerState | undefined) {
@@ -84,13 +84,13 @@ export class Listing {
     )
   }
 
-  /** The names of the members whose pre-restart entries are still listed. */
+  /** The names of the members whose entries from before a restart are still listed. */
   get restarting(): string[] {
     const isRestarting = (owner: Owner): boolean => owner.expiresAt !== undefined || owner.inherited.size > 0
     return [...this.#owners].flatMap(([name, owner]) => (isRestarting(owner) ? [name] : []))
   }
 
-  /** Whether any member has catalog nodes that it keeps local instead of gossiping them. */
+  /** Whether any member has local catalog nodes. Local nodes are not gossiped. */
   get hasLocalNodes(): boolean {
     this.#flush()
     return [...this.#owners.values()].some(({ restart }) => restart.hasLocalNodes)
@@ -289,7 +289,7 @@ export class Listing {
 }
 
 /**
- * Returns a node's checks, plus the `serfHealth` check, which reports whether the member has failed.
+ * Returns a node's checks, with `serfHealth` added. That check reports whether the member has failed.
  *
  * @example
  * withSerfHealth([], true)[0]?.status // 'critical'
@@ -300,7 +300,7 @@ export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean
 
 /**
  * Returns the listing for a service that was registered before its node restarted. The service keeps the node's old
- * address. If the node was failed or critical before the restart, the service is critical.
+ * address. The service is critical if the node's status before the restart was failed or critical.
  */
 function asBefore(service: Service, { node, isFailed }: Inherited, current: NodeDescription): Service {
   const address = service.address || (node.address === current.address ? '' : node.address)

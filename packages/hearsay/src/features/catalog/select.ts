@@ -7,7 +7,8 @@ export const QUERY_RULES: Rules<InstanceQuery> = { tags: STRINGS, passing: 'bool
 /**
  * Filters and orders instances. Instances without a round-trip time estimate come last.
  *
- * @param rtt - Estimates the round-trip time between two members, like `node.rtt()`: `b` defaults to this node.
+ * @param rtt - Estimates the round-trip time between two members, like `node.rtt()`. The second member defaults to this
+ *   node.
  * @example
  * selectInstances([], { passing: true, near: true }, (from, to) => node.rtt(from, to))
  */

@@ -139,7 +139,8 @@ export class CatalogTable implements CatalogView {
   }
 
   /**
-   * Adds, replaces or removes one service of a listed node. The cost does not depend on how many services the node has.
+   * Adds, replaces or removes one service of a node that is already in the table. The cost does not depend on how many
+   * services the node has.
    */
   setService(name: string, id: string, service: Service | undefined): void {
     this.batch(() => {

@@ -8,7 +8,7 @@ type Instances = readonly ServiceInstance[]
  * next result.
  */
 export class Watches {
-  /** The callbacks that wake waiting iterators when a resource changes. */
+  /** The callbacks of the iterators that are waiting for a resource to change. */
   readonly #waiting = new KeyedListeners<CatalogResource>()
   #isReady = false
   #isClosed = false

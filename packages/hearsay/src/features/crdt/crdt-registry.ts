@@ -39,7 +39,7 @@ export class CrdtRegistry {
   readonly #current = new Map<string, UntypedSharedReplica>()
   /** The replicas that are open or closing, by id. */
   readonly #all = new Map<string, UntypedSharedReplica>()
-  /** The most recent `openDurable` call in progress for each name. The promises never reject. */
+  /** For each name, the latest `openDurable` call that is still in progress. The promises never reject. */
   readonly #opening = new Map<string, Promise<unknown>>()
   #hasJoined = false
   #isDraining = false

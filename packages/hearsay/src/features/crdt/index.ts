@@ -28,8 +28,8 @@ export interface CrdtApi {
     options: DurableCrdtOptions,
   ): Promise<ReplicatedValue<Api>>
   /**
-   * Opens a conflict-free replicated data type (CRDT). Any node can update it without coordination, and all replicas
-   * converge. The value is kept in memory for as long as at least one node has it open.
+   * Opens a conflict-free replicated data type (CRDT). Any node can update the value without coordination, and all
+   * replicas converge. The value stays in memory until no node has it open.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.

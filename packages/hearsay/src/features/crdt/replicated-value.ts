@@ -15,8 +15,7 @@ const TAKE_RETRY_MS = 250
 /** Options for `node.crdt` and for the methods of a {@link ReplicatedValue}. */
 export interface CrdtOptions {
   /**
-   * When passed to `node.crdt`, aborting this signal closes the value. When passed to a method, aborting it stops the
-   * operation.
+   * A signal passed to `node.crdt` closes the value when it aborts. A signal passed to a method stops that operation.
    */
   readonly signal?: AbortSignal | undefined
 }
@@ -60,7 +59,8 @@ export interface ReplicatedValueOwner<Api> {
  * with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE`. It also rejects with `ERR_UNAVAILABLE` if the value's replicas crashed
  * before sending their state.
  *
- * On the node's last handle of a value, `close()` waits until a peer confirms that it has merged the whole state.
+ * If this is the node's last handle to the value, `close()` waits for a peer to confirm that the peer has merged the
+ * whole state.
  *
  * @example
  * const likes = node.crdt('likes', GCounter)
@@ -77,7 +77,7 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   readonly value: Api
   readonly #owner: ReplicatedValueOwner<Api>
   readonly #iterators = new Iterators<Api>()
-  /** The pending `flush()` calls. They are not rejected on close, because closing saves the updates. */
+  /** The pending `flush()` calls. Closing the value saves the updates, so these calls are not rejected on close. */
   readonly #flushes: Waiters
   readonly #takes: Waiters
 
@@ -92,8 +92,8 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Resolves when all local and remote updates so far are on this node's disk. After the value is opened, the first
-   * update must wait for a writer id. That usually takes one round trip, and never more than 3 seconds.
+   * Resolves when all updates so far, both local and remote, are on this node's disk. The first update to a newly
+   * opened value must wait for a writer id. That wait usually takes one round trip, and never more than 3 seconds.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` if the value is not durable; `ERR_FILE` or `ERR_DISK_FULL` if its storage has
    *   failed; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -142,8 +142,8 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Yields the CRDT after each future local or remote change. Changes are coalesced, so a slow consumer sees only the
-   * latest state. The iterator finishes when the handle closes or the signal aborts.
+   * Yields the CRDT whenever it changes from now on, whether the change is local or remote. Changes are coalesced, so a
+   * slow consumer sees only the latest state. The iterator finishes when the handle closes or the signal aborts.
    *
    * @example
    * for await (const counter of likes.changes()) console.log(counter.value)

@@ -14,8 +14,8 @@ import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
 /**
- * After the close timeout, a replica waits this much longer for its disk writes. Keep it short, or the `drain` hook
- * reports its result too late.
+ * How long a replica keeps waiting for its disk writes after the close timeout. A long wait would make the `drain` hook
+ * report its result too late.
  */
 const DISK_GRACE_MS = 400
 
@@ -44,7 +44,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #flushing: (() => void)[] = []
   readonly #closed = deferred<HandoverFailure | undefined>()
   readonly #overdue = deferred<void>()
-  /** Warns when units are stuck on stopped replicas. Only an escrow counter has this monitor. */
+  /** Warns when stopped replicas hold units of an escrow counter. Undefined for other CRDT types. */
   readonly #stranded: StrandedMonitor | undefined
   #phase: 'open' | 'closing' | 'closed' = 'open'
   #cancelDeadline = (): void => {}

@@ -18,7 +18,7 @@ const HEADER_KEY = '\0crdt'
 const CHECKSUM_BYTES = 4
 /** The approximate storage overhead of a row, in bytes. */
 const ROW_COST = 64
-/** The delta log is replaced by a snapshot once it exceeds both this size and the size of the last snapshot. */
+/** A snapshot replaces the delta log once the log is larger than both this size and the last snapshot. */
 const MIN_COMPACTION_BYTES = 65_536
 
 /** A folder's header. It says which value the folder belongs to, and which rows hold the value's state. */

@@ -7,8 +7,8 @@ import { CONFIRM_PROTOCOL, CONFIRM_TAGS, type ConfirmMessage, digestOf } from '.
 import { Witness } from './witness.ts'
 
 /**
- * Enables the `confirm` option of `node.topic()`. The node also answers other members' confirmation requests for a
- * topic, if it has subscribed with `validate` or `confirm`.
+ * Enables the `confirm` option of `node.topic()`. The plugin also makes this node answer other members' confirmation
+ * requests. The node answers only for topics that it has subscribed to with `validate` or `confirm`.
  *
  * @example
  * const node = await createNode({ plugins: [crossValidation()] })

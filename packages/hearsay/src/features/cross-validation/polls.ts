@@ -109,7 +109,9 @@ export class Polls {
     return `it needs ${plural(quorum, 'confirmation')}, but can ask ${plural(eligible.length, 'member')}${reasons.join('')}`
   }
 
-  /** Samples the members to ask. The randomness is secret, so a publisher cannot predict the sample. */
+  /**
+   * Picks random members to ask. The random source is secret, so a publisher cannot predict which members are picked.
+   */
   #sample(publisher: string, options: ConfirmOptions): PeerId[] {
     const { quorum, names, tags = {}, members = names?.length ?? 2 * quorum - 1 } = options
     const required = Object.entries(tags)

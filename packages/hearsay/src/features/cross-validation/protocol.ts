@@ -30,12 +30,12 @@ export interface Received {
   readonly message: ConfirmMessage
 }
 
-/** Returns a SHA-256 digest with one character per byte, for use as a key. */
+/** Returns a SHA-256 digest as a string, for use as a key. Each character holds one byte. */
 export function digestOf(bytes: Uint8Array): string {
   return toKey(sha256(bytes))
 }
 
-/** Converts bytes to a string key. This is several times faster than spreading the bytes. */
+/** Converts bytes to a string key. This is several times faster than using spread syntax. */
 function toKey(bytes: Uint8Array): string {
   return Reflect.apply(String.fromCharCode, undefined, bytes) as string
 }

@@ -2,7 +2,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { type Answer, CONFIRM_TAGS, type ConfirmMessage, MAX_BATCH } from './protocol.ts'
 
-/** The number of recent validation results that are always remembered. Up to twice as many may be kept. */
+/** The minimum number of recent validation results to remember. Up to twice as many may be kept. */
 const MIN_VERDICTS = 32_768
 /**
  * The maximum number of unanswered questions per member. If a member exceeds this limit, the older half of its
@@ -11,8 +11,8 @@ const MIN_VERDICTS = 32_768
 const MAX_QUESTIONS = 16_384
 
 /**
- * Answers other members' confirmation requests, and remembers which messages this node has accepted or rejected. If
- * this node has not validated a message yet, it answers later.
+ * Answers other members' confirmation requests, and remembers which messages this node has accepted or rejected. The
+ * answer is deferred until this node has validated the message.
  */
 export class Witness {
   readonly #context: Context
@@ -21,7 +21,7 @@ export class Witness {
   /** For each message, the digest of the accepted payload, or undefined if the message was rejected. */
   #verdicts = new Map<string, string | undefined>()
   #olderVerdicts = new Map<string, string | undefined>()
-  /** When each unanswered question expires, keyed by the member that asked and then by message. */
+  /** The expiry time of each unanswered question, keyed by the asking member and then by message. */
   readonly #questions = new Map<PeerId, Map<string, number>>()
   readonly #unsent = new Map<PeerId, Answer[]>()
   #isExpiring = false
@@ -46,7 +46,7 @@ export class Witness {
     }
   }
 
-  /** @param mayWait - Whether this node validates the topic's messages. If so, its verdict may come later. */
+  /** @param mayWait - Whether this node validates the topic's messages. If so, this node's verdict can be delayed. */
   onAsk(from: PeerId, subjects: readonly string[], mayWait: boolean): void {
     const questions = this.#questions.get(from) ?? new Map<string, number>()
     for (const subject of subjects) {

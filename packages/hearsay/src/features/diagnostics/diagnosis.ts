@@ -14,12 +14,12 @@ export interface SeedState {
   readonly seed: string
   /** The number of addresses that the seed resolves to. This node's own address is counted if it is among them. */
   readonly addresses: number
-  /** Whether any of the addresses belongs to a live member, including this node. */
+  /** Whether the seed resolves to the address of a live member. This node counts as a live member. */
   readonly isMember: boolean
 }
 
 /**
- * Diagnostics behind the `hearsay why` and `hearsay doctor` commands. Available as `node.diagnosis`.
+ * The diagnostics that the `hearsay why` and `hearsay doctor` commands use. Available as `node.diagnosis`.
  *
  * @example
  * const { entries } = node.diagnosis.history('web-3')
@@ -49,8 +49,8 @@ export class Diagnosis {
   }
 
   /**
-   * The names of the live members that have refused to admit this node. A refusal is assumed if this node is still
-   * missing from a member's table after two state exchanges.
+   * The names of the live members that have refused to admit this node. A member counts as refusing if its member table
+   * still lacks this node after two state exchanges.
    */
   get refusedBy(): readonly string[] {
     return this.#refusals.members

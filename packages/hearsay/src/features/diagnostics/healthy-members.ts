@@ -4,14 +4,15 @@ import type { HistoryEntry, LastAck } from './history-api.ts'
 const COLUMN = { joinedAt: 0, incarnation: 1, ackAt: 2, rttMs: 3 } as const
 const COLUMNS = 4
 
-/** The history of a member that has joined, and has done nothing since but answer probes. */
+/** The history of a member that has joined and has only answered probes since then. */
 export interface HealthyHistory {
   readonly entries: readonly HistoryEntry[]
   readonly lastAck: LastAck | null
 }
 
 /**
- * Stores the histories of healthy members, in about 40 bytes each. Such a history contains only a join and probe acks.
+ * Stores the histories of healthy members. Each history takes about 40 bytes, and records only the member's join and
+ * its probe acks.
  */
 export class HealthyMembers {
   #names: (string | undefined)[] = []

@@ -9,11 +9,11 @@ export type HistoryEntryData =
   /** The member joined, left gracefully, refuted a suspicion, or was removed from the member list (`reap`). */
   | { readonly type: 'join' | 'leave' | 'refute' | 'reap'; readonly incarnation: number }
   | ProbeFailure
-  /** The member's heartbeats stopped and its phi reached the threshold. */
+  /** The member's heartbeats stopped, and its suspicion level (phi) reached the threshold. */
   | { readonly type: 'silence'; readonly phi: number; readonly threshold: number }
   /**
-   * The member `by` raised a suspicion (type `suspect`) or confirmed one (type `second`). `refused` is true if the
-   * suspect refused a connection from that member.
+   * The member named `by` raised a suspicion (type `suspect`) or confirmed one (type `second`). `refused` is true if
+   * the suspect refused a connection from `by`.
    */
   | { readonly type: 'suspect' | 'second'; readonly by: string; readonly refused: boolean }
   /** The member was declared failed. `by` is the member that declared it, if known. */
@@ -42,7 +42,7 @@ export interface LastAck {
   readonly rttMs: number
 }
 
-/** A member's last 60 phi values. A value is sampled each time this node sends a probe. */
+/** A member's last 60 phi values. This node records one value each time it sends a probe. */
 export interface PhiCurve {
   /** When the last value was sampled, in milliseconds since the Unix epoch. */
   readonly at: number

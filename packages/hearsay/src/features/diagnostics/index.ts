@@ -15,8 +15,8 @@ export { isRunning } from './view-digest.ts'
 /** The API that {@link diagnostics} adds to a node. */
 export interface DiagnosticsApi {
   /**
-   * Provides diagnostics. It reports this node's history of each member and the state of this node's seeds. It can also
-   * query other members for their views.
+   * Provides diagnostics: the history that this node has recorded for each member, and the state of this node's seeds.
+   * It can also query other members for their views.
    */
   readonly diagnosis: Diagnosis
 }

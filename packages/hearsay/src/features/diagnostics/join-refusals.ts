@@ -4,8 +4,8 @@ import type { PluginContext } from '../../node/plugin.ts'
 
 const MAX_MEMBERS = 64
 /**
- * How long a peer may take to add this node to its member table. After this time, a missing entry means that the peer
- * has refused this node.
+ * How long a peer is given to add this node to its member table. If the entry is still missing after that, the peer has
+ * refused this node.
  */
 const MERGE_MS = 1000
 
@@ -15,9 +15,7 @@ const MERGE_MS = 1000
  */
 export class JoinRefusals {
   readonly #context: PluginContext
-  /**
-   * The members that did not include this node in their latest member table. `since` is the time of the first omission.
-   */
+  /** The members whose latest member table omitted this node. `since` is the time of the first omission. */
   readonly #unlisted = new BoundedMap<string, { readonly since: number; readonly isRefusal: boolean }>(MAX_MEMBERS)
 
   constructor(context: PluginContext) {

@@ -19,7 +19,8 @@ const MAX_VALUES = 60
 const MAX_PHI = 99
 
 /**
- * The full history of a member. A compact form is used instead if the member has done nothing but join and ack probes.
+ * The full history of a member. Members that have done nothing but join and answer probes get a compact history
+ * instead.
  */
 interface DetailedHistory {
   entries: readonly HistoryEntry[]
@@ -33,14 +34,12 @@ export class MemberHistoryLog {
   readonly #clock: () => number
   readonly #peerOf: (name: string) => PeerId | undefined
   /**
-   * The compact histories of members that have only joined and answered probes. A member is never in both `#healthy`
-   * and `#detailed`.
+   * The compact histories of members that have done nothing but join and answer probes. A member is never in both
+   * `#healthy` and `#detailed`.
    */
   readonly #healthy = new HealthyMembers()
   readonly #detailed = new BoundedMap<string, DetailedHistory>(MAX_MEMBERS)
-  /**
-   * The latest verdict that declared a member failed. The next `fail` event uses it to report who made the declaration.
-   */
+  /** The latest verdict that a member has failed. The next `fail` event uses it to report who declared the failure. */
   #verdict: Extract<DetectionEvent, { readonly type: 'verdict' }> | undefined
 
   /**
@@ -145,7 +144,7 @@ export class MemberHistoryLog {
     this.#detailed.set(name, history)
   }
 
-  /** Returns a member's detailed history. If the member has only a compact history, expands that first. */
+  /** Returns a member's detailed history. If the member has only a compact history, converts it to a detailed one. */
   #detailsOf(name: string): DetailedHistory {
     const known = this.#detailed.get(name)
     if (known !== undefined) return known

@@ -93,7 +93,10 @@ function respondWithView(node: BaseNode, payload: Uint8Array, maxBytes: number):
   return encodeLargestPrefix(members, (some) => ({ members: some, more: some.length < members.length }), maxBytes)
 }
 
-/** Responds with a report. It covers the requested members and those that this node probed most recently. */
+/**
+ * Responds with a report. The report covers the requested members, plus the members that this node probed most
+ * recently.
+ */
 export function respondWithReport(
   { node, host }: PluginContext,
   history: MemberHistoryLog,

@@ -7,8 +7,8 @@ import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 /** Members are hashed into this many groups. A comparison of two member lists transfers only the groups that differ. */
 export const GROUPS = 32
 /**
- * The size of one group's digest. At this size, a comparison of member lists misses a difference about once in 10^8
- * times.
+ * The size of one group's digest. With this size, about one comparison in 10^8 misses a difference between member
+ * lists.
  */
 const DIGEST_BYTES = 4
 

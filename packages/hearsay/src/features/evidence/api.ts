@@ -33,7 +33,7 @@ export type EvidenceEvent =
    * it.
    */
   | { readonly type: 'equivocation'; readonly proof: EquivocationProof }
-  /** This node has learned that a key is revoked. It may be this node's own key. */
+  /** This node has learned that a key is revoked. The key can be this node's own. */
   | { readonly type: 'revocation'; readonly revocation: Revocation }
 
 /** The API that {@link evidence} adds to a node. */
@@ -45,14 +45,17 @@ export interface EvidenceApi {
    *
    * @param target - The result of `createRevocation()`. With `operatorKey`, pass the member's name or public key
    *   instead.
-   * @throws {HearsayError} `ERR_OPERATOR_KEY` if none of `strict.operators` has signed the revocation;
+   * @throws {HearsayError} `ERR_OPERATOR_KEY` if the revocation is not signed by one of `strict.operators`;
    *   `ERR_NO_SUCH_MEMBER`; `ERR_BAD_KEY`; `ERR_UNSUPPORTED` without strict mode; `ERR_TOO_LARGE` after 16,384
    *   revocations; `ERR_FILE` or `ERR_DISK_FULL` if the revocation is in effect but not saved yet.
    * @example
    * await node.revoke('web-3', { operatorKey: process.env['OPERATOR_KEY'] })
    */
   revoke(target: string, options?: { readonly operatorKey?: string | undefined }): Promise<Revocation>
-  /** Returns the public keys of the members by name, including this node's. Empty without strict mode. */
+  /**
+   * Returns each member's public key, by member name. This node is included. The result is empty unless strict mode is
+   * on.
+   */
   publicKeys(): Record<string, string>
   /** Returns the revocations that this node knows. */
   revocations(): Revocation[]

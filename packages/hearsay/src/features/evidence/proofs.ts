@@ -10,8 +10,8 @@ const MAX_OFFENDERS = 4096
 /** How many offenses are remembered per offender, to recognize duplicate proofs. */
 const MAX_OFFENSES = 256
 /**
- * A member's offenses within this interval count as one offense. This keeps an offender from flooding the cluster with
- * proofs.
+ * A member's offenses within this interval count as one offense. Otherwise, an offender could trigger enough proofs to
+ * flood the cluster.
  */
 const MIN_INTERVAL_MS = 5000
 
@@ -77,8 +77,8 @@ export class Proofs {
   }
 
   /**
-   * Handles a revoked key. Stops spreading the proof of its misuse, and lifts the member's quarantine so that the
-   * member can rejoin with a new key.
+   * Stops spreading the proof that a revoked key was misused. Also lifts the member's quarantine, so that the member
+   * can rejoin with a new key.
    */
   #onRevoked(publicKey: string): void {
     const offender = this.#offenders.get(publicKey)

@@ -57,7 +57,7 @@ export class Revocations {
 
   /**
    * Handles a revocation that a member sent. Returns `'invalid'` if the signature is bad, or `'untrusted'` if this node
-   * does not know the operator who signed it. Even an honest member may send an untrusted revocation.
+   * does not know the operator who signed it. An untrusted revocation does not prove that the sender is dishonest.
    */
   receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
     const revocation = readRevocation(this.#context.host.crypto, bytes)

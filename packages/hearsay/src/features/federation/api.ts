@@ -16,8 +16,8 @@ export interface FederationOptions {
    */
   readonly wan?: WanNode | undefined
   /**
-   * How long this node keeps using its copy of another datacenter's services after losing contact, in milliseconds. The
-   * minimum is 1000. Use the same value on all members of a datacenter. Default: 300000.
+   * After losing contact with another datacenter, this node keeps using its copy of that datacenter's services for this
+   * many milliseconds. The minimum is 1000. Use the same value on all members of a datacenter. Default: 300000.
    */
   readonly expireAfterMs?: number | undefined
 }
@@ -27,7 +27,8 @@ export interface FederationOptions {
  *
  * - `syncing`: no complete copy has arrived yet. The datacenter may have services, but they are not known yet.
  * - `current`: changes arrive as they happen.
- * - `stale`: there has been no contact for 15 seconds, or half of `expireAfterMs` if that is less. The copy is still used.
+ * - `stale`: there has been no contact for 15 seconds or for half of `expireAfterMs`, whichever is shorter. The copy is
+ *   still used.
  * - `expired`: there has been no contact for `expireAfterMs`. The copy is not used until there is contact again.
  */
 export type DatacenterState = 'syncing' | 'current' | 'stale' | 'expired'
@@ -35,17 +36,17 @@ export type DatacenterState = 'syncing' | 'current' | 'stale' | 'expired'
 /** A datacenter, and the state of the local copy of its replicated services. */
 export interface Datacenter {
   readonly name: string
-  /** Whether this is the local datacenter. The local datacenter is always `current`. */
+  /** Whether this is the local datacenter. If so, `state` is always `current`. */
   readonly isLocal: boolean
   readonly state: DatacenterState
   /**
-   * The time since the local copy of the datacenter's services was last confirmed to be up to date, in milliseconds.
-   * Undefined while `syncing`.
+   * The age of the local copy of the datacenter's services, in milliseconds. The age resets whenever the copy is
+   * confirmed to be up to date. Undefined while `syncing`.
    */
   readonly ageMs: number | undefined
   /**
-   * The round-trip time between the local gateway and the gateways of the datacenter in this entry, in milliseconds.
-   * Undefined until it has been measured.
+   * The round-trip time from the local gateway to this datacenter's gateways, in milliseconds. Undefined until it has
+   * been measured.
    */
   readonly rttMs: number | undefined
   /** The names of the datacenter's live gateways in the WAN pool. */
@@ -55,9 +56,9 @@ export interface Datacenter {
 /** The replicated services of another datacenter. */
 export interface DatacenterImport extends Pick<Datacenter, 'name' | 'state' | 'ageMs'> {
   /**
-   * The instances of each service, by service name, including unhealthy instances. While the copy is `syncing`, this is
-   * undefined, and you should keep any services that you imported earlier. When the copy is `expired`, the map is
-   * empty. The map and its arrays are replaced only when their contents change.
+   * Maps each service name to its instances, including unhealthy ones. Undefined while the copy is `syncing`; during
+   * that time, keep any services that you imported earlier. Empty when the copy is `expired`. The map and its arrays
+   * are replaced only when their contents change.
    */
   readonly services: ReadonlyMap<string, readonly ServiceInstance[]> | undefined
 }
@@ -71,8 +72,8 @@ export interface FederatedQuery {
   readonly datacenter?: string | undefined
   /**
    * The datacenters to try if no local instance matches. Pass a list of names to try in order, or a number `n` to try
-   * the `n` nearest datacenters. A datacenter is preferred if the copy of its catalog is `current` rather than `stale`.
-   * Default: all datacenters, nearest first.
+   * the `n` nearest datacenters. Datacenters whose catalog copy is `current` are preferred over those whose copy is
+   * `stale`. Default: all datacenters, nearest first.
    */
   readonly failover?: number | readonly string[] | undefined
   /** Selects only the instances that have all of these tags. Tags are not case-sensitive. */
@@ -101,7 +102,10 @@ export interface FederatedInstances {
 
 /** This node's copy of a service that is replicated from another datacenter. */
 export interface ServiceReplica {
-  /** A catalog that holds only the replicated service. It is emptied when the copy expires. */
+  /**
+   * A catalog that holds only the replicated service. The catalog is emptied when this node's copy of the service
+   * expires.
+   */
   readonly view: CatalogView
   /**
    * Returns the copy's age in milliseconds. Returns undefined if the copy has expired or the service is no longer
@@ -144,8 +148,8 @@ export interface Federation {
   datacenters(options?: FederationCallOptions): Promise<readonly Datacenter[]>
   /**
    * Returns the instances of a service in one datacenter. If `options.datacenter` is not set, the nearest datacenter
-   * that has instances is used. A remote service is fetched on first use. It is then kept up to date until a minute
-   * after its last use. An empty result means that no instance matches.
+   * that has instances is used. A remote service is fetched on first use. It is then kept up to date until it has been
+   * unused for a minute. An empty result means that no instance matches.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` if nothing was found and a datacenter could not be reached in time;
    *   `ERR_NO_SUCH_DATACENTER`; `ERR_BUSY` if this node follows too many services; `ERR_BAD_OPTION`; `ERR_ABORTED`;
@@ -154,7 +158,7 @@ export interface Federation {
   discover(name: string, options?: FederatedQuery & FederationCallOptions): Promise<FederatedInstances>
   /**
    * Yields the result of {@link discover} as soon as it is known, and again whenever it changes. When the cached copy
-   * of a datacenter's catalog expires, the iterator yields no instances and lists the datacenter as `unavailable`. A
+   * of a datacenter's catalog expires, the result omits that datacenter's instances and lists it as `unavailable`. A
    * slow consumer skips to the latest result. The iterator ends when the signal aborts or the node closes.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
@@ -162,16 +166,16 @@ export interface Federation {
   watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
   /**
    * Yields the replicated services of all other datacenters, sorted by datacenter name. Yields again whenever a service
-   * or the state of a copy changes. A datacenter may be missing from the list until its own gateways and the local
-   * gateways have all joined. Once listed, a datacenter stays listed at least until its copy has expired.
+   * or the state of a copy changes. A datacenter might not be listed until all of its gateways and all local gateways
+   * have joined. Once listed, a datacenter stays listed at least until its copy has expired.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   imports(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<readonly DatacenterImport[]>
   /**
-   * Returns a copy of a service in another datacenter, as held by the local gateways. Returns undefined if they have no
-   * copy. The copy includes the indexes for blocking queries. The call causes no traffic between datacenters. The copy
-   * is kept up to date until one minute after `signal` aborts.
+   * Returns the local gateways' copy of a service that runs in another datacenter. Returns undefined if the gateways
+   * have no copy. The copy includes the indexes for blocking queries. The call causes no traffic between datacenters.
+   * The copy is kept up to date until one minute after `signal` aborts.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` after the timeout; `ERR_BUSY`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
@@ -180,7 +184,7 @@ export interface Federation {
    * Calls a method on one of the gateways of a datacenter. If the gateway is down or does not respond, another gateway
    * is tried. A request that may already have run is retried only if it is `idempotent`.
    *
-   * @param request - As in `node.request()`, and at most 1 MiB. The response can be up to 15 MiB.
+   * @param request - The same as for `node.request()`. The size limit is 1 MiB. The response can be up to 15 MiB.
    * @throws {RemoteError} If the handler throws.
    * @throws {HearsayError} If the request did not run: `ERR_NO_SUCH_DATACENTER`, `ERR_UNAVAILABLE`,
    *   `ERR_NOT_CAUGHT_UP`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_LARGE` or `ERR_BAD_OPTION`. If the request may have
@@ -208,7 +212,7 @@ export interface Federation {
 
 /** The federation part of `node.stats()`. */
 export interface FederationStats {
-  /** The number of local copies that this node keeps up to date. They hold the services of other datacenters. */
+  /** How many local copies of other datacenters' services this node keeps up to date. */
   readonly copies: number
   /** The number of unanswered calls from this node to gateways, including long polls. */
   readonly pending: number

@@ -4,9 +4,9 @@ import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
-/** A chunk is full once it has this many bytes. The last entry may take the chunk over this size. */
+/** A chunk is full once it has this many bytes. A chunk can exceed this size by part of its last entry. */
 const CHUNK_BYTES = 64 * 1024
-/** The number of deletions that a feed remembers. A reader that falls further behind gets a full copy. */
+/** The number of deletions that a feed remembers. A reader that has missed more deletions gets a full copy. */
 const MAX_TOMBSTONES = 4096
 
 type Source = CatalogNode | ServiceInstance | undefined
@@ -126,7 +126,7 @@ export class Feed {
   }
 }
 
-/** Returns the description of a node or instance, without the derived fields that each receiver computes itself. */
+/** Returns the description of a node or instance. Derived fields are omitted, because each receiver computes them. */
 function descriptionOf(source: Source): Pick<Entry, 'node' | 'service'> {
   if (source === undefined) return {}
   const { status: _status, createIndex: _createIndex, modifyIndex: _modifyIndex, ...fields } = source

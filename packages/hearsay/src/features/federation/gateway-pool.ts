@@ -29,7 +29,7 @@ export interface CallOptions {
   readonly timeoutMs: number
   readonly idempotent: boolean
   readonly signal?: AbortSignal | undefined
-  /** For a long poll: how long the gateway may wait before it responds. */
+  /** The maximum time that the gateway waits before it responds to a long poll. */
   readonly waitMs?: number
   /** The name of the gateway to try first. */
   readonly prefer?: string | undefined
@@ -122,7 +122,9 @@ export class GatewayPool {
     throw failure
   }
 
-  /** Returns the gateways in the order to try them. Each node has its own fixed order, to spread the load. */
+  /**
+   * Returns the gateways in the order in which to try them. Each node has its own fixed order, which spreads the load.
+   */
   #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Peer[] {
     const rank = ({ name, failedAt }: Peer): number =>
       failedAt !== undefined ? 3 : name === avoid ? 2 : name === prefer ? 0 : 1

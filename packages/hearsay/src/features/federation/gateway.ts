@@ -13,7 +13,9 @@ import { WanDirectory } from './wan-directory.ts'
 import { CALL, DATACENTERS, GATEWAY_SERVICE, METHODS, OUTCOME, PULL, PULLED, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
-/** How long a poll may wait for this gateway to load the catalog. The caller then tries another gateway. */
+/**
+ * How long a poll waits for this gateway to load the catalog. If the wait times out, the caller tries another gateway.
+ */
 const SYNC_WAIT_MS = 2000
 const MAX_WAIT_MS = 5000
 const MAX_RESPONSE_BYTES = 15 * 1024 * 1024

@@ -25,7 +25,8 @@ const MAX_REQUEST_BYTES = 1024 * 1024
 
 /**
  * Connects the catalogs of several datacenters. The plugin adds `node.federation`, and installs the catalog plugin.
- * Install it on every member that looks up services in other datacenters. A member with the `wan` option is a gateway.
+ * Install the federation plugin on every member that looks up services in other datacenters. A member with the `wan`
+ * option is a gateway.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -70,8 +71,8 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   const none = new Map<string, readonly ServiceInstance[]>()
 
   /**
-   * Yields the result of `read` each time it changes. Two results count as equal if `identify` returns the same items
-   * for both.
+   * Yields the result of `read` each time it changes. Two results are considered equal if `identify` returns the same
+   * items for both.
    */
   function follow<T>(
     service: string,
@@ -95,7 +96,7 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
     return stream
   }
 
-  /** Calls `read` after each change to `service`, until `read` returns a value or throws. */
+  /** Calls `read` now and after each change to `service`. Stops when `read` returns a value or throws. */
   async function first<T>(
     service: string,
     timeoutMs: number,

@@ -6,7 +6,7 @@ import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'
 import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } from './wire.ts'
 
-/** A long poll times out this long after its requested wait time has ended. */
+/** A long poll times out after its requested wait time plus this margin. */
 const POLL_TIMEOUT_MS = 15_000
 const MIN_RETRY_MS = 100
 const MAX_RETRY_MS = 2000
@@ -42,8 +42,8 @@ export class Mirror {
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
   /**
-   * The names of a few members of the remote datacenter. Each poll includes them, so that a restarted remote gateway
-   * can check that it has rejoined its cluster.
+   * The names of a few members of the remote datacenter. Each poll includes these names. After a restart, the remote
+   * gateway uses them to check that it has rejoined its cluster.
    */
   witnesses: readonly string[] | undefined
   readonly #context: MirrorContext
@@ -87,7 +87,9 @@ export class Mirror {
     return state === 'current' || state === 'stale'
   }
 
-  /** Whether the last poll failed. A poll has not failed if the gateway replied that it is still syncing. */
+  /**
+   * Whether the last poll failed. If the gateway replied that it is still syncing, the poll does not count as failed.
+   */
   get hasFailed(): boolean {
     return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
   }

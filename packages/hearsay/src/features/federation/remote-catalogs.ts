@@ -9,7 +9,7 @@ import { ScopeCache } from './scope-cache.ts'
 import { DATACENTERS, GATEWAY_SERVICE, METHODS, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
-/** Once the list of datacenters is this old, its next use refreshes it. */
+/** The maximum age of the cached list of datacenters. An older list is refreshed on its next use. */
 const LIST_INTERVAL_MS = 2000
 const MAX_LIST_AGE_MS = 15_000
 
@@ -17,7 +17,7 @@ const MAX_LIST_AGE_MS = 15_000
 export class RemoteCatalogs {
   readonly pool: GatewayPool
   readonly mirrors: ScopeCache<Mirror>
-  /** Why the last attempt to list the datacenters failed, if it did. */
+  /** The error from the last attempt to list the datacenters, if that attempt failed. */
   listError: HearsayError | undefined
   /** Whether the gateway's list of datacenters may still be incomplete. */
   isListPartial = false

@@ -13,19 +13,16 @@ import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
  * startup.
  */
 const SETTLE_MS = 3000
-/** The maximum number of members that a gateway pings at once to check whether it is cut off. */
+/** The maximum number of members that a gateway pings at once when it tests its own connectivity. */
 const MAX_PINGS = 64
-/**
- * Parses a witness, which has the form `INSTANCE ADDRESS NAME`. A witness is a member of this datacenter that the
- * caller has seen.
- */
+/** Matches a witness: `INSTANCE ADDRESS NAME`. A witness is a member that the caller has seen in this datacenter. */
 const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
 /**
  * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may not
  * have rejoined its cluster yet, so its catalog may be empty. To detect this, each caller sends "witnesses": the names
- * of some members that it last saw in this datacenter. The gateway starts serving once a witness is in its member list,
- * or the witnesses are known to be gone.
+ * of some members that it last saw in this datacenter. The gateway starts serving once it has a witness in its member
+ * list, or once it knows that the witnesses are gone.
  */
 export class ServingGuard {
   readonly #context: Context
@@ -62,7 +59,8 @@ export class ServingGuard {
   }
 
   /**
-   * A few members of this datacenter, with this node first. Calling gateways include this list in their later requests.
+   * A few members of this datacenter, with this node first. A gateway that calls this node includes the list in its
+   * later requests.
    */
   get witnesses(): string[] {
     const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)
@@ -88,8 +86,8 @@ export class ServingGuard {
   }
 
   /**
-   * Pings members to find out quickly whether this gateway is cut off. A cut-off gateway would otherwise report healthy
-   * members as failed.
+   * Pings members to find out quickly whether this gateway is cut off. Without this check, an isolated gateway would
+   * report healthy members as failed.
    */
   #ping(members: readonly Member[]): void {
     const { membership } = this.#context

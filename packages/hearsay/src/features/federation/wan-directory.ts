@@ -12,7 +12,7 @@ export class WanDirectory {
   isJoined = false
   readonly #wan: WanNode
   readonly #local: string
-  /** The gateways of each datacenter. Only {@link forgetIfGone} removes a datacenter. */
+  /** The gateways of each datacenter. A datacenter stays in this map until {@link forgetIfGone} removes it. */
   readonly #gateways = new Map<string, Member[]>()
   #members: readonly Member[] = []
 

@@ -14,7 +14,7 @@ export const METHODS = {
   list: 'hearsay.federation.list',
 } as const
 
-/** The service under which gateways appear in the catalog of their datacenter. */
+/** The service name that gateways register in their datacenter's catalog. */
 export const GATEWAY_SERVICE = 'hearsay-gateway'
 /** The maximum number of datacenters that a gateway tracks. */
 export const MAX_DATACENTERS = 512
@@ -33,8 +33,8 @@ export interface Scope {
 }
 
 /**
- * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's sequence number at the start
- * of the reader's last full copy.
+ * A reader's position in a change feed. `epoch` identifies the feed. `base` is the sequence number that the feed had
+ * when the reader last started a full copy.
  */
 export interface Cursor {
   readonly epoch: string
@@ -55,8 +55,8 @@ export interface Pull {
 }
 
 /**
- * A change to one service instance. If `id` is empty, the change applies to a catalog node instead. A deletion has
- * neither `node` nor `service`.
+ * A change to one service instance. If `id` is empty, the change applies to a catalog node instead. An entry with
+ * neither `node` nor `service` is a deletion.
  */
 export interface Entry {
   readonly nodeName: string
@@ -66,8 +66,8 @@ export interface Entry {
 }
 
 /**
- * A batch of encoded entries. `isReset` marks the start of a full copy. The receiver buffers chunks until it gets one
- * whose `hasMore` is not set.
+ * A batch of encoded entries. `isReset` marks the start of a full copy. The receiver buffers chunks until one arrives
+ * without `hasMore`.
  */
 export interface Chunk {
   readonly cursor: Cursor
@@ -100,10 +100,7 @@ export interface Call {
   readonly witnesses?: readonly string[] | undefined
 }
 
-/**
- * The response or error of a user's handler. This wrapper lets the caller tell a handler's error from a gateway's
- * error.
- */
+/** The response or error from a user's handler. The wrapper distinguishes handler errors from gateway errors. */
 export interface Outcome {
   readonly gateway: string
   readonly payload: Uint8Array
@@ -165,9 +162,7 @@ export const CALL: PayloadCodec<Call> = codecOf(
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
   record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
 )
-/**
- * The response to `list`. The local datacenter comes first, and has the state `syncing` if the list may be incomplete.
- */
+/** The response to `list`. The local datacenter comes first. Its state is `syncing` if the list might be incomplete. */
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({

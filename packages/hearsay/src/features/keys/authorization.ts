@@ -8,11 +8,11 @@ import { type KeyInput, parseKey } from '../../transport/keyring.ts'
 import type { KeyChange, KeyChangeOptions } from './key-api.ts'
 import { hashKey } from './keyring-file.ts'
 
-/** How long an old key is kept for an offline member by default, in milliseconds. 72 hours covers a long weekend. */
+/** The default time to keep an old key for an offline member, in milliseconds. The 72 hours cover a long weekend. */
 export const DEFAULT_KEEP_MS = 259_200_000
 /**
- * How long an operator's signed permission is valid, in milliseconds. The clocks of the operator and a member may also
- * differ by this much.
+ * How long an operator's signed permission is valid, in milliseconds. This is also the maximum clock skew between the
+ * operator and a member.
  */
 export const GRANT_MS = 600_000
 /** Matches a key fingerprint (eight hexadecimal digits), but not a full key. */
@@ -94,7 +94,8 @@ export function authorize(
 }
 
 /**
- * Returns the SHA-256 hash of a key. For `use` and `remove`, `key` may be a fingerprint, which is returned unchanged.
+ * Returns the SHA-256 hash of a key. The `use` and `remove` operations also accept a fingerprint as `key`. A
+ * fingerprint is returned unchanged.
  */
 function hashOf(operation: string, key: KeyInput): string {
   const isInstalled = operation === 'use' || operation === 'remove'

@@ -7,8 +7,7 @@ import { isRetiring } from './keyring-file.ts'
 const METHOD = 'hearsay.keys.retire'
 const TIMEOUT_MS = 3000
 /**
- * The maximum size of a node's key rotation state. The node refuses to take over a rotation that would exceed this
- * size.
+ * The size limit of a node's key rotation state. If taking over a rotation would exceed the limit, the node refuses.
  */
 const MAX_BYTES = 1 << 20
 

@@ -72,8 +72,9 @@ function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
 }
 
 /**
- * Finishes an interrupted key rotation. The node may have installed a new key, and then gone down before making it
- * primary. If a peer refuses the node's join and encrypts the refusal with the new key, the node switches to that key.
+ * Finishes an interrupted key rotation. A node can go down after it installs a new key but before it makes that key
+ * primary. When the node rejoins, a peer might refuse it. If the refusal is encrypted with the new key, the node
+ * switches to that key.
  */
 function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
   const { swim } = context.membership

@@ -16,8 +16,8 @@ export interface KeyChangeOptions extends KeyOptions {
   /** An operator's private key. This node uses it to sign the change. The key is neither sent nor stored. */
   readonly operatorKey?: string | undefined
   /**
-   * The result of `authorizeKeyChange()` for this change. Use it instead of `operatorKey` to keep the operator's key on
-   * another machine.
+   * The result of `authorizeKeyChange()` for this change. Use this option instead of `operatorKey` if the operator's
+   * key should stay on another machine.
    */
   readonly authorization?: string | undefined
 }
@@ -25,7 +25,7 @@ export interface KeyChangeOptions extends KeyOptions {
 /** A change of the cluster's keys, for `authorizeKeyChange()`. */
 export interface KeyChange {
   readonly operation: 'install' | 'use' | 'remove' | 'rotate'
-  /** The key. For `use` and `remove`, its fingerprint is enough. */
+  /** The key. For the `use` and `remove` operations, you can pass the key's fingerprint instead. */
   readonly key: KeyInput
   /**
    * The fingerprints of the cluster's current keys, from `node.keys.ring`. A member installs or uses `key` only if the
@@ -35,7 +35,7 @@ export interface KeyChange {
   /** The operator's private key. */
   readonly operatorKey: string
   /**
-   * For `rotate`: the time limit for an offline member to come back and receive the new key, in milliseconds. Default:
+   * Applies to `rotate`. How long an offline member has to come back and receive the new key, in milliseconds. Default:
    * 72 hours.
    */
   readonly keepMs?: number | undefined
@@ -57,7 +57,7 @@ export interface KeyReport {
    * The error message for each member that failed or did not respond, by member name. Empty if every member succeeded.
    */
   readonly errors: Readonly<Record<string, string>>
-  /** The number of members that have each key, by fingerprint. Only set by `list()`. */
+  /** Maps each key's fingerprint to the number of members that have the key. Only set by `list()`. */
   readonly keys: Readonly<Record<string, number>>
   /**
    * Maps each key's fingerprint to the number of members that use it as their primary key. Only `list()` sets this

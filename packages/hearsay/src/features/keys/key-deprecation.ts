@@ -32,8 +32,8 @@ export class KeyDeprecation {
   readonly #keyringManager: KeyringManager
   #state: RetiringKeys | undefined
   /**
-   * When the new key may next be sent to each member, by name. The entry `''` is special: it tells when to retry
-   * removing the old keys.
+   * Maps each member's name to the earliest time at which the new key may be sent to it. The special entry `''` holds
+   * the time at which to retry removing the old keys.
    */
   readonly #notBefore = new Map<string, number>()
   #queue: Promise<unknown> = Promise.resolve()
@@ -267,8 +267,8 @@ export class KeyDeprecation {
 }
 
 /**
- * Returns whether a member's primary key is `key`. Returns true for Serf 0.9.2 and earlier, because they do not report
- * their primary key.
+ * Returns whether a member's primary key is `key`. Always true for members that run Serf 0.9.2 or earlier, because they
+ * do not report their primary key.
  */
 function encryptsWith(response: KeyResponse | undefined, key: string): boolean {
   return response?.isSuccess === true && (response.primaryKey === key || response.primaryKey === '')

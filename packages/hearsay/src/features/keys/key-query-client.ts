@@ -13,8 +13,8 @@ import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
  */
 const TRIES = 3
 /**
- * A retried query is addressed to only the members that have not responded. If their names exceed this many bytes, the
- * query goes to all original recipients instead.
+ * The size limit for the list of member names in a retried query. A retry is addressed only to the members that have
+ * not responded. If the list exceeds this limit, the retry goes to all original recipients instead.
  */
 const NAMES_BYTES = 512
 const NO_KEY = new Uint8Array(0)

@@ -39,7 +39,7 @@ export function handleKeyQueries(queries: QueryEngine, keyringManager: KeyringMa
   }
 }
 
-/** Returns the response to a request that lists the keys. `format` converts each key to text. */
+/** Returns the response to a list-keys request. `format` converts each key to text. */
 export function handleList(
   keyringManager: KeyringManager | undefined,
   format: (key: Uint8Array) => string,

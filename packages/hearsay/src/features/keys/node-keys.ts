@@ -27,12 +27,12 @@ import type { KeyringManager } from './keyring-manager.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
 /**
- * The number of messages that can safely be encrypted with one key. hearsay uses counter nonces, and memberlist uses
- * random nonces. See docs/decisions/0024.
+ * The number of messages that can safely be encrypted with one key. The limit is higher for hearsay, because its nonces
+ * are counters and memberlist's are random. See docs/decisions/0024.
  */
 const MAX_MESSAGES = { hearsay: 2 ** 40, memberlist: 2 ** 32 }
 const WARNING_RATIO = 0.5
-/** The key usage estimate is updated each time this many messages have been encrypted. */
+/** How many messages are encrypted between updates of the key usage estimate. */
 const BATCH = 1024
 const SAVE_INTERVAL_MS = 600_000
 
@@ -102,9 +102,8 @@ export class NodeKeys {
   }
 
   /**
-   * How much of the primary key's safe limit has been used. This is the estimated number of messages that the cluster
-   * has encrypted with the key, divided by that limit. Rotate the key before the value reaches 1. The value survives a
-   * restart only if there is a keyring file.
+   * The estimated number of messages that the cluster has encrypted with the primary key, as a fraction of the safe
+   * limit. Rotate the key before the value reaches 1. The value survives a restart only if there is a keyring file.
    */
   get usage(): number {
     return this.#usage?.() ?? 0
@@ -165,7 +164,7 @@ export class NodeKeys {
   }
 
   /**
-   * Removes a key from every live member. If an offline member has only this key, it will be unable to rejoin.
+   * Removes a key from every live member. An offline member that has no other key will be unable to rejoin.
    *
    * @param key - The key or its fingerprint.
    * @throws {HearsayError} `ERR_KEY_IN_USE` if the key is a member's primary key; `ERR_BAD_KEY` if no member has the
@@ -183,8 +182,8 @@ export class NodeKeys {
   }
 
   /**
-   * Replaces the cluster's primary key. The old key is removed once all members have the new key. Members that are
-   * currently offline must get it too. The rotation advances only while you iterate over the returned generator.
+   * Replaces the cluster's primary key. The old key is removed only after every member has the new key, including
+   * members that are currently offline. The rotation advances only while you iterate over the returned generator.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member does not install the new key;
    *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
@@ -218,7 +217,7 @@ export class NodeKeys {
     return { ...queryOptions(options), authorization: authorize(this.#context, operation, key, options) }
   }
 
-  /** Lists the keys of all members, and looks up a key or fingerprint in that list. */
+  /** Fetches the keys of all members, and searches them for the given key or fingerprint. */
   async #find(
     key: KeyInput,
     options: KeyOptions,
@@ -247,7 +246,7 @@ function memberNames(responses: KeyResponses, predicate: (response: KeyResponse)
   return [...responses].filter(([, response]) => response !== undefined && predicate(response)).map(([name]) => name)
 }
 
-/** Decodes a key in a member's response. Returns an empty key if the text is invalid. */
+/** Decodes a key that a member listed in its response. Returns an empty key if the text is invalid. */
 function decodeListedKey(text: string): Uint8Array {
   return fromBase64(text) ?? new Uint8Array(0)
 }

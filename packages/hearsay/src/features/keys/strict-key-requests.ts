@@ -16,13 +16,13 @@ const METHOD = 'hearsay.keys'
 const TIMEOUT_MS = 5000
 
 /**
- * Handles key requests in strict mode, and returns a function that sends them. The requests use authenticated
- * connections, because a revoked member can still read gossip.
+ * Handles incoming key requests in strict mode, and returns a function that sends key requests. The requests use
+ * authenticated connections, because a revoked member can still read gossip.
  */
 export function strictKeyRequests(context: PluginContext, trust: Trust, manager: KeyringManager): KeySender {
   const requests = context.use(rpc())
   const edit = authorizedEdits(context, trust, manager)
-  /** The last applied grant for each operation. This node reuses the grant to update members that missed the change. */
+  /** The most recently applied grant for each operation. It is reused for members that missed the change. */
   const applied = new Map<string, string>()
   requests.handle(METHOD, (payload) => {
     const [operation, key = '', grant = ''] = decodeUtf8(payload).split(' ', 3)
@@ -55,9 +55,9 @@ export function strictKeyRequests(context: PluginContext, trust: Trust, manager:
 }
 
 /**
- * Returns a function that applies a keyring edit if an operator has signed a grant for it. To stop replays, a grant is
- * rejected if a newer one has already been applied. An `install` or `remove` grant is compared with those for the same
- * key. A `use` grant is compared with the last `use` grant for any key.
+ * Returns a function that applies a keyring edit only if an operator has signed a grant for the edit. To prevent
+ * replays, the function rejects a grant that is older than the last one applied. `install` and `remove` grants are
+ * ordered per key. `use` grants are ordered across all keys.
  */
 function authorizedEdits(
   { host }: PluginContext,

@@ -15,9 +15,9 @@ export type { PartitionPolicy } from './protocol/options.ts'
 /** The options of `createNode()` that configure {@link partition}. */
 export interface PartitionPluginOptions {
   /**
-   * Enables partition detection, which tracks whether this node is in the majority. See {@link PartitionApi.partition}.
-   * Set this option on every voting member, with the same `expected` (the initial number of voters). Members without
-   * this option receive no partition detection traffic. Default: disabled.
+   * Enables partition detection: the node tracks whether it is in the majority. See {@link PartitionApi.partition}. Set
+   * this option on every voting member, with the same `expected` (the initial number of voters). Members without this
+   * option receive no partition detection traffic. Default: disabled.
    */
   readonly partition?: PartitionSettings | undefined
 }
@@ -29,7 +29,7 @@ export interface PartitionApi {
 }
 
 /**
- * The default plugin for partition detection. It does nothing without settings.
+ * The partition detection plugin. It is included by default, but does nothing without settings.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example

@@ -8,7 +8,7 @@ import type { PartitionSetup } from './protocol/options.ts'
 export type PartitionView = guard.PartitionView<string>
 
 /**
- * A failed network link between two members. Other members can still reach both of them. If the failure is one-way,
+ * A failed network link between two members that the rest of the cluster can still reach. If the failure is one-way,
  * only traffic from `from` to `to` fails.
  */
 export type BrokenLink = guard.BrokenLink<string>

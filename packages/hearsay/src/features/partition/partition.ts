@@ -21,7 +21,8 @@ export interface DataRepair {
 }
 
 /**
- * Tracks whether this node is in the majority of its cluster and whether it may write. Available as `node.partition`.
+ * Tracks whether this node is in the majority of its cluster and whether it is allowed to write. Available as
+ * `node.partition`.
  *
  * @example
  * const node = await createNode({ partition: { expected: 3, policy: 'read-only-minority' } })
@@ -113,8 +114,8 @@ export class Partition {
   /**
    * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster.
    *
-   * In strict mode, call it on every reachable node. Otherwise, call it on only one node. If the unreachable members
-   * are still running, there can be two majorities (split brain) until the partition heals.
+   * In strict mode, call it on every reachable node. Outside strict mode, call it on only one node. In either mode, if
+   * the unreachable members are still running, there can be two majorities (split brain) until the partition heals.
    *
    * @example
    * node.partition?.forgetMissing()

@@ -17,7 +17,7 @@ export interface DownloadSetup {
   readonly options: FetchOptions
   readonly operation: Operation
   readonly context: TransferContext
-  /** Called when a chunk cannot be read for a peer, during or after the download. */
+  /** Called when this node cannot read a chunk that a peer requested. This can happen during or after the download. */
   readonly onReadError: OnContentError
 }
 

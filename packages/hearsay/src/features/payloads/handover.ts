@@ -44,7 +44,7 @@ export class Handover {
   readonly #context: Context
   readonly #host: HandoverHost
   readonly #rpc: RpcApi
-  /** The payloads that no other member is known to hold. Used only while the node is leaving. */
+  /** The payloads that may exist only on this node. Used only while the node is leaving. */
   readonly #unconfirmed = new Map<string, LocalPayload>()
   #handler: PayloadOfferHandler | undefined
 
@@ -88,7 +88,7 @@ export class Handover {
   }
 
   /**
-   * Returns the ids in `ids` whose payload this node holds and has verified. Returns an empty list if this node is
+   * Filters `ids` down to the payloads that this node holds and has verified. Returns an empty list if this node is
    * leaving.
    */
   async #held(ids: readonly string[]): Promise<string[]> {
@@ -126,7 +126,7 @@ export class Handover {
 
   /**
    * Makes sure that every payload has a copy on another member. Asks the members which payloads they have, and offers
-   * them the missing ones.
+   * them the payloads that have no copy yet.
    */
   async #findHolders(signal: AbortSignal): Promise<void> {
     const { host } = this.#context

@@ -32,9 +32,9 @@ export interface PayloadsApi {
    * Downloads a shared payload to a file. The data can come from any member that has all or part of the payload. After
    * the download, this node shares the payload too.
    *
-   * The data stays in `path` + `.part` until the download is complete and its hash has been verified. An interrupted
-   * download resumes where it stopped. If another node or process is fetching to the same path, the call waits for that
-   * fetch.
+   * The data is kept in the file `<path>.part` until the download is complete and its hash has been verified. An
+   * interrupted download resumes where it stopped. If another node or process is fetching to the same path, the call
+   * waits for that fetch.
    *
    * @param id - The id returned by {@link share}.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no member has the payload; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or
@@ -68,7 +68,7 @@ export interface PayloadsStats {
 }
 
 /**
- * Adds peer-to-peer transfers for files and other data that is too large for a message. Only members with this plugin
+ * Adds peer-to-peer transfers for data that is too large for a message, such as files. Only members with this plugin
  * take part.
  *
  * @example

@@ -13,7 +13,7 @@ export interface LocalPayload {
   refCount: number
 }
 
-/** The payloads that a node shares. Each is reference-counted and shared until its last handle is closed. */
+/** The payloads that a node shares. Each payload stays shared until its last handle is closed. */
 export class LocalPayloads {
   readonly #context: PluginContext
   readonly #exchange: PayloadExchange

@@ -38,7 +38,7 @@ export class Operation {
     schedule(timeoutMs)
   }
 
-  /** Suspends the idle timeout while `work` is pending, so that a slow disk does not trigger it. */
+  /** Suspends the idle timeout while `work` is pending, so that a slow disk does not cause a timeout. */
   async track<T>(work: Promise<T>): Promise<T> {
     this.#busy++
     try {

@@ -9,7 +9,7 @@ export function isPayloadId(text: string): boolean {
   return /^[0-9a-f]{64}$/.test(text)
 }
 
-/** A payload that a leaving member offers, because no other member holds it. */
+/** A leaving member's offer to hand over a payload that no other member holds. */
 export interface PayloadOffer {
   /** The payload id: 64 hexadecimal digits, safe to use as a file name. */
   readonly id: string
@@ -33,14 +33,15 @@ export interface PayloadProgress {
   readonly size: number
   /** Bytes that are available locally and verified. */
   readonly bytes: number
-  /** How many of the available `bytes` this call has downloaded. The rest were already available locally. */
+  /** How many of the `bytes` this call has downloaded. This node already had the rest. */
   readonly fetched: number
 }
 
 /** Options for `node.share()`. */
 export interface ShareOptions {
   /**
-   * Cancels the operation. If the signal aborts after the operation has completed, the node stops sharing the payload.
+   * A signal that cancels the operation. If the signal aborts after the operation has completed, the node stops sharing
+   * the payload.
    */
   readonly signal?: AbortSignal | undefined
   /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
@@ -55,8 +56,8 @@ export interface ShareOptions {
 /** Options for `node.fetch()`. */
 export interface FetchOptions extends ShareOptions {
   /**
-   * How long the fetch may go without progress, in milliseconds. After that, it rejects with `ERR_UNAVAILABLE`. The
-   * timeout also applies while no member shares the payload. Default: 60000.
+   * The fetch rejects with `ERR_UNAVAILABLE` if it makes no progress for this many milliseconds. The timeout also runs
+   * while no member is sharing the payload. Default: 60000.
    */
   readonly idleTimeoutMs?: number
   /**
@@ -72,14 +73,14 @@ export interface PayloadStats {
   readonly offered: number
   /** Payloads currently being fetched. */
   readonly fetching: number
-  /** Parts sent to peers. A part is up to 64 KiB. */
+  /** The number of parts sent to peers. A part is up to 64 KiB. */
   readonly partsSent: number
   /** Parts received and verified. */
   readonly partsReceived: number
-  /** Parts that were discarded as duplicates or were not needed. */
+  /** Parts that were duplicates or were otherwise not needed. */
   readonly unwanted: number
   /** Parts that failed verification. */
   readonly bad: number
-  /** Parts whose request timed out, so that they had to be requested again. */
+  /** The number of parts that were requested again after a timeout. */
   readonly stalled: number
 }

@@ -35,7 +35,7 @@ export class PayloadFile implements Content {
   }
 
   /**
-   * Opens or creates a file for writing and sets its size, keeping existing data.
+   * Opens or creates a file for writing, and sets its size. Existing data is kept.
    *
    * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
    */

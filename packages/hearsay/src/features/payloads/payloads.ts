@@ -266,7 +266,8 @@ function checkPath(path: string): void {
 }
 
 /**
- * Copies a payload that this node already has to another file. Does nothing if `path` is the shared file itself.
+ * Copies a locally available payload to another file. Does nothing if `path` is the file that the payload is shared
+ * from.
  *
  * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`, `ERR_FILE`, or the error that canceled the operation.
  */

@@ -9,7 +9,7 @@ import type { ReadyCheck } from 'hearsay-common/io'
  * `node.share()` and `node.fetch()`.
  *
  * The handle is ready immediately. When the last handle is closed, the node stops sharing the payload and closes its
- * file. The payload is not handed over to another member, and the file is not deleted.
+ * file. Closing does not hand the payload over to another member, and does not delete the file.
  *
  * @example
  * await using model = await node.share('model.bin')

@@ -38,8 +38,8 @@ export interface ReputationStats {
   readonly quarantined: number
   readonly quarantinedBy: number
   /**
-   * The total number of quarantines started. `prevented` counts the quarantines blocked by `maxShare`. `rejected`
-   * counts invalid messages.
+   * `quarantines` counts all quarantines that have started. `prevented` counts the quarantines blocked by `maxShare`.
+   * `rejected` counts invalid messages.
    */
   readonly quarantines: number
   readonly prevented: number

@@ -10,13 +10,13 @@ import { type Score, Scores } from './protocol/scores.ts'
 const MAX_TEXT = 512
 const MAX_EXEMPT = 10_000
 const OUTCOMES: readonly ReportOutcome[] = ['accept', 'reject', 'ignore']
-/** After `maxShare` prevents a quarantine, diagnostics report `ERR_QUARANTINE_LIMIT` for this long. */
+/** How long diagnostics report `ERR_QUARANTINE_LIMIT` after the `maxShare` limit has prevented a quarantine. */
 const LIMIT_FINDING_MS = 60_000
 
 /**
  * Scores members by the validity of their messages, and quarantines offenders. This node exchanges no application
- * traffic with a quarantined member. Available as `node.reputation`. Without strict mode, any holder of the cluster key
- * can impersonate a member and get it quarantined.
+ * traffic with a quarantined member. Available as `node.reputation`. Without strict mode, anyone who has the cluster
+ * key can cause a member to be quarantined by impersonating it.
  *
  * @example
  * node.on('quarantine', ({ name, reason }) => console.log(`${name} is quarantined: ${reason}`))
@@ -71,8 +71,8 @@ export class Reputation {
   /**
    * Records this node's verdict on `count` messages that a member has authored. Report valid messages too, because
    * quarantine depends on the ratio of invalid to valid messages. After a timeout or a local failure, report
-   * `'ignore'`, which has no effect. A report also has no effect if the member is this node, or is unknown, exempt or
-   * quarantined.
+   * `'ignore'`, which has no effect. Reports about this node, or about an unknown, exempt or quarantined member, also
+   * have no effect.
    *
    * @param scope - The kind of message, such as a topic. Valid messages in one scope do not offset invalid messages in
    *   another scope.
@@ -123,8 +123,8 @@ export class Reputation {
   }
 
   /**
-   * Quarantines a member on this node. Ignores the member's score, any exemption, and the limit on the number of
-   * quarantined members.
+   * Quarantines a member on this node. The quarantine applies regardless of the member's score, any exemption, or the
+   * limit on the number of quarantined members.
    *
    * @param options - `durationMs` defaults to `maxDurationMs`.
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_BAD_OPTION` if an argument is invalid or `name` is this node;

@@ -11,7 +11,7 @@ export interface RingApi {
     options: RingOptions<Decoded<C>, Decoded<C>, Decoded<C>> & { readonly codec: C },
   ): Ring<Decoded<C>, Decoded<C>>
   /**
-   * Joins a ring, which divides keys among the members that have joined it.
+   * Joins a ring. A ring divides keys among its members.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the ring open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -50,7 +50,10 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
    * only sends requests. Default: 1.
    */
   readonly weight?: number | undefined
-  /** This node owns keys only while `node.tags` has all of these tags. Otherwise it only sends requests. Default: none. */
+  /**
+   * The tags that this node needs in order to own keys. While `node.tags` lacks any of them, this node can still send
+   * requests but owns no keys. Default: none.
+   */
   readonly tags?: Readonly<Record<string, string>> | undefined
   /**
    * Makes ownership exclusive: no two members serve a key at the same time, even during a partition. This node serves
@@ -64,13 +67,13 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly balance?: boolean | BalanceOptions | undefined
   /**
    * How long a handoff may stall before the node emits the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. After the
-   * warning, the key's new owner keeps waiting as long as the old owner is alive. The timeout also limits how long a
-   * `state` hook may run, and how long work in progress may delay a key's move. Default: 10000.
+   * warning, the key's new owner keeps waiting as long as the old owner is alive. The same timeout applies to a `state`
+   * hook, and to any running work that delays a key's move. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
-   * The maximum number of requests that this node queues while they wait for a handoff. Further requests fail with
-   * `ERR_BUSY`. Default: 10000.
+   * The maximum number of requests that can wait on this node for a handoff. Further requests fail with `ERR_BUSY`.
+   * Default: 10000.
    */
   readonly maxWaiting?: number | undefined
   /**
@@ -97,7 +100,10 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
  * steps are repeated.
  */
 export interface RingState<State> {
-  /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
+  /**
+   * Returns the keys that have state on this node. It is called after each change that could move keys to another
+   * member.
+   */
   keys(): Iterable<string>
   /**
    * Returns a key's state to hand over, or `undefined` if there is none to send. The state must be at most 15 MiB when
@@ -118,11 +124,10 @@ export interface RingState<State> {
 export interface BalanceOptions {
   /** How often members report their load and move keys, in milliseconds. Default: 5000. */
   readonly intervalMs?: number | undefined
-  /** A member moves keys away when its load exceeds the mean by this fraction. Default: 0.25. */
+  /** A member moves keys to other members when its load exceeds the mean load by this fraction. Default: 0.25. */
   readonly tolerance?: number | undefined
   /**
-   * The load threshold for balancing, in requests per second. A member with less load keeps all of its keys. Default:
-   * 10.
+   * Balancing starts at this load, in requests per second. A member with less load keeps all of its keys. Default: 10.
    */
   readonly minLoad?: number | undefined
 }
@@ -131,8 +136,8 @@ export interface BalanceOptions {
  * A ring that this node has joined.
  *
  * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
- * `ready()` also waits for a majority. With that option, a node that owns keys also waits for every member that may
- * still hold a lease.
+ * `ready()` has up to two more conditions. It waits for a majority. If this node owns keys, it also waits for every
+ * member that may still hold a lease.
  *
  * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */
@@ -150,7 +155,10 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
    */
   owners(key: string, count: number): Member[]
-  /** Returns whether this node may serve a key now: it is the owner, and the previous owner has handed the key over. */
+  /**
+   * Returns whether this node is allowed to serve a key now. The node must own the key, and the previous owner must
+   * have handed it over.
+   */
   owns(key: string): boolean
   /** Returns the members that own keys, sorted by name. */
   members(): RingMember[]
@@ -180,11 +188,12 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
   acquire(key: string, options?: RequestOptions): Promise<KeyHold | undefined>
   /**
    * Moves a key to `member`. The key stays there until it is moved again or the member leaves the ring. Keys are
-   * grouped into 131,072 shards, so all keys in the same shard move too. Resolves as soon as the ring's members know of
-   * the move, without waiting for the handoff.
+   * grouped into 131,072 shards, and the key's whole shard moves with it. The promise resolves as soon as the ring's
+   * members know of the move. It does not wait for the handoff.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards have
-   *   been moved to it; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards
+   *   have already been moved to the member; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`;
+   *   `ERR_CLOSED`.
    */
   move(key: string, member: string | { readonly name: string }, options?: RequestOptions): Promise<void>
   /**
@@ -210,9 +219,10 @@ export interface KeyHold {
   /** Lets the key move again. Further calls have no effect. */
   readonly release: () => void
   /**
-   * Aborted when this node loses the key. Your work must then stop, and must not report success. The node loses the key
-   * if the ring closes or the `requireQuorum` lease ends. If the key has to move, you must release the hold within
-   * `handoffTimeoutMs`, or the node loses the key too. That time is halved if the ring has the `state` option.
+   * This signal aborts when the node loses the key. Your work must then stop, and must not report success. The node
+   * loses the key if the ring closes or the `requireQuorum` lease ends. It also loses the key if the key has to move
+   * and you do not release the hold within `handoffTimeoutMs`. This timeout is halved if the ring has the `state`
+   * option.
    */
   readonly signal: AbortSignal
 }
@@ -270,14 +280,14 @@ export interface RingStats {
   /** The number of requests on this node that are waiting for a handoff. */
   readonly waiting: number
   /**
-   * The number of keys whose state this node has sent. `keysReceived` counts the keys that it has received, and
-   * `keysToSend` counts the keys that it has yet to hand over.
+   * The number of keys whose state this node has sent. `keysReceived` is the number of keys whose state it has
+   * received. `keysToSend` is the number of keys that it must still hand over.
    */
   readonly keysSent: number
   readonly keysReceived: number
   readonly keysToSend: number
   /** How many times a handoff to this node has stalled for `handoffTimeoutMs`. */
   readonly handoffTimeouts: number
-  /** The number of keys whose received state differed from this node's local state. */
+  /** The number of keys for which this node received a state that differed from its own. */
   readonly conflicts: number
 }

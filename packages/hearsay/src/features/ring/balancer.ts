@@ -4,17 +4,20 @@ import type { BalanceSettings } from './options.ts'
 import type { Candidate } from './protocol/placement.ts'
 
 /**
- * In each interval, this node reports its load to this many members. They are picked at random from the members that
- * own keys.
+ * The number of members that this node reports its load to in each interval. They are picked at random from the members
+ * that own keys.
  */
 const FANOUT = 4
 /** Load reports expire after this many intervals. */
 const REPORT_INTERVALS = 2.5
-/** A shard that was moved for load balancing goes back to its usual owner after this many idle intervals. */
+/** After this many idle intervals, a shard that the balancer moved returns to its usual owner. */
 const IDLE_INTERVALS = 12
 /** A shard is moved only if it carries at least this fraction of its owner's load. */
 const MIN_SHARE = 0.005
-/** A shard is moved only if its load is at most this fraction of the load difference between its old and new owner. */
+/**
+ * Limits the load of a shard that can be moved. The limit is a fraction of the load gap between the old and the new
+ * owner.
+ */
 const MAX_GAP_FRACTION = 0.75
 
 /** How a balancer reaches other members. */
@@ -31,12 +34,12 @@ export class Balancer {
   readonly #port: BalancerPort
   readonly #reports = new Map<string, { readonly load: number; readonly at: number }>()
   /**
-   * The shards that this node took over from overloaded members. Maps each shard to how many intervals it has been
-   * idle.
+   * The shards that this node took over from overloaded members. The value is the number of intervals that the shard
+   * has been idle.
    */
   readonly #accepted = new Map<number, number>()
   #requestsByShard = new Map<number, number>()
-  /** Balancing pauses until this time, so that load reports can catch up with the last move. */
+  /** Balancing is paused until this time, so that the load reports have time to reflect the last move. */
   #restUntil = 0
   #cancelTimer: () => void
 
@@ -97,8 +100,8 @@ export class Balancer {
   }
 
   /**
-   * Offers this node's busiest shards to the least loaded member, if this node is overloaded. For the comparison, each
-   * member's load is divided by its weight.
+   * If this node is overloaded, offers its busiest shards to the least loaded member. Each member's load is measured
+   * relative to its weight.
    */
   #shed(loads: { shard: number; load: number }[], total: number, others: readonly Candidate[]): void {
     const { self } = this.#ring.ownership

@@ -19,7 +19,7 @@ export interface RingContext {
   readonly call: RpcApi['request']
   /** Returns whether work is running in any ring of this node. */
   readonly isNodeBusy: () => boolean
-  /** Returns false if the ring requires a quorum, and the node has none. */
+  /** Returns false if the ring requires a quorum that this node does not have. */
   readonly hasQuorum: () => boolean
   /** Describes the live members with an incompatible protocol version. Returns undefined if there are none. */
   readonly describeIncompatible: () => string | undefined

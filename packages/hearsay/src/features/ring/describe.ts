@@ -12,7 +12,7 @@ export const DESCRIBE_METHOD = 'hearsay.ring.describe'
 const TIMEOUT_MS = 2000
 const MAX_RINGS = 10_000
 
-/** One member's report on its own state in one ring. */
+/** A member's report of its own state in a ring. */
 interface RingReport extends Pick<RingStats, 'name' | 'weight' | 'served' | 'waiting' | 'keysToSend'> {
   /**
    * The shards that were moved to the member, each with a generation number. If several members claim a shard, the

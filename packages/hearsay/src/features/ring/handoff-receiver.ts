@@ -6,17 +6,14 @@ import type { Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode } from './wire.ts'
 
-/**
- * Installs the key states that arrive from the keys' previous owners. Each state is acknowledged only after it is
- * installed.
- */
+/** Installs the state of each key that a previous owner hands over. Acknowledges a state only after installing it. */
 export class HandoffReceiver {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
   /**
-   * For each key, the latest state install that is still running. The key's next install waits for it, so that a key's
-   * hooks never overlap.
+   * The most recent unfinished state installation for each key. The key's next installation waits for it, so that the
+   * key's hooks never overlap.
    */
   readonly #installing = new Map<string, Promise<number>>()
 

@@ -14,7 +14,7 @@ const KEYS_PER_STEP = 10_000
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 
-/** The key states that are sent in one rpc call. */
+/** A batch of per-key states. One rpc call sends the whole batch. */
 interface Batch {
   readonly states: KeyState[]
   bytes: number
@@ -23,8 +23,8 @@ interface Batch {
 }
 
 /**
- * Sends keys to their new owners once this node no longer owns them. Each owner has its own queue and gets one batch at
- * a time. A key with a large state or slow hooks is sent separately, so that it delays no other key.
+ * When this node stops owning keys, sends them to their new owners. Each owner has its own queue and gets one batch at
+ * a time. A key with a large state or slow hooks is sent separately, so that it does not delay other keys.
  */
 export class HandoffSender {
   readonly loans: Loans
@@ -36,8 +36,8 @@ export class HandoffSender {
   /** The number of outgoing keys in each shard. */
   readonly #keysByShard = new Map<number, number>()
   /**
-   * The recipient of each key in transit. Until the transfer ends, this node must not serve the key or install its
-   * state, even if this node owns the key again.
+   * Maps each key in transit to its recipient. Until the transfer ends, this node must not serve the key or install its
+   * state. That applies even if the key is assigned back to this node.
    */
   readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
@@ -69,7 +69,7 @@ export class HandoffSender {
     )
   }
 
-  /** Whether this node is still handing off a key that it now owns again. */
+  /** Whether the ownership of a key has returned to this node while the node is still handing that key off. */
   get isSendingOwnKey(): boolean {
     for (const key of this.#sending.keys()) if (this.#ring.ownership.isOwner(shardOf(key))) return true
     return false
@@ -80,8 +80,8 @@ export class HandoffSender {
   }
 
   /**
-   * Admits one more request for a key that is waiting for its handoff. Returns the request's hold on the key, or
-   * `undefined` if no request can be admitted now. See {@link Loans}.
+   * Admits a request for a key whose handoff is pending. Returns the request's hold on the key, or `undefined` if no
+   * request can be admitted now. See {@link Loans}.
    */
   lend(key: string): Hold | undefined {
     const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
@@ -145,7 +145,7 @@ export class HandoffSender {
     this.#onProgress()
   }
 
-  /** Sets a deadline for the work now running on a key, so that a slow request cannot stall the handoff. */
+  /** Sets a deadline for the work that is currently using a key, so that a slow request cannot stall the handoff. */
   #scheduleEviction(key: string, mayLend = true): void {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return

@@ -1,12 +1,15 @@
 import { HearsayError } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 
-/** The maximum number of keys in one batch. This also limits the concurrent hook calls per member. */
+/** The maximum number of keys in one batch. The same limit applies to concurrent hook calls per member. */
 export const MAX_BATCH_KEYS = 512
-/** How long a handoff batch waits for `state` hooks, on the sender and on the receiver. */
+/** How long the sender and the receiver of a handoff batch each wait for the `state` hooks. */
 export const BATCH_WAIT_MS = 250
 
-/** The outcomes that the receiver of a batch can report for a key. A `pending` key is sent again by itself. */
+/**
+ * The outcomes that the receiver of a batch can report for a key. The sender resends a `pending` key in a batch of its
+ * own.
+ */
 export const OUTCOMES = { installed: 0, refused: 1, pending: 2, failed: 3 } as const
 
 /** The encoded state of a key. */
@@ -21,15 +24,16 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /**
- * Calls a ring's handoff hooks with a timeout. Whenever a hook succeeds, the timeouts of all pending hooks restart,
- * because those hooks may have been queued behind it.
+ * Calls a ring's handoff hooks with a timeout. Whenever a hook succeeds, the timeout restarts for every pending hook,
+ * because a pending hook might have been waiting for its turn.
  */
 export class HookRunner {
   readonly #host: Host
   readonly #timeoutMs: number
   readonly #onWritten: () => void
   /**
-   * For each key, the number of running hooks that may still change the key. This includes hooks that have timed out.
+   * For each key, the number of running hooks that could still change the key. A hook that has timed out counts until
+   * it finishes.
    */
   readonly #writing = new Map<string, number>()
   #progressAt = 0

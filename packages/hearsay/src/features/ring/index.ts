@@ -61,7 +61,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       void context.joined.then(() => (hasJoined = true))
       let isLeaving = false
       /**
-       * Whether the node closed while work on a key was still running. If so, peers must treat the node as crashed
+       * Whether work on a key was still running when this node closed. If so, peers must treat this node as crashed
        * before they take over its keys.
        */
       let isAbandoned = false
@@ -211,7 +211,7 @@ function describeOverdue(open: OpenRing): string {
   return `${open.describeWait()} after ${open.context.settings.handoffTimeoutMs} ms, so the keys that this node has gained still wait`
 }
 
-/** Completes the handoff of a leaving node, and reports the keys that remain. */
+/** Finishes this node's handoff when it leaves, and reports the keys that it could not hand over. */
 async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
   for (const state of open.unconfirmed(await open.handOver({ signal: forkSignal(signal) }))) report(state)
 }

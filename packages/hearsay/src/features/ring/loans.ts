@@ -1,28 +1,28 @@
 import type { Host } from '../../host/host.ts'
 
 /**
- * The minimum length of an open or closed phase (see {@link Loans}). It must exceed one network round trip, so that a
- * redirected request arrives while the phase is still open.
+ * The minimum time for which a lent key stays open or closed (see {@link Loans}). It must exceed one network round
+ * trip, so that a redirected request arrives while the key is still open.
  */
 const MIN_PHASE_MS = 100
 
-/** A key that must move to a new owner, but still has running handlers on this node. */
+/** Tracks a key that must move to a new owner while its handlers are still running on this node. */
 interface Loan {
   readonly startedAt: number
   readonly endsAt: number
   /**
-   * The current phase. New requests are admitted only in an open phase. Undefined until the key's new owner first asks
-   * this node to serve a request.
+   * The current phase. It is undefined until the key's new owner first asks this node to serve a request. This node
+   * admits new requests only while `isOpen` is true.
    */
   phase?: { readonly isOpen: boolean; readonly endsAt: number }
 }
 
 /**
  * Breaks a deadlock during handoffs. A key cannot move until its handler finishes, but the handler may be waiting for
- * another key that is also moving. The old owner therefore "lends" a moving key: it admits more requests, which is safe
- * because no other node serves the key yet. If a busy key always admitted requests, it would never move. So each key
- * alternates between admitting requests (open) and not admitting them (closed), for random periods. While the key is
- * closed, its handlers can finish and it can move.
+ * another key that is also moving. The old owner therefore "lends" a moving key: it keeps accepting requests for the
+ * key. This is safe because no other node serves the key yet. But a busy key that always accepts requests would never
+ * move. So each key is open (accepts requests) for a random period, and then closed for another. While the key is
+ * closed, its handlers can finish and the key can move.
  */
 export class Loans {
   readonly #host: Pick<Host, 'now' | 'random'>
@@ -33,8 +33,8 @@ export class Loans {
   }
 
   /**
-   * Starts a loan. For the next `durationMs`, this node may still serve requests for a moving key, if the key's new
-   * owner asks.
+   * Starts a loan of a moving key. For the next `durationMs`, the key's new owner can ask this node to serve requests
+   * for it.
    */
   start(key: string, durationMs: number): void {
     const startedAt = this.#host.now()

@@ -36,7 +36,10 @@ const SCAN_RETRY_MS = 500
 
 /** The interface that an open ring needs from its plugin. */
 export interface RingOwner {
-  /** Returns whether this node may own keys, given its tags, its quorum and its peers' protocol versions. */
+  /**
+   * Returns whether this node is allowed to own keys. That depends on its tags, its quorum and its peers' protocol
+   * versions.
+   */
   isEligible(): boolean
   sendLoad(member: string, load: number): void
   nameOf(peer: PeerId): string
@@ -157,8 +160,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /**
-   * Like `acquire`, but waits only `borrowAfterMs` for a key that is moving. It may then resolve with the key's old
-   * owner, which must do the work.
+   * Like `acquire`, but waits only `borrowAfterMs` for a key that is moving to a new owner. After that wait, the call
+   * can resolve with the key's old owner. The old owner must then do the work.
    */
   async acquireOrBorrow(
     key: string,

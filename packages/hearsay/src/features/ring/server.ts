@@ -9,17 +9,17 @@ import type { Hold, Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** While a key is moving, its new owner asks the old owner at this interval to serve a request. See `Loans`. */
+/** How often the new owner of a moving key asks the old owner to serve a request. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
 
-/** A moving key's old owner that has agreed to serve one more request for the key. */
+/** The old owner of a key that is being moved. This owner has agreed to serve one more request for the key. */
 interface Lender {
   readonly lender: string
 }
 
 /**
- * Counts the requests that are waiting for a key's handoff to this node. These requests may be redirected to the key's
- * old owner.
+ * Counts the requests that are waiting until a key is handed off to this node. Meanwhile, they can be redirected to the
+ * key's old owner.
  */
 interface Borrowers {
   count: number
@@ -29,7 +29,8 @@ interface Borrowers {
 type Admission = Hold | Lender | 'moved' | 'busy' | undefined
 
 /**
- * The context that is passed to a ring's handler. `signal` is created on first use. Evicting the key also aborts it.
+ * The context that is passed to a ring's handler. `signal` is created on first use. The signal aborts when the request
+ * is aborted or the key is evicted.
  */
 class HandlerContext implements RequestContext {
   readonly from: string
@@ -86,8 +87,8 @@ export class RingServer {
   /**
    * Acquires a hold on a key, which lets the caller work on that key. If the key has not been handed to this node yet,
    * returns a promise. The promise resolves with `undefined` on timeout.
-   * @param borrowAfterMs - If set, the key's old owner may serve the request. The new owner waits this long for the key
-   *   before it redirects the request. The old owner does not wait.
+   * @param borrowAfterMs - If set, the key's old owner may serve the request. If this node is the new owner, it waits
+   *   this long for the key before it redirects the request. If this node is the old owner, it does not wait.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
     const { host, ownership, counters, settings } = this.#ring

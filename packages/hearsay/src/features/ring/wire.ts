@@ -8,8 +8,8 @@ const MAX_VALUE_BYTES = 15 * 1024 * 1024
 export const METHODS = {
   request: 'hearsay.ring.request',
   /**
-   * Replaces `request` while the sender has handlers of its own running. To avoid a deadlock, the receiver may redirect
-   * such a request to the key's old owner (see `Loans`).
+   * Used instead of `request` while the sender is running a handler. To avoid a deadlock, the receiver may redirect a
+   * nested request to the key's old owner (see `Loans`).
    */
   nested: 'hearsay.ring.nested',
   borrow: 'hearsay.ring.borrow',
@@ -18,8 +18,8 @@ export const METHODS = {
 } as const
 
 /**
- * The reply types, stored in a reply's first byte. After `served` comes the response. After `moved` or `lent` comes the
- * name of the member to ask next.
+ * The reply types, stored in a reply's first byte. A `served` reply continues with the response. A `moved` or `lent`
+ * reply continues with the name of the member to ask next.
  */
 export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
 
@@ -47,8 +47,8 @@ type Part = 'request' | 'response' | 'state'
 type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
 
 /**
- * Encodes a request, response or state. The first byte says whether a value follows. For `undefined`, no value follows.
- * The exception is a codec with a schema: it receives `undefined` and may reject it.
+ * Encodes a request, response or state. The first byte says whether a value follows. `undefined` is encoded as that
+ * byte alone, unless the codec has a schema. Such a codec receives `undefined` and can reject it.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
 export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {

@@ -70,7 +70,7 @@ export interface RpcApi {
 }
 
 /**
- * Handles a request. The response is at most 16 MiB. With the default codec, the handler returns a string (sent as
+ * Handles a request. The response must not exceed 16 MiB. With the default codec, the handler returns a string (sent as
  * UTF-8), bytes or nothing.
  */
 export type RequestHandler<Request = Uint8Array, Response = string | Uint8Array | void> = (
@@ -90,7 +90,10 @@ export interface HandlerOptions<C extends CallCodec = CallCodec> {
 export interface RequestContext {
   /** The name of the calling member. */
   readonly from: string
-  /** Aborted when the response is no longer needed: the caller timed out, aborted or failed, or this node closed. */
+  /**
+   * Aborted when the response is no longer needed. This happens if the caller times out, aborts the request or fails.
+   * It also happens if this node closes.
+   */
   readonly signal: AbortSignal
   /** Set if the caller traces the request. */
   readonly traceContext?: TraceContext | undefined
@@ -106,14 +109,13 @@ export interface RequestOptions {
 
 /** The rpc part of `node.stats()`. */
 export interface RpcStats {
-  /** The number of requests that this node has made. The rejected ones are also counted in `failed`. */
+  /** The number of requests that this node has made, including those that are also counted in `failed`. */
   readonly requests: number
   readonly failed: number
   /** This node's requests that are waiting for a response. */
   readonly pending: number
   /**
-   * The number of requests that this node has passed to a handler. The `running` field counts those that have not
-   * finished.
+   * The number of requests that this node has passed to a handler. Unfinished requests are also counted in `running`.
    */
   readonly handled: number
   readonly running: number

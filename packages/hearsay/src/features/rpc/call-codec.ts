@@ -23,7 +23,7 @@ export type CallValue<C, Part extends 'request' | 'response'> = Decoded<
 >
 
 /**
- * The type of a request or response that a {@link CallCodec} can encode. With the `'bytes'` codec, the value is
+ * The type of value that a {@link CallCodec} accepts as a request or response. With the `'bytes'` codec, the value is
  * optional.
  */
 export type CallInput<C, Part extends 'request' | 'response'> =

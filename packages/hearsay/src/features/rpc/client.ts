@@ -109,7 +109,7 @@ export class RpcClient {
   }
 
   /**
-   * Rejects the requests to a peer.
+   * Rejects the pending requests that were sent to a peer.
    * @param hasLeft - Whether this node has left the cluster. If so, the error is `ERR_CLOSED`.
    */
   onLost(peer: PeerId, reason: string, hasLeft: boolean): void {
@@ -146,7 +146,7 @@ export class RpcClient {
     throw new HearsayError('ERR_UNAVAILABLE', `member "${name}" is gone: another node has its address`)
   }
 
-  /** Rejects a request, and tells the member to stop working on it. */
+  /** Rejects a pending request, and tells the remote member to stop working on it. */
   #cancel(id: number, error: Error): void {
     const request = this.#pending.get(id)
     if (request === undefined) return

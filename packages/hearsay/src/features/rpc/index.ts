@@ -33,7 +33,7 @@ export {
 } from './call-codec.ts'
 export { checkedPayload, describeError } from './server.ts'
 
-/** The key of a request option that carries a trace context. Used by features that trace their own operations. */
+/** The key under which request options carry a trace context. Used by features that trace their own operations. */
 export const TRACE_CONTEXT: unique symbol = Symbol('traceContext')
 
 type CallOptions = RequestOptions & { readonly codec?: CallCodec | undefined }
@@ -47,7 +47,7 @@ const INTERNAL = 'hearsay.'
 const MEMBER_GONE = 'the member failed, left or restarted'
 
 /**
- * Requests and responses between members: `node.handle()` and `node.request()`. Every node has this plugin.
+ * Adds request/response calls between members: `node.handle()` and `node.request()`. Every node has this plugin.
  *
  * @example
  * const caller: Plugin<{ ping(member: string): Promise<Uint8Array> }> = {

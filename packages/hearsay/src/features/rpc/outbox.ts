@@ -9,8 +9,8 @@ export class Outbox {
   readonly #context: Pick<PluginContext, 'run' | 'membership'>
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   /**
-   * The waiting messages of each send queue, in order. Each peer has two queues: one for small messages and one for
-   * large messages.
+   * For each send queue, the messages that are waiting, in order. Each peer has two queues: one for small messages and
+   * one for large messages.
    */
   readonly #queues = new Map<number, Set<RpcMessage>>()
   readonly #responseBytes = new Map<PeerId, number>()

@@ -3,7 +3,7 @@ import type { Host } from '../../host/host.ts'
 import type { Outbox } from './outbox.ts'
 import { RPC_TAGS } from './protocol.ts'
 
-/** A response that was sent longer ago than this is assumed to have reached the caller. */
+/** After this time, a sent response is assumed to have reached the caller. */
 const RECENT_MS = 60_000
 
 interface LastResponse {
@@ -13,7 +13,7 @@ interface LastResponse {
   flushes?: Set<number>
 }
 
-/** Tracks the last response to each caller. A leaving node uses it to check that all responses have arrived. */
+/** Tracks the last response to each caller, so that a leaving node can check that all responses have arrived. */
 export class RecentResponses {
   readonly #host: Pick<Host, 'now'>
   readonly #outbox: Outbox

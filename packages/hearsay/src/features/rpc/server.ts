@@ -5,7 +5,7 @@ import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
 import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage, type RpcRequest } from './protocol.ts'
 
-/** The limits on one member's concurrent requests to this node. Further requests fail with `ERR_BUSY`. */
+/** The limits on one member's concurrent requests to this node. Requests over a limit fail with `ERR_BUSY`. */
 const MAX_RUNNING = 10_000
 const MAX_RUNNING_BYTES = 16 * MAX_PAYLOAD_BYTES
 /** A remote error's message and code are cut to this many characters. */
@@ -125,7 +125,7 @@ export class RpcServer {
     for (const id of [...(this.#callers.get(peer)?.requests.keys() ?? [])]) this.#remove(peer, id)?.abort(reason)
   }
 
-  /** Refuses new requests, and resolves when no handler is running or the signal is aborted. */
+  /** Refuses new requests. Resolves when all handlers have finished, or when the signal aborts. */
   leave(signal: AbortSignal): Promise<void> | undefined {
     this.#isLeaving = true
     signal.addEventListener('abort', () => this.#onIdle?.())
@@ -185,7 +185,7 @@ export function checkedPayload(payload: string | Uint8Array, kind: 'request' | '
   throw new HearsayError('ERR_TOO_LARGE', message)
 }
 
-/** Describes a thrown value of any type, because a handler can throw anything. */
+/** Converts a thrown value to a code and a message. The value need not be an `Error`. */
 export function describeError(error: unknown): { code: string; message: string } {
   const code = propertyOf(error, 'code')
   const message = typeof error === 'string' ? error : propertyOf(error, 'message')

@@ -11,8 +11,8 @@ interface HeldEvent {
 }
 
 /**
- * Sends a node's user events. Until the node has joined, events are delivered locally but not yet gossiped. The node
- * must first learn the cluster's Lamport time, or members would discard the events as old.
+ * Sends a node's user events. Until the node has joined, events are delivered locally but not yet gossiped. Members
+ * would discard them as old, because the node has not learned the cluster's Lamport time yet.
  */
 export class EventSender {
   readonly #context: Context
@@ -64,7 +64,7 @@ export class EventSender {
   }
 
   /**
-   * Waits until this node's events have been gossiped. Reports the events that may be lost. Serf has no
+   * Waits until this node's events have been gossiped, then reports any that might have been lost. Serf has no
    * acknowledgments, so an event counts as sent once it leaves the gossip queue.
    */
   async #drain({ report }: Drain): Promise<void> {

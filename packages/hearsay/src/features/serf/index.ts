@@ -94,7 +94,7 @@ function sendEvent(
   return { ltime, recipients: membership.swim.layer.liveCount - 1 }
 }
 
-/** @param pending - Holds a callback for each removal in progress. The node calls them when it closes. */
+/** @param pending - Holds a callback for each removal in progress. The node calls these callbacks on close. */
 async function remove(
   context: PluginContext,
   pending: Set<() => void>,

@@ -8,18 +8,21 @@ import type { QueryEngine } from './query-engine.ts'
 /** The query that asks each member which address owns a name. */
 const CONFLICT_QUERY = '_serf_conflict'
 /**
- * When two nodes have the same name, this query asks which is older. Serf agents ignore it, as they do any unknown
- * `_serf_` query.
+ * The query that asks which of two nodes with the same name is older. Serf agents ignore it, because they ignore all
+ * unknown `_serf_` queries.
  */
 const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
  * How long to wait before voting on a name conflict. After a member restarts, peers may remember its old instance for
- * up to 60 seconds. This looks like a conflict, and a vote could shut down the restarted member.
+ * up to 60 seconds. The two instances look like a conflict, so an earlier vote could shut down the restarted member.
  */
 const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */
 const VOTE_JITTER_MS = 10_000
-/** After this node tells a duplicate to close, it stays open for this long, even if it loses the vote on the name. */
+/**
+ * How long this node stays open after it tells a duplicate node to close. This holds even if this node loses the vote
+ * on the name.
+ */
 const KEEP_MS = 60_000
 const SENIORITY_ATTEMPTS = 5
 /** The maximum number of conflicting addresses that are queried in one round. */
@@ -28,13 +31,13 @@ const MAX_CLAIMANTS = 8
 /** The outcome of a vote on which address owns this node's name. */
 interface Vote {
   /**
-   * The number of voters. Each other live member is a voter once it has answered a ping. Without admission control, no
-   * ping is required.
+   * The number of voters. The voters are the other live members. With admission control, a member counts only once it
+   * has answered a ping.
    */
   readonly voters: number
   /** The votes for this node's address. */
   readonly own: number
-  /** The most votes received by any address other than this node's. */
+  /** The highest vote count among the other addresses. This node's own address is excluded. */
   readonly rival: number
 }
 
@@ -57,7 +60,7 @@ export class NameConflicts {
     this.#startedAt = context.host.now()
   }
 
-  /** Answers name conflict queries, and starts a vote when another address claims this node's name. */
+  /** Answers queries about name conflicts. Also starts a vote when another address claims this node's name. */
   listen(): void {
     const { node, settings, membership } = this.#context
     this.#queries.handle(CONFLICT_QUERY, (payload) => this.#holderOf(decodeUtf8(payload)))
@@ -72,8 +75,8 @@ export class NameConflicts {
   }
 
   /**
-   * Encodes this node's vote in a name conflict: the address that it has on record for the name. A node does not vote
-   * on its own name.
+   * Encodes this node's vote in a name conflict. The vote is the address that this node has stored for the name. A node
+   * does not vote on its own name.
    */
   #holderOf(name: string): Uint8Array | undefined {
     const { node, membership } = this.#context
@@ -152,8 +155,8 @@ export class NameConflicts {
   }
 
   /**
-   * Returns whether the node at an address is older than this node. Returns `undefined` if no node with the same name
-   * answers.
+   * Returns whether the node at an address is older than this node. Returns `undefined` unless a node with this node's
+   * name answers.
    */
   async #isOlder({ ip, port }: Address): Promise<boolean | undefined> {
     const { node, membership } = this.#context

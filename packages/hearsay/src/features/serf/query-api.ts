@@ -18,7 +18,7 @@ export interface QueryOptions {
   readonly relay?: number
   /**
    * How long to wait for responses, in milliseconds. The maximum is one hour. The default is computed as in Serf. For
-   * example, it is 3.2 seconds with the `lan` profile and up to nine members.
+   * example, a cluster of up to nine members with the `lan` profile waits 3.2 seconds.
    */
   readonly timeoutMs?: number
   /** Ends the query when aborted. */
@@ -41,8 +41,8 @@ export interface QueryAnswer {
  */
 export interface QuerySummary {
   /**
-   * The members that were asked. These are the live members that match the query's filters, as far as this node knows,
-   * plus any member that replied.
+   * The members that were asked. The list has every live member that matches the query's filters, according to this
+   * node's view. It also has any other member that replied.
    */
   readonly asked: readonly string[]
   /** Members that responded. */

@@ -12,7 +12,7 @@ import { ReceivedQuery } from './received-query.ts'
 import { RunningQuery } from './running-query.ts'
 import { matchesTags } from './tag-expression.ts'
 
-/** The bytes reserved for a payload's length prefix. Larger payloads have longer prefixes. */
+/** The number of bytes reserved for a payload's length prefix, which grows with the payload. */
 const LENGTH_BYTES = 4
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
@@ -78,7 +78,7 @@ export class QueryEngine {
   }
 
   /**
-   * Sends a query without checking its name. This allows internal queries.
+   * Sends a query without checking its name, so that internal queries can be sent too.
    * @param alsoTo - A peer that also receives the query. It need not be a member.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`.
    */
@@ -151,7 +151,7 @@ export class QueryEngine {
     throw new HearsayError('ERR_TOO_LARGE', `${label} is ${size} bytes, the limit is ${maxBytes}: ${advice}`)
   }
 
-  /** Caps a configured limit at what fits in one packet. */
+  /** Returns the configured limit, reduced if necessary to what fits in one packet. */
   #effectiveLimit(limit: number): number {
     return Math.min(limit, this.#serf.maxMessageBytes)
   }

@@ -13,8 +13,8 @@ type CharSet = (char: string) => boolean
 type Assertion = (before: string, after: string) => boolean
 
 /**
- * A state of the automaton. If its condition holds, the automaton moves to all states in `next`. The accepting state
- * has no `next`.
+ * A state of the automaton. If the state's condition holds, the automaton moves to all states in `next`. The accepting
+ * state has no `next`.
  */
 interface State {
   readonly next: State[]
@@ -31,8 +31,8 @@ interface Term {
   /** The product of the nested repetition counts in this term. For `(a{2}){3}`, it is 6. */
   readonly copies: number
   /**
-   * Creates the automaton states for this expression, and returns the first one. After a match, the automaton continues
-   * at `next`.
+   * Creates the automaton states for this expression, and returns the first one. Once the expression has matched, the
+   * automaton moves to `next`.
    */
   build(next: State): State
 }
@@ -292,8 +292,8 @@ function assertion(anchor: string, isMultiline: boolean): Assertion {
 }
 
 /**
- * Caches the last result of a character class. A repetition such as `[a-z]{9}` tests the same character many times in a
- * row.
+ * Makes a character class remember its last result. This helps with a repetition such as `[a-z]{9}`, which tests the
+ * same character many times in a row.
  */
 function memoize(set: CharSet): CharSet {
   let last = ''

@@ -2,8 +2,8 @@ import { BoundedStream } from 'hearsay-common/io'
 import type { QueryAnswer, QueryOptions, QuerySummary } from './query-api.ts'
 
 /**
- * A query in progress. Iterate over it to receive acknowledgments and responses as they arrive. It ends when every
- * recipient has responded, when it times out, or when you exit the loop.
+ * A query in progress. Iterate over it to receive acknowledgments and responses as they arrive. The query ends when
+ * every recipient has responded, when it times out, or when you exit the loop.
  *
  * @example
  * const query = node.query('uptime')

@@ -6,11 +6,11 @@ import type { RunningQuery } from './running-query.ts'
 /** The Serf features of a node: user events, queries, member removal and network coordinates. */
 export interface SerfApi {
   /**
-   * Gossips a Serf user event to every member, including this node. Members receive it as `event`.
+   * Gossips a Serf user event to every member, including this node. Members receive it through their `event` listeners.
    *
-   * Each member delivers the event at most once. With a `snapshot`, this also holds across restarts. If a member is
-   * unreachable while the event clock advances by more than 512 (`serf.eventBuffer`), it misses the event without
-   * notice. Use `topic()` for ordering, gap detection or larger payloads.
+   * Each member delivers the event at most once. With the `snapshot` option, this guarantee also holds across restarts.
+   * A member silently misses the event if it stays unreachable while the event clock advances by more than 512
+   * (`serf.eventBuffer`). Use `topic()` for ordering, gap detection or larger payloads.
    *
    * If the node is not ready yet, it still delivers the event locally at once. The other members receive the event
    * after the join, with a later Lamport time. `leave()` waits until the node's events have been gossiped.
@@ -38,11 +38,11 @@ export interface SerfApi {
    */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): RunningQuery
   /**
-   * Marks a failed member as left throughout the cluster, so that members stop trying to reconnect to it. This is
-   * Serf's `force-leave`. Resolves once the change has been gossiped.
+   * Changes a failed member's status to `left` throughout the cluster, so that other members stop trying to reconnect
+   * to it. This is Serf's `force-leave`. Resolves once the change has been gossiped.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member and `ERR_MEMBER_ALIVE` for a live member, unless
-   *   `force` is set; `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect;
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member without `force`; `ERR_MEMBER_ALIVE` for a live
+   *   member without `force`; `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect;
    *   `ERR_CLOSED`.
    * @example
    * await node.remove('web-3', { prune: true })
@@ -53,8 +53,8 @@ export interface SerfApi {
    * the round-trip time.
    *
    * @param name - Default: this node.
-   * @returns Undefined until this node has probed the member. This node's own coordinate is undefined until its first
-   *   probe of any member. Always undefined if `serf.coordinates` is disabled.
+   * @returns The coordinate, or undefined if this node has not probed the member yet. This node's own coordinate is
+   *   undefined until the node has probed at least one member. Always undefined if `serf.coordinates` is disabled.
    * @example
    * console.log(node.coordinate('db-1')?.vec)
    */
@@ -115,8 +115,8 @@ export interface RemoveOptions {
    */
   readonly prune?: boolean
   /**
-   * Whether to force the removal. This removes even a member that appears alive, or one that this node has not seen
-   * since startup. A member that really is alive refutes the removal and stays. Default: `false`.
+   * Whether to force the removal. If true, the member is removed even if it appears alive, or if this node has not seen
+   * it since startup. A member that really is alive refutes the removal and stays. Default: `false`.
    */
   readonly force?: boolean
 }

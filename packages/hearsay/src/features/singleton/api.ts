@@ -6,9 +6,9 @@ import type { StrongStore } from '../strong-store/index.ts'
 /** The method that the singleton plugin adds to a node. */
 export interface SingletonApi {
   /**
-   * Runs a task on one member: the holder of a lease in a strong store. The task's signal is aborted before the lease
-   * can expire, unless the process is paused. To guard against pauses, pass the task's `fencingToken` with each write,
-   * so that the receiver can reject writes from a former owner.
+   * Runs a task on only one member. That member holds a lease in a strong store. The task's signal is aborted before
+   * the lease can expire, unless the process is paused. To guard against pauses, pass the task's `fencingToken` with
+   * each write, so that the receiver can reject writes from a former owner.
    *
    * @throws {HearsayError} `ERR_BUSY`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
@@ -18,8 +18,8 @@ export interface SingletonApi {
    */
   singleton(name: string, task: SingletonTask<number>, options: StrictSingletonOptions): Singleton
   /**
-   * Runs a task on a single member, chosen from the members that call this method with the same name. If that member
-   * leaves or fails, the task starts on another member. Otherwise the task does not move.
+   * Runs a task on a single member, chosen from the members that call this method with the same name. If the chosen
+   * member leaves or fails, the task starts on another member. Otherwise the task does not move.
    *
    * During a partition, each side runs the task, unless you set `requireQuorum`. If a process is paused, its task
    * cannot be aborted until the process resumes.
@@ -40,8 +40,8 @@ export interface SingletonApi {
  * The task of a singleton. It must stop when `signal` aborts. On a graceful handover, the next owner starts the task
  * only after the returned promise has settled.
  *
- * If the task returns, it is not started again while this node remains the owner. If the task throws, it is restarted,
- * with the warning `ERR_SINGLETON_FAILED`. The restart delay begins at 1 second and doubles up to 30 seconds.
+ * If the task returns, it is not started again while this node remains the owner. If the task throws, the node warns
+ * with `ERR_SINGLETON_FAILED` and restarts it. The restart delay begins at 1 second and doubles up to 30 seconds.
  *
  * With the `store` option, each run gets a higher `fencingToken` than all earlier runs on any member. The token is the
  * `createRevision` of the key `singleton/NAME` in that store.
@@ -54,7 +54,7 @@ export type SingletonTask<Token = number | undefined> = (context: {
 /** Options for `node.singleton()`. */
 export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
   /**
-   * How long to wait for the previous run to finish, in milliseconds. The time counts from when that run's signal is
+   * How long to wait for the previous run to finish, in milliseconds. The wait starts when that run's signal is
    * aborted. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
@@ -81,7 +81,7 @@ export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffT
  *
  * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. After `close()`, only
  * other members can run the task. If the task is running on this node, `close()` first stops it and waits for it to
- * finish. By default, it waits at most `handoffTimeoutMs`.
+ * finish. By default, `close()` waits at most `handoffTimeoutMs`.
  */
 export interface Singleton extends Handle<SingletonEvents> {
   /** Whether the task has been started on this node, and its signal has not been aborted. */

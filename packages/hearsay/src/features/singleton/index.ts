@@ -11,8 +11,8 @@ import { overlapOf, SingletonRunner } from './runner.ts'
 const CLAIM_TIMEOUT_MS = 30_000
 
 /**
- * Creates an election from a hash ring. The winner is the owner of `key`. It pins the key, so that new members cannot
- * take the key over.
+ * Creates an election from a hash ring. The winner is the owner of `key`. The winner pins the key, so that new members
+ * cannot take it over.
  */
 function ringElection(owners: OpenRing, key: string, self: string): Election {
   let listener = (): void => {}

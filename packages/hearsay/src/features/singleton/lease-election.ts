@@ -9,8 +9,8 @@ import type { StrictSingletonOptions } from './api.ts'
 import type { Election, Term } from './election.ts'
 
 /**
- * The fraction of the TTL after which this node renews its lease. If renewal keeps failing, the node aborts the task at
- * `VALID_FOR` × TTL. The rest of the TTL allows for clock drift and for stopping the task.
+ * This node renews its lease after this fraction of the TTL. If renewal keeps failing, the node aborts the task at
+ * `VALID_FOR` × TTL. The remaining time is a margin for clock drift and for stopping the task.
  */
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8
@@ -23,8 +23,8 @@ interface Hold {
 }
 
 /**
- * An election in a strong store. The member that creates the election key wins, and stays the owner as long as it
- * renews the key's lease.
+ * An election that uses a strong store. The winner is the member that creates the election key. It stays the owner as
+ * long as it renews the key's lease.
  */
 export class LeaseElection implements Election {
   readonly #context: Context
@@ -112,7 +112,9 @@ export class LeaseElection implements Election {
     return this.#hold === undefined
   }
 
-  /** Stops the election. The task may still be running, so the lease is left to expire rather than revoked. */
+  /**
+   * Stops the election. Does not revoke the lease, because the task may still be running. The lease expires instead.
+   */
   stop(): void {
     this.#stop.abort()
     this.#hold?.validity.abort()
@@ -140,8 +142,8 @@ export class LeaseElection implements Election {
   }
 
   /**
-   * Renews the lease until it is lost or released. This node starts the TTL when it sends a renewal, which is before
-   * the store starts it. The lease therefore always expires on this node first.
+   * Renews the lease until it is lost or released. This node counts the TTL from the moment it sends a renewal. The
+   * store starts counting later, so the lease always expires on this node first.
    */
   async #keepAlive({ validity }: Hold, { id, ttlMs }: StrongLease, grantedAt: number): Promise<void> {
     const { host } = this.#context

@@ -109,8 +109,8 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
   }
 
   /**
-   * Runs the task. Resolves after the task's signal has aborted and the task has settled. Returns the task's error if
-   * it failed before the abort.
+   * Runs the task. Resolves once the task's signal has aborted and the task has settled. If the task failed before the
+   * abort, the result is the task's error.
    */
   async #run(fencingToken: number | undefined): Promise<HearsayError | undefined> {
     if (this.#isStopped || !this.#election.isOwner) return undefined

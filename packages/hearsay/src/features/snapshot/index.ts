@@ -7,8 +7,8 @@ export interface SnapshotOptions {
   /**
    * The path of a file that records known members and event clocks, in the format of `serf agent -snapshot`. After a
    * restart, the node uses the file to rejoin without a seed and to skip events that it has already delivered. Each
-   * node needs its own file. With `portCount`, the node may listen on a higher port than the one in `bind`. In that
-   * case, the port number is appended to the path. Default: none.
+   * node needs its own file. If `portCount` moves the node to a higher port than the one in `bind`, the actual port
+   * number is appended to the path. Default: none.
    */
   readonly snapshot?: string | false | undefined
   /**

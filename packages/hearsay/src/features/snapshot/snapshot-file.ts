@@ -11,8 +11,8 @@ export interface SnapshotContext {
 }
 
 /**
- * The minimum file size for compaction. The file must also have more than doubled since the last compaction. Serf uses
- * the same threshold.
+ * The file is compacted only if it has reached this size, and has more than doubled since the last compaction. Serf
+ * uses the same threshold.
  */
 const MIN_COMPACTION_BYTES = 128 << 10
 /** How long writing is suspended after a failure, in milliseconds, as in Serf. */
@@ -34,7 +34,7 @@ export class SnapshotFile {
   #writing: Promise<void> | undefined
   #isFailing = false
   #failure: unknown
-  /** The number of lines appended so far. `#settled` counts the lines that have been written or have failed. */
+  /** The number of lines appended so far. `#settled` counts those whose write has succeeded or failed. */
   #appended = 0
   #settled = 0
   #waiters: { readonly line: number; readonly callback: () => void }[] = []
@@ -59,8 +59,8 @@ export class SnapshotFile {
   }
 
   /**
-   * Calls `callback` once all lines appended so far have been written or have failed to be written. If the disk stalls,
-   * the callback runs after one second. Callbacks run in order.
+   * Calls `callback` once the lines appended so far have been written, or the write has failed. If the disk stalls, the
+   * callback runs after one second. Callbacks run in order.
    */
   afterWrite(callback: () => void): void {
     if (this.#settled === this.#appended) return callback()
@@ -68,7 +68,7 @@ export class SnapshotFile {
     this.#cancelWait ??= this.#context.host.schedule(MAX_WAIT_MS, () => this.#settle(this.#appended))
   }
 
-  /** Resolves once the pending lines have been written or have failed. */
+  /** Resolves once the write of the pending lines has succeeded or failed. */
   async written(): Promise<void> {
     await this.#writing
   }
@@ -142,7 +142,7 @@ export class SnapshotFile {
     this.#limit = Math.max(MIN_COMPACTION_BYTES, 2 * this.#size)
   }
 
-  /** Schedules a rewrite of the whole file after a failed write, which may have left a partial line. */
+  /** Schedules a rewrite of the whole file, because the failed write may have left a partial line. */
   async #fail(reason: unknown): Promise<void> {
     this.#isFailing = true
     this.#failure = reason

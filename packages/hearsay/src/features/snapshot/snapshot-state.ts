@@ -15,7 +15,7 @@ export class SnapshotState {
   readonly alive: Map<string, string> = new Map()
   /** The latest observed time of each clock. */
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
-  /** Whether the node has left the cluster. Recording a member or a clock resets this flag. */
+  /** Whether the node has left the cluster. The flag is cleared when a member or a Lamport time is recorded. */
   hasLeft = false
   readonly #rejoins: boolean
 
@@ -68,8 +68,8 @@ export class SnapshotState {
   }
 
   /**
-   * Applies a `leave` line. Unlike Serf, this keeps the Lamport clocks. Otherwise, the node would deliver old events
-   * again when it rejoins.
+   * Applies a `leave` line. Serf resets the Lamport clocks here, but this method keeps them. A reset would make the
+   * node deliver old events again when it rejoins.
    */
   #leave(): void {
     this.hasLeft = true

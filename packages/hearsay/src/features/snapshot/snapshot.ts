@@ -17,7 +17,7 @@ const MAX_BYTES = 64 << 20
 /**
  * Reads a snapshot file, skipping invalid lines and an incomplete last line. Returns an empty state if the file does
  * not exist.
- * @throws {HearsayError} `ERR_CORRUPT` if the file is not a snapshot, in which case it must not be overwritten. File
+ * @throws {HearsayError} `ERR_CORRUPT` if the file is not a snapshot. The caller must not overwrite such a file. File
  *   system errors are passed through.
  */
 export function readSnapshot(files: FileSystem, path: string, rejoins: boolean): SnapshotState {
@@ -50,8 +50,8 @@ const BATCH_SIZE = 3
 
 /**
  * The addresses of the members that a node knew before it restarted. Until it has joined, the node tries a few
- * addresses at a time. It then tries each missing member once more, because the restarted cluster may have formed
- * separate groups.
+ * addresses at a time. After joining, it tries each missing member once more, because the restarted cluster may have
+ * formed separate groups.
  */
 export class FormerMembers {
   #addresses: readonly string[]
@@ -80,13 +80,15 @@ export class FormerMembers {
   }
 }
 
-/** Limits how many members the snapshot keeps without having seen them since the restart. */
+/**
+ * The maximum number of unconfirmed members in the snapshot. A member is unconfirmed if this node has not seen it since
+ * restarting.
+ */
 const MAX_UNCONFIRMED = 1000
 
 /**
  * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
- * without seeds. It then receives the events that it missed, but not those that it has already seen. Disk errors are
- * reported as warnings.
+ * without seeds. The node then receives only the events that it has not seen yet. Disk errors are reported as warnings.
  */
 export class Snapshot {
   readonly #context: PluginContext
@@ -96,8 +98,8 @@ export class Snapshot {
   /** The members that are in the snapshot but have not been seen since this node restarted, oldest first. */
   readonly #unconfirmed = new Set<string>()
   /**
-   * Whether this node is leaving in order to restart. If so, other members stay in the snapshot when they leave,
-   * because they may be restarting too.
+   * Whether this node is leaving in order to restart. If so, the snapshot keeps other members that leave, because they
+   * may be restarting too.
    */
   #isRestarting = false
 

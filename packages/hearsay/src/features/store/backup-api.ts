@@ -30,7 +30,7 @@ export interface BackupOptions {
   readonly signal?: AbortSignal | undefined
   /** Stops the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined
-  /** Called after each step, which covers up to 1,024 records. If the callback throws, the operation stops. */
+  /** Called after each step of up to 1,024 records. If the callback throws, the operation stops. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined
 }
 
@@ -43,7 +43,7 @@ export interface BackupResult {
   readonly bytes: number
 }
 
-/** Selects keys, either by prefix or exactly. Default: all keys. */
+/** Selects keys by prefix or by exact match. Default: all keys. */
 export interface KeySelection {
   /** Selects the keys that start with this prefix, so `'order/1'` also selects `'order/10'`. */
   readonly prefix?: string | undefined
@@ -61,11 +61,11 @@ export interface RestoreChange {
 export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelection {
   /**
    * How to apply the backup. `'merge'` (the default) keeps the records' timestamps, so newer writes and deletions win.
-   * `'overwrite'` applies the backup's values as new writes. This undoes any changes made to those keys since the
-   * backup.
+   * `'overwrite'` applies the backup's values as new writes. Overwriting undoes any changes made to those keys since
+   * the backup.
    */
   readonly mode?: 'merge' | 'overwrite' | undefined
-  /** Writes nothing, and reports what the restore would do now. Default: false. */
+  /** If true, the restore writes nothing and only reports what it would do now. Default: false. */
   readonly dryRun?: boolean | undefined
   /** Called for each change, in key order, and awaited. An exception stops the restore. */
   readonly onChange?: ((change: RestoreChange) => unknown) | undefined
@@ -80,16 +80,19 @@ export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelecti
 export interface RestoreResult {
   /** The number of keys that were set from the backup. A key counts even if it already had the same value. */
   readonly restored: number
-  /** The number of keys that were deleted, because the backup has a newer deletion. Always 0 with `'overwrite'`. */
+  /**
+   * The number of keys that were deleted because the backup contains a newer deletion of the key. Always 0 with
+   * `'overwrite'`.
+   */
   readonly deleted: number
   /**
-   * The number of keys that were moved to `store.quarantine`. These keys may have been deleted since the backup. Always
-   * 0 with `'overwrite'`.
+   * The number of keys that were moved to `store.quarantine`. A key goes there if it might have been deleted after the
+   * backup was made. Always 0 with `'overwrite'`.
    */
   readonly quarantined: number
   /**
-   * The number of records that were skipped. These are expired records, tombstones with nothing to delete, and records
-   * for which the store has the same or a newer version.
+   * The number of records that were skipped. A record is skipped if it has expired, if it is a tombstone with nothing
+   * to delete, or if the store has the same or a newer version.
    */
   readonly skipped: number
   /**

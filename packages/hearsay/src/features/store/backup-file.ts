@@ -4,7 +4,7 @@ import { BackupDecoder } from './backup-format.ts'
 import { hasValue } from './protocol/replica/record.ts'
 
 /**
- * Writes a backup file atomically. Without `force`, an empty backup does not replace a backup that has keys.
+ * Writes a backup file atomically. An empty backup replaces a nonempty backup only if `force` is set.
  *
  * @param id - Makes the temporary name unique.
  * @throws {HearsayError} `ERR_EMPTY_BACKUP`, or the errors of `writeFileAtomically`.
@@ -23,8 +23,8 @@ export function writeBackupFile<R extends { readonly keys: number }>(
 }
 
 /**
- * Returns whether an existing backup file may contain keys. Returns true if the file cannot be decoded, because it may
- * be damaged or use a newer format.
+ * Returns whether an existing backup file might contain keys. An undecodable file counts as containing keys, because it
+ * could be a damaged backup or use a newer format.
  */
 async function mayHaveKeys(files: FileSystem, path: string): Promise<boolean> {
   const chunks = readFileChunks(files, path)

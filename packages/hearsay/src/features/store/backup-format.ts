@@ -10,8 +10,8 @@ const FORMAT_VERSION = 1
 const FRAME = { header: 1, records: 2, trailer: 3 } as const
 const LENGTH_BYTES = 4
 /**
- * The maximum size of a frame. It far exceeds the size limit of a write, because one record can hold several concurrent
- * writes.
+ * The maximum size of a frame. It is much larger than the size limit for one write, because a record can hold several
+ * concurrent writes.
  */
 const MAX_FRAME_BYTES = 0x10000000
 
@@ -94,7 +94,7 @@ export class BackupDecoder {
   #lastKey = ''
 
   /**
-   * @param nextChunk - Resolves to undefined at the end.
+   * @param nextChunk - Reads the next chunk. Resolves to undefined at the end of the backup.
    * @param label - Names the backup in error messages.
    */
   constructor(nextChunk: () => Promise<Uint8Array | undefined>, label: string) {

@@ -2,8 +2,8 @@ import { badOption, checkOptions, STRINGS } from 'hearsay-common'
 import type { KeySelection } from './backup-api.ts'
 
 /**
- * Returns the selection's `keys`, sorted and deduplicated. Without `keys`, returns its prefix. @throws {HearsayError}
- * `ERR_BAD_OPTION`
+ * Returns the selection's `keys`, sorted and deduplicated. If it has no `keys`, returns its prefix. @throws
+ * {HearsayError} `ERR_BAD_OPTION`
  */
 export function parseSelection(selection: string | KeySelection): string | readonly string[] {
   if (typeof selection === 'string') return selection

@@ -48,7 +48,7 @@ export type AnyOpenStore = Pick<
 >
 
 /**
- * An open store. It adds promises and the codec on top of the store's protocol layer. All public handles of a store
+ * An open store. It wraps the store's protocol layer, adding promises and the codec. All public handles of a store
  * share one instance.
  */
 export class OpenStore<T> {
@@ -107,9 +107,7 @@ export class OpenStore<T> {
     this.replica = this.multiplexed.replica
   }
 
-  /**
-   * Whether the handle is closed. Even after the handle closes, the replica may still be copying its records to a peer.
-   */
+  /** Whether the handle is closed. The replica can outlive the handle while it copies its records to a peer. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -230,7 +228,8 @@ export class OpenStore<T> {
   }
 
   /**
-   * Rejects all pending writes and syncs after a storage failure, and rejects new calls until {@link recover} succeeds.
+   * Handles a storage failure. Rejects all pending writes and pending syncs. New calls are also rejected until {@link
+   * recover} succeeds.
    */
   fail(error: Error): void {
     this.#failure = new HearsayError('ERR_FILE', `store "${this.name}" cannot be written: ${error.message}`, {
@@ -300,8 +299,8 @@ export class OpenStore<T> {
   }
 
   /**
-   * Commits a write locally. Returns undefined if the write is already durable, or else a promise that resolves when it
-   * is.
+   * Commits a write locally. Returns a promise that resolves once the write is durable, or undefined if the write is
+   * durable already.
    */
   #commitLocally(apply: (callbacks: WriteCallbacks) => void, more?: WriteCallbacks): Promise<void> | undefined {
     let onDurable: (() => void) | undefined
@@ -457,7 +456,10 @@ class AsyncStorageAdapter implements RecordStorage {
     isWriting = false
   }
 
-  /** Makes the adapter silently drop all further writes. Callbacks from the final flush may still try to write. */
+  /**
+   * Makes the adapter silently drop all further writes. This is needed because callbacks from the final flush might
+   * still write.
+   */
   detach(): void {
     this.#isDetached = true
   }

@@ -34,13 +34,13 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * An eventually consistent key-value store with a full replica on every node that opens it.
  *
  * Reads are local. Any node can write at any time, even while partitioned. A write is visible on its own node at once.
- * Once durable there, it is pushed to peers. It reaches the remaining nodes through anti-entropy (Demers et al.,
- * "Epidemic algorithms for replicated database maintenance", PODC 1987).
+ * Once the write is durable, that node pushes it to peers. The write reaches the remaining nodes through anti-entropy
+ * (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987).
  *
  * `ready()` resolves when this node has joined the cluster and caught up. To catch up, the node must sync with a
- * complete replica, or hear from every member that may have a replica. The default timeout is extended as long as
- * records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes during the
- * sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
+ * complete replica, or hear from every member that may have a replica. If you use the default timeout, it is extended
+ * as long as records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes
+ * during the sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
  *
  * `close()` waits until a peer confirms that it has all of this node's records.
  *
@@ -105,7 +105,7 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
    * Iterates over the local entries whose keys start with `prefix`, in key order. Entries are read lazily, and you may
    * write during the iteration. A value that the codec rejects is skipped, with the warning `ERR_UNDECODABLE`.
    *
-   * @param options - `after` skips the keys up to and including the given key, for pagination.
+   * @param options - For pagination, set `after` to a key. The iteration then starts after that key.
    * @throws {HearsayError} `ERR_CLOSED` after `close()`.
    * @example
    * for (const [key, entry] of store.entries('carts/')) console.log(key, entry.text)
@@ -235,8 +235,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
    * @param target - A file path, or a function that receives the chunks. A file is replaced atomically.
    * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is
    *   corrupt; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. `ERR_NOT_CAUGHT_UP` if the replica has not finished its
-   *   first sync. `ERR_EMPTY_BACKUP` if the store is empty but the existing file may contain keys. `force` disables
-   *   these last two checks. An existing file is unchanged after any error.
+   *   first sync. `ERR_EMPTY_BACKUP` if the store is empty and the backup would replace a file that might contain keys.
+   *   `force` disables these last two checks. An existing file is unchanged after any error.
    * @example
    * const { keys, bytes } = await store.backup('inventory.backup')
    */
@@ -247,9 +247,9 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   /**
    * Verifies a backup, and then writes its records to the store. The records replicate to the other nodes. Keys that
    * are not in the backup are left alone. Resolves when the records are durable on this node. If the restore fails
-   * midway, the records written so far remain, and you can run it again.
+   * midway, the records written so far remain, and you can call `restore()` again.
    *
-   * @param source - The path of a file, or a function that returns the chunks.
+   * @param source - The path of a file, or a function that returns the backup in chunks.
    * @throws {HearsayError} `ERR_CORRUPT` if the backup is damaged or truncated, or has a bad signature; `ERR_BAD_OPTION` if it is not a backup, or
    *   belongs to another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_KEY` if it is empty, has nothing under
    *   `prefix` or lacks one of `keys`; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of {@link batch}.

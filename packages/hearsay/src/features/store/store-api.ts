@@ -9,9 +9,9 @@ import type { StoreOptions } from './protocol/replica/options.ts'
 
 /**
  * Decides what a read returns after concurrent writes to a key. `'last-writer'` returns the latest value, and `'all'`
- * returns all values. You can also pass a merge function, which must be deterministic. It receives the values newest
- * first, in the same order on every node. It runs on each read and its result is never stored, so it need not be
- * associative or idempotent.
+ * returns all values. You can also pass a merge function, which must be deterministic. The function receives the values
+ * newest first, in the same order on every node. It runs on each read, and its result is never stored. The function
+ * therefore need not be associative or idempotent.
  */
 export type ConflictPolicy<T = Uint8Array> = 'last-writer' | 'all' | ((values: readonly T[], key: string) => T)
 
@@ -30,7 +30,8 @@ export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions
    */
   readonly durable?: string | ClosableStorage | undefined
   /**
-   * Conflict resolution for concurrent writes, per key prefix. The longest prefix applies. Default: `'last-writer'`.
+   * Conflict resolution for concurrent writes, per key prefix. The longest matching prefix applies. Default:
+   * `'last-writer'`.
    */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy<T>>> | undefined
   /**
@@ -40,8 +41,8 @@ export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions
   readonly priorities?: Readonly<Record<string, number>> | undefined
   /**
    * Which nodes accept writes during a partition. With `'serve'`, the default, all nodes do. With
-   * `'read-only-minority'`, only the majority side does. You can also pass a function that decides. Any policy except
-   * `'serve'` requires the node option `partition`.
+   * `'read-only-minority'`, only the majority side does. You can also pass a function as a custom policy. Any policy
+   * except `'serve'` requires the node option `partition`.
    */
   readonly policy?: PartitionPolicy<string> | undefined
   /** Closes the store when aborted. */
@@ -58,16 +59,16 @@ export interface StoredWrite<T = Uint8Array> extends WriteOptions {
 /** Options that control when a write is acknowledged. */
 export interface WriteAckOptions {
   /**
-   * The write resolves once it is durable on this many nodes, including this one. Default: 1.
+   * How many nodes must store the write durably before it resolves. The local node counts as one. Default: 1.
    *
-   * With 2, the write survives the loss of this node. The cost is a round trip, plus a disk flush if the peer's store
-   * is durable. A node knows at most 64 replicas in its region and 16 in each other region, so a write that needs more
-   * replicas times out.
+   * With a value of 2, the write survives the loss of the local node. The cost is a round trip, plus a disk flush if
+   * the peer's store is durable. A node knows at most 64 replicas in its region and 16 in each other region, so a write
+   * that needs more replicas times out.
    */
   readonly replicas?: number | undefined
   /** How long to wait for replicas, in milliseconds. The write is not rolled back on timeout. Default: 30,000. */
   readonly timeoutMs?: number | undefined
-  /** Stops waiting for replicas when aborted. The write is not rolled back. */
+  /** Aborting this signal stops the wait for replicas. The write is not rolled back. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -85,8 +86,9 @@ export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {
 export interface WatchOptions {
   /**
    * The version to resume from: a change's `version`, or an earlier `store.version`. The watch first replays each key's
-   * latest change since that version. It replays all keys and remembered deletions instead if the version is 0, comes
-   * from another process, or is more than 16,384 changes old. By default, only future changes are reported.
+   * latest change since that version. If the version is 0, comes from another process, or is more than 16,384 changes
+   * old, the watch instead replays every key and every deletion that the store still remembers. By default, only future
+   * changes are reported.
    */
   readonly since?: number
   /** Stops the operation when aborted. */
@@ -100,7 +102,7 @@ export interface StoredChange<T = Uint8Array> {
   readonly entry: StoredEntry<T> | undefined
   /** In strict mode, the name of the member that signed the key's latest write or deletion. */
   readonly writer?: string | undefined
-  /** Pass this to `watch` as `since` to resume after this change. */
+  /** To resume watching after this change, pass this value as the `since` option of `watch`. */
   readonly version: number
 }
 
@@ -121,8 +123,8 @@ export interface StoredEntry<T = Uint8Array> {
   /** In strict mode, the name of the member that signed the newest value. */
   readonly writer?: string | undefined
   /**
-   * In strict mode, the writer of each entry in `values`, in the same order. If a merge function resolves the key, this
-   * instead lists the writer of each value that was passed to the function, in the order passed.
+   * In strict mode, the writer of each entry in `values`, in the same order. If a merge function resolves the key's
+   * conflicts, the array instead has the writers of the function's input values, in input order.
    */
   readonly writers?: readonly string[] | undefined
   /** When the value was written, in milliseconds since the Unix epoch. The time comes from the writer's clock. */
@@ -152,13 +154,13 @@ export interface StoreInfo {
   readonly tombstones: number
   /** The number of keys in the store's `quarantine`. These keys wait for an operator's decision. */
   readonly quarantined: number
-  /** False while the partition policy or a storage failure makes the store reject writes. */
+  /** Whether the store accepts writes. The partition policy or a storage failure can make it reject them. */
   readonly mayWrite: boolean
   /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
   readonly digest: string
   /**
-   * The names of the live members on which the store is known to be open. At most 64 members are tracked in this
-   * region, and at most 16 in each other region.
+   * The names of the live members that have this store open, as far as this node knows. The list has at most 64 members
+   * from this region, and at most 16 from each other region.
    */
   readonly peers: readonly string[]
   readonly recordsSent: number
@@ -170,8 +172,8 @@ export interface StoreInfo {
   /** The last completed comparison, if any. */
   readonly comparison: ComparisonInfo | undefined
   /**
-   * The latest comparison per peer, for the peers whose replica differed from this node's. Differences are normal under
-   * a heavy write load.
+   * The latest comparison with each peer whose replica differed from this node's. Differences are normal under a heavy
+   * write load.
    */
   readonly divergent: readonly DivergenceInfo[]
 }
@@ -189,8 +191,8 @@ export interface ComparisonInfo {
 }
 
 /**
- * The latest comparison with a member whose replica has diverged from this node's. Every comparison from the time
- * `since` onward has found differences.
+ * The latest comparison with a member whose replica has diverged from this node's. `since` is the time from which every
+ * comparison has found differences.
  */
 export interface DivergenceInfo extends ComparisonInfo {
   /**

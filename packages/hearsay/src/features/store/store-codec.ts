@@ -5,8 +5,8 @@ import type { ConflictPolicy as ReplicaPolicy } from './protocol/replica/policie
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
 /**
- * A placeholder that carries the error from a merge function. Throwing the error would abort any iteration over the
- * store.
+ * A placeholder value for a failed merge. It holds the merge function's error, because throwing that error would abort
+ * any iteration over the store.
  */
 class FailedMerge extends Uint8Array {
   readonly cause: unknown
@@ -50,8 +50,8 @@ export function encodedPolicies<T>(
 }
 
 /**
- * Decodes the values, merges them and encodes the result. If a value cannot be decoded, returns its raw bytes. Reading
- * the key then reports the decoding error.
+ * Decodes the values, merges them and encodes the result. An undecodable value is returned unchanged, so that a later
+ * read of the key reports the error.
  */
 function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {
   const values: T[] = []

@@ -13,7 +13,7 @@ const MAX_ROUNDS = 3
 /** The progress of healing one store with one peer. */
 interface PeerProgress {
   isBusy: boolean
-  /** Whether this node has everything that the peer had when the healing started. */
+  /** Whether this node has received all the data that the peer had when healing started. */
   isRepaired: boolean
   /** How many times the peer has confirmed that it has all of this node's records. */
   rounds: number
@@ -46,7 +46,7 @@ export class StoreHealing implements DataRepair {
   }
 
   /**
-   * Restarts healing, and searches for peers again. A member may have opened a store while that member was unreachable.
+   * Restarts healing. Also searches for peers again, because a member may have opened a store while it was unreachable.
    */
   restart(): void {
     this.#progress = new WeakMap()

@@ -16,10 +16,10 @@ export function assertStoreFormat(storage: RecordStorage, place: string): void {
 }
 
 /**
- * Checks that a storage is empty, or holds the store `name` in a known format. An empty storage is then marked as
- * belonging to that store.
- * @param place - Names the storage in error messages.
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. In that case, nothing is written.
+ * Checks that a storage either is empty or holds the store called `name` in a known format. An empty storage is then
+ * marked as belonging to that store.
+ * @param place - What error messages call the storage.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. Nothing is written if the check fails.
  */
 export function claimStorage(storage: RecordStorage, name: string, place: string): void {
   const row = storage.get(METADATA_KEYS.identity)

@@ -8,10 +8,10 @@ import type { StoredEntry } from './store-api.ts'
 const BATCH_KEYS = 256
 
 /**
- * Holds keys that may have been deleted elsewhere in the cluster. Such keys come from an outdated replica or backup:
- * one that is older than `tombstoneMs`. The store neither serves nor replicates them. They stay here until you restore
- * or discard them. A new write to a key replaces its quarantined record. Each method takes a key prefix, or `{ keys }`
- * to select exact keys.
+ * Holds keys that may have been deleted elsewhere in the cluster. These keys come from a replica or backup that is
+ * older than `tombstoneMs`. The store does not serve or replicate them. They stay in quarantine until you restore or
+ * discard them. A new write to a key replaces its quarantined record. Each method takes a key prefix, or `{ keys }` to
+ * select exact keys.
  *
  * @example
  * for (const [key, entry] of store.quarantine.entries()) console.log(key, entry.text)

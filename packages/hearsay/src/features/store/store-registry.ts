@@ -37,7 +37,7 @@ import {
 import { verifyStorage } from './strict-records.ts'
 import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
 
-/** How long a store reports a finding after it has rejected a record from an untrusted writer. */
+/** After a store rejects a record from an untrusted writer, it keeps reporting a finding for this long. */
 const UNTRUSTED_FINDING_MS = 60_000
 
 /** Opens, tracks and closes the stores of one node. */
@@ -50,7 +50,7 @@ export class StoreRegistry {
   readonly #opening = new Set<string>()
   /** The storage verifications in progress, by store name. Each store is verified while it opens. */
   readonly #verifying = new Map<string, Waiters>()
-  /** When each store last rejected the record of an untrusted writer. */
+  /** For each store, the last time that it rejected a record from an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
   #hasJoined = false
   #isLeaving = false
@@ -128,7 +128,8 @@ export class StoreRegistry {
   }
 
   /**
-   * Registers a store once its storage is open. Fails if the node has closed or the signal has aborted in the meantime.
+   * Registers a store once its storage is open. Fails if the node closed or the signal aborted while the storage was
+   * opening.
    */
   async #register<T>(
     name: string,

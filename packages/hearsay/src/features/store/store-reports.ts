@@ -32,7 +32,7 @@ export function unverifiedWarning(store: string, keys: readonly string[]): NodeW
   return { code: 'ERR_STORE_REJECTED', message, subject: subjectOf('store', store) }
 }
 
-/** Builds the warning for unsigned records that this node found in its storage and signed. */
+/** Builds the warning that this node has signed the unsigned records that it found in its storage. */
 export function adoptedWarning(store: string, count: number): NodeWarning {
   const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
   return { code: 'ERR_STORE_UNSIGNED', message, subject: subjectOf('store', store) }
@@ -47,7 +47,7 @@ export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent
   return { code, message: `store "${store}": ${problem}. ${advice}`, subject: subjectOf('store', store) }
 }
 
-/** Builds the finding for a quarantine that is not empty. */
+/** Builds the finding that reports a non-empty quarantine. */
 export function quarantineFinding(store: string, size: number): Finding {
   return {
     code: 'ERR_STORE_QUARANTINE',
@@ -85,7 +85,7 @@ export function clockWarning(context: Context, { peer, skewMs }: StoreClockSkewE
   }
 }
 
-/** Builds the report for a store that is closing without a peer's confirmation of its records. */
+/** Builds the report for a store that is closing before any peer has confirmed a copy of its records. */
 export function unconfirmedStore(
   name: string,
   reason: UnconfirmedState['reason'],
@@ -99,13 +99,16 @@ export function unconfirmedStore(
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
 }
 
-/** Builds the report for a store that is closing while no other node has it on disk. */
+/** Builds the report for a closing store that no other node has saved to disk. */
 export function unconfirmedOnDisk(name: string): UnconfirmedState {
   const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
   return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }
 }
 
-/** Builds the report for a store that closes with quarantined keys. These keys are never handed over to a peer. */
+/**
+ * Builds the report for a store that still has quarantined keys when it closes. These keys are never handed over to a
+ * peer.
+ */
 export function unconfirmedQuarantine(name: string, size: number, isOnDisk: boolean): UnconfirmedState {
   const outcome = isOnDisk ? "it remains in this node's folder" : 'it is lost'
   const message = `store "${name}" has ${plural(size, 'quarantined key')}, and a quarantine is not handed over: ${outcome}`

@@ -113,7 +113,7 @@ export class StoreSession<T = Uint8Array> {
    * {@link set}.
    *
    * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
-   *   `ERR_TOO_MANY_DEPENDENCIES`. With these two errors, nothing was written.
+   *   `ERR_TOO_MANY_DEPENDENCIES`. With either of the last two errors, nothing was written.
    * @example
    * await session.batch([
    *   { key: 'orders/9', value: 'tea' },

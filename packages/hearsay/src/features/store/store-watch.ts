@@ -4,8 +4,8 @@ import type { StoredChange } from './store-api.ts'
 /** The services that a store provides to a {@link StoreWatch}. */
 export interface WatchHost<T> {
   /**
-   * Returns a key's current state, or undefined if the key is unreadable. A later repair of the key is reported as a
-   * new change.
+   * Returns a key's current state, or undefined if the key is unreadable. If an unreadable key is later repaired, the
+   * repair is reported as a new change.
    */
   changeOf(key: string, version: number): StoredChange<T> | undefined
   onEnd(watch: StoreWatch<T>): void
@@ -42,7 +42,7 @@ export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
   }
 
   /**
-   * Queues a change. A waiting consumer resumes in a microtask, and therefore never runs in the middle of a store
+   * Queues a change. If the consumer is waiting, it resumes in a microtask, so it never runs in the middle of a store
    * update.
    */
   add(key: string, version: number): void {

@@ -86,8 +86,8 @@ function hashRecords(storage: RecordStorage, from: string, mac: StorageMac): str
 }
 
 /**
- * Verifies the signatures of a backup's records. This node signs any record that is unsigned or comes from another
- * store.
+ * Verifies the signatures of a backup's records. If a record is unsigned or comes from another store, this node signs
+ * it instead.
  * @throws {HearsayError} `ERR_CORRUPT`
  */
 export function* verifyBackup(

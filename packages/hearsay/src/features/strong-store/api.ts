@@ -5,9 +5,11 @@ export type StrongRange = { readonly key: string } | { readonly prefix: string }
 export interface StrongEntry {
   readonly key: string
   readonly value: Uint8Array
-  /** The revision of the transaction that created the key. It changes if the key is deleted and created again. */
+  /**
+   * The revision of the transaction that created the key. This value changes if the key is deleted and created again.
+   */
   readonly createRevision: number
-  /** The revision of the transaction that last put the key. */
+  /** The revision of the last transaction that wrote the key. */
   readonly modRevision: number
   /** The key's lease, if any. The key is deleted when the lease ends. */
   readonly lease: string | undefined
@@ -38,13 +40,14 @@ export type StrongOperation =
       readonly keysOnly?: boolean | undefined
       /** Returns at most this many entries. */
       readonly limit?: number | undefined
-      /** Limits the result to keys that sort after this key. It must start with the range's `prefix`. */
+      /** Returns only the keys that sort after this key. This key must start with the range's `prefix`. */
       readonly after?: string | undefined
     } & StrongRange)
 
 /**
  * Operations that are applied together if all guards hold. The limits are etcd's defaults: at most 128 guards, 128
- * operations and 1 MiB of keys and values. A transaction must not put the same key twice, or both put and delete it.
+ * operations and 1 MiB of keys and values. A transaction must not put a key twice, and must not delete a key that it
+ * also puts.
  */
 export interface StrongTransaction {
   readonly guards?: readonly StrongGuard[] | undefined
@@ -55,7 +58,10 @@ export interface StrongTransaction {
 export interface StrongResult {
   /** Whether all guards were satisfied. If false, nothing was changed. */
   readonly succeeded: boolean
-  /** The store's revision after the transaction. It is also the `modRevision` of the keys that the transaction put. */
+  /**
+   * The store's revision after the transaction. It is also the `modRevision` of every key that the transaction wrote
+   * with a put.
+   */
   readonly revision: number
   /**
    * The results, as one array per operation. A `get` yields the entries that it found. Any other operation yields an
@@ -109,9 +115,9 @@ export interface StrongCallOptions {
  * A linearizable key-value store with transactions, leases and watches, modeled on etcd. Each transaction that changes
  * something increases the store's revision. Revisions never decrease, and can skip numbers.
  *
- * If a call rejects with `ERR_OUTCOME_UNKNOWN`, it may have been applied, or may be applied later. All other codes mean
- * that the call was not applied: `ERR_UNAVAILABLE` (the store could not be reached in time), `ERR_ABORTED`,
- * `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_NO_SUCH_LEASE` or `ERR_CLOSED`.
+ * If a call rejects with `ERR_OUTCOME_UNKNOWN`, the call might have been applied, or might be applied later. All other
+ * error codes mean that the call was not applied: `ERR_UNAVAILABLE` (the store could not be reached in time),
+ * `ERR_ABORTED`, `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_NO_SUCH_LEASE` or `ERR_CLOSED`.
  */
 export interface StrongStore {
   /** Returns the entries in a range. The result reflects every write that was acknowledged before the call. */
@@ -124,7 +130,7 @@ export interface StrongStore {
   transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
   /**
    * Creates a lease. When the lease expires or is revoked, its keys are deleted in one revision. The lease lasts at
-   * least `ttlMs` from the start of this call, and possibly longer. Each call of `renewLease` restarts that period.
+   * least `ttlMs`, counted from the start of this call. Each call of `renewLease` restarts that period.
    *
    * @param ttlMs - From 1000 to 604,800,000 (7 days).
    */
@@ -134,8 +140,8 @@ export interface StrongStore {
   /** Ends a lease and deletes its keys. Does nothing if the lease has already ended. */
   revokeLease(id: string, options?: StrongCallOptions): Promise<void>
   /**
-   * Yields a key range's changes after revision `afterRevision`, in batches. Changes arrive in order, without gaps or
-   * duplicates. A batch is never empty and never splits a transaction. The iterator waits while the store is
+   * Watches a key range, and yields batches of the changes made after `afterRevision`. Changes arrive in order, without
+   * gaps or duplicates. A batch is never empty and never splits a transaction. The iterator waits while the store is
    * unreachable, and ends when the signal aborts or the store closes.
    *
    * @throws {HearsayError} `ERR_COMPACTED` if the store no longer has those changes, or has not reached that revision.

@@ -22,16 +22,16 @@ const MAX_BACKOFF_MS = 500
  */
 const MIN_ATTEMPT_MS = 1000
 
-/** The next changes to a key range, up to and including `revision`. There may be none. */
+/** A batch of changes to a key range, up to and including `revision`. The batch can be empty. */
 export interface ChangeBatch {
   readonly revision: number
   readonly changes: readonly StrongChange[]
 }
 
 /**
- * The transport to a store. Each call makes a single attempt. Aborting its signal settles the call at once. A call
+ * The transport to a store. Each call makes a single attempt. A call settles at once when its signal is aborted. A call
  * rejects with `ERR_UNAVAILABLE` if the request was certainly not applied, and with `ERR_OUTCOME_UNKNOWN` if the
- * request may have been applied. Other errors are never retried.
+ * request may have been applied. The client never retries a call after any other error.
  */
 export interface StrongBackend {
   transact(transaction: StrongTransaction, signal: AbortSignal): Promise<StrongResult>

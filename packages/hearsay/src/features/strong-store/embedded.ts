@@ -23,7 +23,7 @@ const METHOD = 'hearsay.strong-store'
 const DEFAULT_MAX_BYTES = 268_435_456
 /** An effectively infinite RPC timeout. The client has its own deadline, which aborts the request. */
 const NO_TIMEOUT_MS = 0x7fffffff
-/** The rpc error codes that leave it unknown whether the request ran. */
+/** After one of these rpc errors, the request may or may not have run. */
 const INTERRUPTIONS: readonly unknown[] = ['ERR_MEMBER_LOST', 'ERR_TIMEOUT', 'ERR_ABORTED', 'ERR_CLOSED']
 
 /** Options for {@link embeddedStore}. */

@@ -22,8 +22,8 @@ import { KeySpace, OVERHEAD_BYTES, sizeOf } from './key-space.ts'
 export const POLL_MS = 10_000
 
 /**
- * Storage keys and key prefixes. Entries are stored under a hash of their key, because the key itself may be too long
- * for the storage.
+ * The keys and key prefixes used in storage. An entry's own key could be too long for the storage, so the entry is
+ * stored under a hash of that key.
  */
 const FORMAT = 'format'
 const REVISION = 'revision'
@@ -143,7 +143,7 @@ export class StrongEngine {
     return { revision: history.revision, changes: history.since(range, after) }
   }
 
-  /** Refuses further requests, and stops all requests from waiting for changes. */
+  /** Refuses further requests, and rejects the requests that are waiting for changes. */
   stop(reason: string): void {
     this.#stopped ??= new HearsayError('ERR_UNAVAILABLE', reason)
     this.#polls.close(this.#stopped)
@@ -259,7 +259,7 @@ export function assertStrongFormat(storage: RecordStorage, place: string): void 
 }
 
 /**
- * Marks a storage with the format version. @throws {HearsayError} If the storage holds a newer format or unrelated
+ * Writes the format version to the storage. @throws {HearsayError} If the storage holds a newer format or unrelated
  * data.
  */
 function claimStorage(storage: RecordStorage): void {

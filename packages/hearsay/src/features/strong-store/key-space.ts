@@ -8,7 +8,7 @@ export function sizeOf(key: string, value: Uint8Array | undefined): number {
   return OVERHEAD_BYTES + key.length + (value?.length ?? 0)
 }
 
-/** Entries in memory, in the order of their keys' UTF-8 bytes. */
+/** Holds entries in memory, sorted by the UTF-8 bytes of their keys. */
 export class KeySpace {
   bytes = 0
   readonly #entries: StrongEntry[]

@@ -14,7 +14,7 @@ interface QueuedPublish {
 }
 
 /**
- * The batch size for sending queued messages when a paused topic resumes. Between batches, subscribers can request
+ * How many queued messages are sent at a time when a paused topic resumes. Between batches, subscribers can request
  * another pause.
  */
 const RESUME_BATCH_SIZE = 64
@@ -22,7 +22,7 @@ const RESUME_INTERVAL_MS = 10
 
 /**
  * Applies backpressure between publishers and subscribers. When a local subscriber is slow, this class pauses the
- * remote publishers. When a remote subscriber is slow, it queues this node's outgoing messages.
+ * remote publishers. When a remote subscriber is slow, this class queues this node's outgoing messages.
  */
 export class Backpressure {
   readonly #context: PluginContext
@@ -78,15 +78,14 @@ export class Backpressure {
   }
 
   /**
-   * Returns whether a new message must {@link wait}. It must if the topic is paused or earlier messages are still
-   * queued.
+   * Returns whether a new message must {@link wait}. True if the topic is paused or earlier messages are still queued.
    */
   mustWait(topic: string): boolean {
     return this.#queued.has(topic) || this.#flow.isPaused(topic)
   }
 
   /**
-   * Queues `send` until the topic resumes, in FIFO order.
+   * Calls `send` when the topic resumes. Waiting calls run in FIFO order.
    *
    * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`; `send` is then never called.
    */

@@ -14,7 +14,10 @@ export interface Confirmer {
   close(): void
 }
 
-/** A hook that connects topics to the optional cross-validation plugin. That plugin sets `open`. */
+/**
+ * A hook that connects topics to the optional cross-validation plugin. When that plugin is installed, it supplies the
+ * `open` function.
+ */
 export const confirmers: Plugin<{ open?: (topic: string, options: ConfirmOptions | undefined) => Confirmer }> = {
   name: 'confirmers',
   isInternal: true,

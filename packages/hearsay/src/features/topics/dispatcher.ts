@@ -6,7 +6,7 @@ import type { BatchEvent as TopicBatchEvent } from './protocol/events.ts'
 import type { TopicGap } from './topic-api.ts'
 import type { Subscription } from './topic.ts'
 
-/** How long listeners run before the event loop gets a turn, in milliseconds. */
+/** How long listeners can run before the dispatcher yields to the event loop, in milliseconds. */
 const SLICE_MS = 4
 /** The dispatcher yields after pushing this many messages to async iterators, so that consumers can read them. */
 const SLICE_MESSAGES = 256
@@ -41,7 +41,8 @@ export class Dispatcher {
   #sinceYield = 0
 
   /**
-   * @param onConsumed - Called after messages from a batch have been delivered, even if more remain.
+   * @param onConsumed - Called whenever some of a batch's messages have been delivered, even if the batch is not
+   *   finished.
    * @param onSlice - Called with the time spent delivering the backlog in one turn of the event loop.
    */
   constructor(
@@ -71,7 +72,7 @@ export class Dispatcher {
     if (!this.#isScheduled) this.#run(SLICE_MS)
   }
 
-  /** Delivers at least one message, and then continues for up to `budgetMs`. */
+  /** Delivers messages for up to `budgetMs`. Always delivers at least one. */
   #run(budgetMs: number): void {
     if (this.#isRunning) return
     this.#isRunning = true
@@ -94,9 +95,7 @@ export class Dispatcher {
     })
   }
 
-  /**
-   * Delivers a batch's messages, but stops at the time `endsAt`. Returns whether the whole batch has been delivered.
-   */
+  /** Delivers a batch's messages until the deadline `endsAt`. Returns whether the whole batch has been delivered. */
   #deliver(delivery: Delivery, endsAt: number): boolean {
     const { event, reader } = delivery
     const { stream, batch, hops, isNew, isInOrder } = event

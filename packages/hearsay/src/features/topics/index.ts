@@ -29,7 +29,8 @@ export type { RetentionOptions } from './protocol/options.ts'
 export interface TopicsApi {
   /**
    * Returns a handle for publishing and subscribing to a pub/sub topic. The handle subscribes when you add a listener
-   * or start iterating. From then on, it gets every message that any member publishes, or a `gap` event.
+   * or start iterating. From then on, it receives every message that any member publishes. If a message is lost, it
+   * emits a `gap` event.
    *
    * Messages go only to the members that subscribe. Publishers retain each message for a minute, and retransmit it if a
    * subscriber has missed it.

@@ -55,8 +55,8 @@ export interface TopicGap {
   readonly topic: string
   /**
    * - `lost`: the messages are no longer retained.
-   * - `unconfirmed`: a publisher is gone, and never confirmed that its last messages reached this node. Often, no
-   *   message is missing.
+   * - `unconfirmed`: a departed publisher never confirmed that its last messages reached this node. In many cases, no
+   *   message was actually lost.
    * - `quarantined`: this node has quarantined the publisher. If `sequence` is undefined, the number of missed
    *   messages is unknown.
    * - `slow`: an iterator's buffer overflowed.
@@ -79,7 +79,7 @@ export interface TopicGap {
   readonly from: string | undefined
   /** The sequence number of the first missed message. Undefined if it is unknown. */
   readonly sequence: number | undefined
-  /** The number of missed messages. Undefined if it is unknown. */
+  /** The number of missed messages, or undefined if the number is unknown. */
   readonly missed: number | undefined
   /** The cause, if `reason` is `undecodable`, `unvalidated` or `no-quorum`. */
   readonly error?: unknown
@@ -100,8 +100,8 @@ export interface TopicOptions<T = Uint8Array> {
   readonly order?: OrderName
   /**
    * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost messages. With
-   * `'best-effort'`, messages are not retained or recovered, and nothing waits for them. Use `'best-effort'` when each
-   * message makes the previous one obsolete.
+   * `'best-effort'`, messages are not retained or recovered, and nothing waits for their delivery. Use `'best-effort'`
+   * when each message makes the previous one obsolete.
    */
   readonly delivery?: Delivery
   /** Whether to also deliver this node's own messages. Default: `true`. */
@@ -121,11 +121,11 @@ export interface TopicOptions<T = Uint8Array> {
   readonly blockTimeoutMs?: number
   /**
    * Checks each message from another member before this handle delivers it. Up to 64 calls per publisher run at once,
-   * but messages are delivered in order. A message that is not accepted causes a `gap`. Only the verdict `'reject'`
-   * counts against the publisher. If the function throws, times out or returns an invalid verdict, the message causes a
+   * but messages are delivered in order. A message that is not accepted causes a `gap`. The publisher is blamed only if
+   * the verdict is `'reject'`. If the function throws, times out or returns an invalid verdict, the message causes a
    * `gap` and the node emits an `ERR_CALLBACK` warning.
    *
-   * Only one handle per topic can subscribe with `validate` or `confirm`. If a second handle tries to, it throws
+   * Only one handle per topic can subscribe with `validate` or `confirm`. An attempt by a second handle throws
    * `ERR_BUSY`.
    */
   validate?(this: void, message: TopicMessage<T>): Verdict | PromiseLike<Verdict>
@@ -143,18 +143,18 @@ export interface TopicOptions<T = Uint8Array> {
 
 /**
  * The `confirm` option of a topic. This node asks several members to confirm each message, and needs `quorum`
- * confirmations. A member confirms if it has received the same id and payload, and its own validator has accepted the
- * message. The publisher and this node are never asked.
+ * confirmations. A member confirms a message if it has received one with the same id and payload, and its own validator
+ * has accepted it. The publisher and this node are never asked.
  */
 export interface ConfirmOptions {
   /** The number of confirmations that a message needs, from 1 to 1024. */
   readonly quorum: number
   /**
-   * The number of randomly chosen members to ask. Default: the length of `names` if that is set, otherwise `2 * quorum
-   * - 1`.
+   * The number of members to ask. They are chosen at random. Default: the length of `names`, or `2 * quorum - 1` if
+   * `names` is not set.
    */
   readonly members?: number
-  /** Only members with these names are asked. Default: all live members that have the plugin. */
+  /** The names of the members to ask. Default: all live members that have the plugin. */
   readonly names?: readonly string[]
   /** Only members that have all of these tags are asked. Members choose their own tags. */
   readonly tags?: Readonly<Record<string, string>>
@@ -163,8 +163,8 @@ export interface ConfirmOptions {
 }
 
 /**
- * Message counts for the topics that use `validate` or `confirm`. Skipped messages are counted by gap reason,
- * separately from accepted messages.
+ * Message counts for the topics that use `validate` or `confirm`. `accepted` counts the accepted messages. The other
+ * fields count the skipped messages, with one field per gap reason.
  */
 export interface ValidationStats {
   readonly accepted: number
@@ -177,9 +177,9 @@ export interface ValidationStats {
 /** Options for `topic.publish()`. */
 export interface PublishOptions {
   /**
-   * Aborting this signal ends a waiting publish. If the publish is waiting for slow subscribers, it rejects with
-   * `ERR_ABORTED` and the message is not sent. If it is waiting for a congested connection, it resolves, because the
-   * message is already queued.
+   * Abort this signal to make a `publish()` call stop waiting. If the call is waiting for slow subscribers, it rejects
+   * with `ERR_ABORTED` and the message is not sent. If it is waiting for a congested connection, it resolves, because
+   * the message is already queued.
    */
   readonly signal?: AbortSignal | undefined
   /**
@@ -196,9 +196,9 @@ export interface PublishResult {
   /** The per-publisher sequence number. */
   readonly sequence: number
   /**
-   * The number of other members that were known subscribers when the message was published. The message may reach more
-   * members, because subscribers that this node discovers later also get it. For a node's first message, the count is 0
-   * unless you have awaited `topic.ready()`.
+   * The number of subscribers that this node knew of when it published the message, excluding itself. Subscribers that
+   * it discovers later also get the message. For a node's first message, the count is 0 unless you have awaited
+   * `topic.ready()`.
    */
   readonly sentTo: number
 }
@@ -211,7 +211,7 @@ export interface TopicEvents<T = Uint8Array> extends HandleEvents {
 
 /** Pub/sub statistics: counters since the node started, and current values. */
 export interface BroadcastStats {
-  /** The number of other live members that have broadcasts enabled. */
+  /** How many other live members have broadcasts enabled. */
   readonly peers: number
   /** The topics that this node subscribes to. */
   readonly subscriptions: number
@@ -223,7 +223,7 @@ export interface BroadcastStats {
   readonly duplicates: number
   /** Messages recovered by repair. */
   readonly repaired: number
-  /** Messages that could not be recovered. A loss of unknown size counts as one. */
+  /** The number of messages that could not be recovered. A gap of unknown size counts as one message. */
   readonly lost: number
   /** Bytes currently retained for retransmission. */
   readonly retainedBytes: number

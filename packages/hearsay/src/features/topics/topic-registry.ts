@@ -29,7 +29,7 @@ export const BROADCAST_TOPIC = ''
 /** How long `sendTestMessage()` waits to learn which members subscribe. */
 const DISCOVERY_MS = 1000
 
-/** The maximum number of publishes in one turn of the event loop. */
+/** The maximum number of messages published in one turn of the event loop. */
 const PUBLISHES_PER_TURN = 4096
 
 /** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
@@ -113,7 +113,7 @@ export class TopicRegistry implements TopicHost {
     }
   }
 
-  /** Describes this node's use of the topic `only`, or of all topics if `only` is `''`. */
+  /** Describes how this node uses topics. `only` selects one topic, or all topics if it is `''`. */
   report(only: string): TopicReport[] {
     const { publisher } = this.#layer
     const reports: TopicReport[] = []
@@ -288,7 +288,10 @@ export class TopicRegistry implements TopicHost {
     })
   }
 
-  /** Applies backpressure to a publisher. Resolves with `published` once the next message may be sent. */
+  /**
+   * Applies backpressure to a publisher. Waits until the publisher is allowed to send again, and then returns
+   * `published`.
+   */
   async #pace(
     published: PublishResult,
     topic: string,
@@ -343,7 +346,8 @@ export class TopicRegistry implements TopicHost {
   }
 
   /**
-   * Returns, for each topic, the names of the members that may be missing messages. Excludes members that have left.
+   * Returns, for each topic, the names of the members that might not have received all messages. Excludes members that
+   * have left.
    */
   #membersBehind(): Map<string, string[]> {
     const byTopic = new Map<string, string[]>()

@@ -42,8 +42,8 @@ const OVERHEAD = 256
 
 /**
  * A subscriber that pauses publishers when its buffer fills up, and resumes them when the buffer is half empty. If the
- * application reads nothing for `blockTimeoutMs`, the subscriber drops messages instead, until the application catches
- * up.
+ * application reads nothing for `blockTimeoutMs`, the subscriber starts dropping messages instead. It does so until the
+ * application catches up.
  */
 export class BlockingSubscriber extends TopicSubscriber {
   readonly #blockTimeoutMs: number

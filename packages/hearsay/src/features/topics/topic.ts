@@ -117,7 +117,7 @@ class Message<T> implements TopicMessage<T> {
  * that was missed.
  *
  * `close()` unsubscribes. Iterators then yield their buffered messages and end. `close()` does not wait for published
- * messages to be delivered, because the node keeps retransmitting them.
+ * messages to be delivered. The node keeps retransmitting them after the handle closes.
  *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
@@ -156,9 +156,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   /**
    * Publishes a message to every subscriber of this topic.
    *
-   * Resolves once the message is queued for sending, not when it has been delivered. Subscribers that miss it recover it
-   * from this node, or receive a `gap` event if it is no longer retained. End a process with `node.leave()`, which waits
-   * for the subscribers.
+   * Resolves once the message is queued for sending, not when it has been delivered. Subscribers that miss it recover
+   * it from this node, or receive a `gap` event if it is no longer retained. Before the process exits, call
+   * `node.leave()`, which waits for the subscribers.
    *
    * The call waits while a subscriber is about 1 MiB behind on this topic. It also waits while a subscriber with
    * `overflow: 'block'` has a full buffer. It does not wait for a subscriber that has made no progress for about a
@@ -197,11 +197,11 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
 
   /**
    * Resolves once the node is ready and has exchanged subscriptions with every live member, including suspected
-   * members. For a handle that has subscribed, this means that all publishers know of the subscription. For a handle
-   * that only publishes, it means that this node knows the topic's subscribers.
+   * members. If the handle has subscribed, all publishers then know of the subscription. If the handle only publishes,
+   * this node then knows the topic's subscribers.
    *
-   * You need to await `ready()` only for best-effort messages. Even without it, other messages are either delivered or
-   * reported as a gap.
+   * You need to await `ready()` only for best-effort messages. All other messages are either delivered or reported as a
+   * gap, even if you never call `ready()`.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
@@ -247,7 +247,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   /**
-   * @internal Adds tracing to `message` listeners. Skips the broadcast topic, whose listener is internal to the node.
+   * @internal Adds tracing to `message` listeners. The broadcast topic is skipped, because its listener is internal.
    */
   protected wrapListener(event: unknown, listener: MessageListener): MessageListener {
     if (event !== 'message' || this.name === '') return listener

@@ -23,16 +23,16 @@ export interface MessageArrival {
   /** The time from publication to arrival, in milliseconds. */
   readonly afterMs: number
   /**
-   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of the round-trip times to this
-   * member and to the publisher. If the publisher did not respond, the message's earliest recipient takes the
-   * publisher's place.
+   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of two round-trip times: one to
+   * this member and one to the publisher. If the publisher did not respond, the round-trip time to the message's
+   * earliest recipient is used instead.
    */
   readonly errorMs: number
   /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */
   readonly hops: number | undefined
   /** The member that forwarded the message. Undefined at the publisher. */
   readonly via: string | undefined
-  /** How many more copies of the message the member received after the first. */
+  /** How many duplicates of the message the member received. The first copy is not counted. */
   readonly duplicates: number
 }
 
@@ -52,8 +52,8 @@ export interface MessageTrace {
   /** The arrivals, earliest first. */
   readonly arrivals: readonly MessageArrival[]
   /**
-   * The members that have no record of the message. Such a member does not subscribe, has not received the message, or
-   * no longer remembers it.
+   * The members that have no record of the message. There are three possible reasons: the member does not subscribe,
+   * has not received the message, or no longer remembers it.
    */
   readonly noRecord: readonly string[]
   /** Members that did not respond in time. */

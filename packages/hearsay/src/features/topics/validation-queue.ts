@@ -12,15 +12,15 @@ const MAX_CONFIRMING = 1024
 /** How many messages are validated or delivered before the event loop gets a turn. */
 const STEPS_PER_TURN = 256
 
-/** The node services that are needed to validate a topic's messages. */
+/** The services that topic validation needs from the node. */
 export interface ValidationHost {
   readonly context: Context
   readonly stats: { -readonly [K in keyof ValidationStats]: number }
   readonly confirmer: Confirmer | undefined
   readonly reputation: Reputation
   /**
-   * Adds `ms` to the time that this node has spent on a publisher's messages. Call this function only for deferred
-   * work, because the dispatcher already measures the message handlers.
+   * Adds `ms` to the time that this node has spent on a publisher's messages. Call it only for deferred work. The
+   * dispatcher already times the message handlers.
    */
   countTime(this: void, publisher: string, ms: number): void
 }
@@ -57,8 +57,8 @@ interface Lane {
   readonly key: string
   readonly slots: Fifo<Slot>
   /**
-   * The validation tasks. They must never wait for confirmations, or two members could deadlock: a member confirms a
-   * message only after validating it.
+   * The validation tasks. They must never wait for confirmations. A member confirms a message only after validating it,
+   * so two waiting members could deadlock.
    */
   readonly validating: Stage
   readonly confirming: Stage
@@ -85,7 +85,10 @@ export class ValidationQueue<T> {
     this.#turn = new Turn(host.context.host, STEPS_PER_TURN)
   }
 
-  /** Queues a message for validation. The message is later delivered or skipped, in order. */
+  /**
+   * Queues a message for validation. Queued messages are later delivered or skipped in the order in which they were
+   * added.
+   */
   add(message: TopicMessage<T>): void {
     const { deliver, skip } = this.#output
     const { topic, from, sequence } = message
@@ -134,7 +137,7 @@ export class ValidationQueue<T> {
     this.#isAdding = wasAdding
   }
 
-  /** Calls `action` once all messages that are now queued for `publisher` have been released. */
+  /** Calls `action` once the messages that are currently queued for `publisher` have all left the queue. */
   after(publisher: string | undefined, action: () => void): void {
     const lane = this.#lanes.get(this.#keyOf(publisher ?? ''))
     if (lane === undefined) action()
@@ -142,8 +145,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Discards the messages that are still being checked. Everything else in the queue still runs, because blocked
-   * publishers may be waiting for it.
+   * Discards the messages that are still being checked. The queue's other tasks still run, because blocked publishers
+   * might be waiting for them.
    */
   close(): void {
     const lanes = [...this.#lanes.values()]
@@ -169,8 +172,8 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Processes a lane. Outside {@link add}, the work is deferred to a microtask. Otherwise listeners could run while
-   * this node handles a member's confirmation, and their running time would be charged to that member.
+   * Processes a lane, in a microtask unless the caller is {@link add}. The deferral keeps listeners from running while
+   * this node handles a member's confirmation. Their running time would be charged to that member.
    */
   #advance(lane: Lane): void {
     this.#ready.add(lane)

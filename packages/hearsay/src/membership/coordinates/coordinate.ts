@@ -1,11 +1,11 @@
 /**
- * A Vivaldi network coordinate: a point in a space where distance estimates round-trip time. Lengths are in seconds, as
- * on the wire.
+ * A Vivaldi network coordinate. The distance between two coordinates is an estimate of the round-trip time. Lengths are
+ * in seconds, as on the wire.
  */
 export interface Coordinate {
   /** The position. */
   readonly vec: readonly number[]
-  /** The latency of the node's access link, which is added to every distance. */
+  /** The latency of the node's access link. This latency is added to every distance. */
   readonly height: number
   /** A correction based on the average error of recent measurements. */
   readonly adjustment: number
@@ -18,7 +18,7 @@ export interface Coordinate {
  * improving at 7 dimensions (Ledlie, Gardner and Seltzer, section 5).
  */
 export const DIMENSIONS = 8
-/** The maximum `error` of a coordinate, which is also its initial value. */
+/** The maximum value of a coordinate's `error`. A new coordinate starts with this value. */
 export const ERROR_MAX = 1.5
 /**
  * The minimum height, in seconds. Each height adjustment is proportional to the two nodes' heights, so heights of zero

@@ -101,7 +101,7 @@ export class Coordinates implements Layer {
   }
 
   /**
-   * Returns a member's coordinate as of its last probe. This node's own coordinate is available after the first
+   * Returns the coordinate that a member had when it was last probed. This node has no coordinate until its first
    * measurement.
    */
   of(node: string): Coordinate | undefined {

@@ -72,7 +72,10 @@ export class Vivaldi {
     return this.#resets
   }
 
-  /** Updates this node's coordinate from a peer's coordinate and the round-trip time to that peer, in seconds. */
+  /**
+   * Updates this node's coordinate, using a peer's coordinate and the round-trip time to that peer. `rtt` is in
+   * seconds.
+   */
   update(other: Coordinate, rtt: number): void {
     const own: Draft = { ...this.#coordinate, vec: [...this.#coordinate.vec] }
     this.#approach(own, other, Math.max(rtt, ZERO))
@@ -99,7 +102,10 @@ export class Vivaldi {
     own.adjustment = sum / (2 * WINDOW) // the peer contributes the other half
   }
 
-  /** Moves the node away from `from`, or toward it if the force is negative. */
+  /**
+   * Applies a force to this node's coordinate. A positive force moves it away from the other coordinate, and a negative
+   * force moves it closer.
+   */
   #push(own: Draft, force: number, from: Coordinate): void {
     const length = euclideanDistance(own.vec, from.vec)
     if (length <= ZERO) return this.#pushRandomly(own, force)

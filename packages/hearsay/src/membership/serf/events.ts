@@ -35,7 +35,7 @@ export interface SerfUserEvent extends LayerEvent {
   readonly coalesce: boolean
 }
 
-/** Emitted when a node joins for the first time and skips the cluster's past user events. */
+/** Emitted when a node joins for the first time and skips the user events that were sent before it joined. */
 export interface EventsSkippedEvent extends LayerEvent {
   readonly type: 'events-skipped'
   /** The Lamport time of the last skipped event. */
@@ -65,7 +65,7 @@ export interface QueryEndEvent extends LayerEvent {
   readonly query: Query
 }
 
-/** Emitted when this node's graceful leave is complete and it can close. */
+/** Emitted when this node has finished its graceful leave. The node can then be closed. */
 export interface LeaveDoneEvent extends LayerEvent {
   readonly type: 'leave-done'
 }

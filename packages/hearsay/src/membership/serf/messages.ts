@@ -17,7 +17,9 @@ export const SERF_TAGS = {
  * that unknown fields survive.
  */
 
-/** Announces a join. If a receiver also has a leave for the member, the Lamport times decide which is newer. */
+/**
+ * Announces a join. If a receiver also has a leave intent for the same member, the Lamport times decide which is newer.
+ */
 export interface JoinIntent extends Message {
   readonly tag: typeof SERF_TAGS.joinIntent
   readonly ltime: number
@@ -75,7 +77,7 @@ export interface TagFilter {
 export type QueryFilter =
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
   | TagFilter
-  /** A filter type from a newer version. It never matches. */
+  /** An unknown filter type, sent by a newer version. Such a filter never matches. */
   | { readonly kind: 'unknown' }
 
 /** Bits of {@link Query.flags}. */
@@ -92,7 +94,7 @@ export interface Query extends Message {
   readonly sourceNode: string
   readonly filters: readonly QueryFilter[]
   readonly flags: number
-  /** The number of members that relay each response to the query's sender, in addition to the direct response. */
+  /** How many members relay each response to the query's sender. The response is also sent directly. */
   readonly relayFactor: number
   /** How long the receiver has to respond, counted from the query's arrival. */
   readonly timeoutMs: number

@@ -1,22 +1,25 @@
 /** Options for the Serf layer. The defaults are in {@link SERF_DEFAULTS}. */
 export interface SerfOptions {
-  /** The interval between checks for failed or left members to remove, in milliseconds. */
+  /** How often to check whether failed or departed members should be removed, in milliseconds. */
   readonly reapIntervalMs: number
   /**
-   * How long a failed member stays in the member list, in milliseconds. After this time, a node stops pinging the
-   * member, unless that node is on the minority side of a partition.
+   * How long a failed member stays in the member list, in milliseconds. After this time, this node stops pinging the
+   * member. Pings continue if this node is on the minority side of a partition.
    */
   readonly reconnectTimeoutMs: number
   /** How long a member is remembered after it leaves, in milliseconds. */
   readonly tombstoneTimeoutMs: number
-  /** The interval between attempts to reconnect to a random failed member over TCP, in milliseconds. */
+  /**
+   * How often to try to reconnect to a failed member, in milliseconds. Each attempt picks a random failed member and
+   * uses TCP.
+   */
   readonly reconnectIntervalMs: number
   /**
    * The interval between pings to suspected and failed members, in milliseconds. These pings detect the end of a
    * partition.
    */
   readonly reconnectPingIntervalMs: number
-  /** How long to keep a join or leave intent if its member is unknown, in milliseconds. */
+  /** How long to keep a join or leave intent that refers to an unknown member, in milliseconds. */
   readonly recentIntentMs: number
   /** The size of the buffer of recent user events, in Lamport clock ticks. Serf peers expect 512. */
   readonly eventBuffer: number
@@ -30,20 +33,20 @@ export interface SerfOptions {
    * digits in the member count.
    */
   readonly queryTimeoutMult: number
-  /** The maximum encoded size of a query, sent or received, in bytes. */
+  /** The maximum encoded size of a query, in bytes. The limit applies to both outgoing and incoming queries. */
   readonly queryLimit: number
   /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
   /**
-   * Whether this node closes after losing a name conflict. A conflict is lost if another node still holds the name
-   * after two minutes.
+   * Whether this node closes after losing a name conflict. This node loses if another node still holds the name after
+   * two minutes.
    */
   readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean
   /** How long a leaving node waits for its leave broadcast to be sent, in milliseconds. */
   readonly broadcastTimeoutMs: number
-  /** How long a leaving node keeps responding after it has broadcast its leave, in milliseconds. */
+  /** How long a leaving node keeps responding after it has broadcast its leave message, in milliseconds. */
   readonly leavePropagateMs: number
   /** `false` for a plain memberlist member, which sends no Serf messages and ignores those it receives. */
   readonly enabled: boolean

@@ -29,8 +29,8 @@ export class PrunedNames {
   }
 
   /**
-   * Returns whether an alive record may date from before the member was pruned. That is the case if its incarnation has
-   * not increased since then. Returns `false` if the member was not pruned.
+   * Returns whether an alive record could be older than the member's pruning, which means that the incarnation has not
+   * increased since. Returns `false` if the member was not pruned.
    */
   isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)
@@ -42,8 +42,7 @@ export class PrunedNames {
   }
 
   /**
-   * Removes a pruned member's tombstone if the member joined again after it was pruned. `ltime` is the time of the
-   * join.
+   * Removes a pruned member's tombstone if the member has rejoined since the pruning. `ltime` is the time of the join.
    */
   clearIfLater(node: string, ltime: number): boolean {
     return ltime > (this.#members.get(node)?.ltime ?? Number.POSITIVE_INFINITY) && this.#members.delete(node)

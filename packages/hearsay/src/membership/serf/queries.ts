@@ -65,7 +65,10 @@ export class Queries {
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
-  /** Deadlines for missed queries. Once `overAt` has passed, this node ignores queries older than `ltime`. */
+  /**
+   * Deadlines for the queries that this node has missed. After the time `overAt`, it ignores queries older than
+   * `ltime`.
+   */
   #missed: { readonly ltime: number; readonly overAt: number }[] = []
   #matchesTags: TagMatcher = () => false
 
@@ -159,8 +162,8 @@ export class Queries {
   }
 
   /**
-   * Sends a query directly to some members, because gossip may not reach new members yet. If the query names specific
-   * members, they are chosen first.
+   * Sends a query directly to some members, because gossip might not reach new members yet. If the query is addressed
+   * to specific members, those members are chosen first.
    */
   #sendDirectly(query: Query): void {
     const named = query.filters.find((filter) => filter.kind === 'nodes')?.nodes

@@ -7,9 +7,7 @@ export interface Slot<T> {
 /** The result of adding an item to a {@link RecentRing}. */
 export type Admission = 'new' | 'duplicate' | 'ERR_TOO_OLD' | 'ERR_TABLE_FULL'
 
-/**
- * Detects duplicate items within the last `size` ticks of a Lamport clock. Items older than that are always rejected.
- */
+/** Detects duplicate items. It remembers the last `size` ticks of a Lamport clock, and rejects all older items. */
 export class RecentRing<T> {
   readonly #slots: (Slot<T> | undefined)[]
   readonly #equals: (a: T, b: T) => boolean
@@ -36,7 +34,7 @@ export class RecentRing<T> {
 
   /**
    * Records an item if it is new and there is room for it.
-   * @param clock - The node's clock after witnessing `ltime`.
+   * @param clock - The node's Lamport clock, already updated with `ltime`.
    */
   admit(ltime: number, item: T, clock: number): Admission {
     const size = this.#slots.length
@@ -84,5 +82,7 @@ const MAX_PER_TIME = 1024
  * too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
-/** How many bytes must be free before a new Lamport time gets a slot. Older slots are evicted to make room. */
+/**
+ * How many bytes must be free before a slot is created for a new Lamport time. Older slots are evicted to make room.
+ */
 const RESERVED_BYTES = 1 << 20

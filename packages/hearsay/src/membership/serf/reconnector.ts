@@ -8,36 +8,33 @@ import type { SerfMemberTable } from './serf-member-table.ts'
 /** Returns the process instance id from a member's metadata, or `undefined` if the metadata has none. */
 export type InstanceOf = (meta: Uint8Array) => number | undefined
 
-/**
- * In each interval, this many members on average send pings to lost members. The number does not depend on the cluster
- * size.
- */
+/** The average number of members that ping lost members in each interval. It does not depend on the cluster size. */
 const PINGERS = 3
 /**
  * The local health score at which this node assumes that it is cut off. It then pings lost members in every interval.
  */
 const CUT_OFF_HEALTH = 2
 /**
- * The number of extra ping rounds to run after a lost member returns. They quickly reveal whether other lost members
+ * The number of extra ping rounds after a lost member returns. These rounds quickly reveal whether other lost members
  * are back too.
  */
 const QUICK_ROUNDS = 3
 /** The interval between quick ping rounds, as a fraction of `reconnectPingIntervalMs`. */
 const QUICK_FRACTION = 0.3
 /**
- * Ranges of indexes in the list of lost members. The most recently lost member comes first. Each ping round picks one
- * member from each range, so recently lost members are pinged most often.
+ * Index ranges that divide the list of lost members, which is sorted newest first. Each ping round picks one member
+ * from each range, so recently lost members are pinged most often.
  */
 const RECENCY_RANGES = [
   [0, 1],
   [1, 8],
   [8, Number.POSITIVE_INFINITY],
 ] as const
-/** How many members this node keeps trying to reconnect to after it has reaped them. */
+/** The maximum number of reaped members that this node still tries to reconnect to. */
 const MAX_REAPED = 32
 /**
- * The schedule for reconnecting to reaped members that are no longer pinged. The cluster makes about one attempt every
- * `intervals` × `reconnectIntervalMs`. It gives up after `timeouts` × `reconnectTimeoutMs`.
+ * The schedule for reconnecting to reaped members that are no longer pinged. The cluster as a whole makes about one
+ * attempt every `intervals` × `reconnectIntervalMs`. Attempts stop after `timeouts` × `reconnectTimeoutMs`.
  */
 const DORMANT = { intervals: 6, timeouts: 30 } as const
 
@@ -126,7 +123,7 @@ export class Reconnector {
     if (lost?.state === 'reaped') this.#emit({ type: 'address-released', peer: lost.peer })
   }
 
-  /** Keeps retrying a failed member that is about to be reaped. */
+  /** Marks a failed member for further reconnection attempts, even though it is about to be reaped. */
   retain(node: string): void {
     const lost = this.#lost.get(node)
     if (lost === undefined) return
@@ -135,8 +132,8 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members. On the majority side of a partition, the remaining reaped members are no longer
-   * pinged. This node still tries to reconnect to them occasionally, because both sides may believe that they are the
+   * Forgets the oldest reaped members. If this node is on the majority side of a partition, it stops pinging the
+   * remaining ones. It still tries to reconnect to them occasionally, because each side may believe that it is the
    * majority.
    */
   prune(): void {
@@ -227,7 +224,7 @@ export class Reconnector {
   /**
    * Returns whether a peer's member list belongs to this node's cluster. Any one of these is enough:
    *
-   * - The list has a known live member that has not restarted.
+   * - The list contains a live member that this node knows, and that member has not restarted.
    * - The list's only live member has restarted at its old address, and this node has not reaped that member.
    * - Two known members have restarted at their old addresses. Members that this node no longer pings do not count,
    *   because their machines may now run another cluster.

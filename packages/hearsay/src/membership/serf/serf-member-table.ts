@@ -73,8 +73,8 @@ export class SerfMemberTable {
   }
 
   /**
-   * Returns the oldest members that exceed the {@link MAX_GONE} limit. The limit applies separately to failed members
-   * and to members that have left.
+   * Returns the entries to drop, so that at most {@link MAX_GONE} `failed` members and as many `left` members remain.
+   * The oldest entries are dropped first.
    */
   excessGone(): SerfMemberEntry[] {
     if (this.#entries.size <= MAX_GONE) return []
@@ -129,7 +129,7 @@ export function snapshot(entry: SerfMemberEntry): SerfMember {
 const MAX_INTENTS = 4096
 
 /**
- * The maximum number of failed members in the table. The same limit applies separately to members that have left. It
- * keeps push-pulls small when members are short-lived.
+ * The maximum number of failed members in the table. The same limit applies separately to members that have left. The
+ * limits keep push-pulls small when members are short-lived.
  */
 const MAX_GONE = 1000

@@ -32,27 +32,30 @@ const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query:
  */
 const LEAVING_TIMEOUT_MS = 60_000
 /**
- * The number of members that receive a leave intent or user event directly, in addition to gossip. Gossip alone misses
- * about 1% of recipients in small clusters.
+ * How many members are sent each leave intent or user event directly. The message is gossiped too, but gossip alone
+ * misses about 1% of recipients in small clusters.
  */
 const DIRECT_FANOUT = 16
 /**
- * The minimum interval between direct sends of user events, in milliseconds. An event that comes sooner is only
- * gossiped.
+ * The minimum interval between direct sends of user events, in milliseconds. An event that falls within this interval
+ * is spread by gossip alone.
  */
 const DIRECT_SEND_GAP_MS = 20
 /** The size of memberlist's type byte, which precedes a Serf message. */
 const USER_BYTE = 1
-/** Events and queries are held back until this node's first join is answered. At most this many are held. */
+/** The maximum number of events and queries that are held back until this node's first join is answered. */
 const MAX_HELD = 256
 
 /** A join that this node has started. */
 interface PendingJoin {
   /** Whether to deliver the cluster's past events. */
   readonly replay: boolean
-  /** Whether the node had never known another member before this join. */
+  /** Whether this is the first join, meaning that the node has never known another member before. */
   readonly isFirst: boolean
-  /** A sample of the members that this node knew before the join. The node uses them to recognize its own cluster. */
+  /**
+   * A sample of the members that this node knew before the join. The node uses this sample to recognize its own
+   * cluster.
+   */
   readonly known: readonly string[]
 }
 
@@ -90,7 +93,7 @@ export class Serf implements Layer<SerfMessage> {
   readonly #pruned = new PrunedNames()
   /**
    * Events and queries that are held back until this node's first join is answered. The answer carries the cluster's
-   * Lamport clocks, which show whether each held message predates the join.
+   * Lamport clocks. The node needs those clocks to tell whether a held message predates the join.
    */
   #held: HeldMessage[] | undefined
   #hasKnownMember = false
@@ -141,7 +144,7 @@ export class Serf implements Layer<SerfMessage> {
     return entry === undefined ? this.#pruned.has(node) || this.#members.hasLeaveIntent(node) : entry.status === 'left'
   }
 
-  /** Returns whether an operator has removed a member with `prune`, and the member has not returned since. */
+  /** Returns whether a member was removed with `prune` and has not returned since. */
   isPruned(node: string): boolean {
     return this.#pruned.has(node)
   }
@@ -156,7 +159,7 @@ export class Serf implements Layer<SerfMessage> {
     return this.#env.packetBudget - PART_OVERHEAD - USER_BYTE
   }
 
-  /** Returns a message's encoded size in bytes, counted as Serf does for its size limits. */
+  /** Returns a message's encoded size in bytes, measured the way Serf measures it for its size limits. */
   sizeOf(message: SerfMessage): number {
     return this.#env.sizeOf(message) - USER_BYTE
   }
@@ -194,8 +197,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Marks a failed member as left, which stops reconnect attempts. With `prune`, the member is also deleted from the
-   * table once it is gone. If the member is still running, it refutes the claim that it has left.
+   * Marks a failed member as left, which stops reconnect attempts. A member that is still running refutes this status.
+   * With `prune`, the member is also deleted from the table once it is gone.
    * @param onSent - Called once the broadcast has been sent.
    */
   remove(node: string, prune: boolean, onSent: () => void): void {
@@ -207,8 +210,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Restores the Lamport clocks of this node's previous instance. Events and queries are treated as delivered if they
-   * are no later than the times in `seen`.
+   * Restores the Lamport clocks of this node's previous instance. Events and queries up to and including the times in
+   * `seen` count as already delivered.
    */
   resume(seen: { readonly member: number; readonly event: number; readonly query: number }): void {
     this.#resumed = seen
@@ -218,7 +221,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Broadcasts a user event, which this node also receives. Returns its Lamport time.
+   * Broadcasts a user event to all members, including this node. Returns the event's Lamport time.
    * @param onSent - Called when the event leaves the gossip queue.
    * @param isDelivered - Whether this node has already received the event through {@link deliverEvent}.
    */
@@ -335,13 +338,13 @@ export class Serf implements Layer<SerfMessage> {
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Stops pruning a member when it sends an ack, unless the member is leaving. */
+  /** Handles an ack. If the sender was pruned and is not leaving, it is accepted as a member again. */
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
   }
 
-  /** Rejects a message in an unknown format, unless Serf is disabled. */
+  /** Rejects a message that has an unknown format. Does nothing if Serf is disabled. */
   #onForeign(from: PeerId): void {
     if (this.#options.enabled) this.#membership.reject(from, 'ERR_UNKNOWN_MESSAGE')
   }
@@ -411,7 +414,7 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  /** Removes a member from the member list. If the member is still leaving, the removal waits until it has left. */
+  /** Removes a member from the member list. A member that is still leaving is removed once it has left. */
   #prune(entry: SerfMemberEntry): void {
     this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now())
     if (entry.status === 'left') this.#forget(entry)
@@ -498,7 +501,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns the names that a push-pull reports as having left. While this node is leaving, it adds its own name.
+   * Returns the names that a push-pull reports as having left. Includes this node's own name while it is leaving.
    * Otherwise, peers would think that it is joining.
    */
   #leftMembers(): readonly string[] {
@@ -542,8 +545,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns whether a join reconnects this node to its previous cluster. Once this node has reaped a failed member, it
-   * may not recognize that cluster, so every later join counts as a reconnection.
+   * Returns whether a join reconnects this node to its previous cluster. After this node has reaped a failed member, it
+   * might no longer recognize that cluster. From then on, every join is treated as a reconnection.
    */
   #isReturning({ isFirst, known }: PendingJoin, { statusLtimes }: SerfState): boolean {
     return (
@@ -551,7 +554,9 @@ export class Serf implements Layer<SerfMessage> {
     )
   }
 
-  /** Returns whether this node's first join is still pending, and will skip past events instead of replaying them. */
+  /**
+   * Returns whether this node has yet to make its first join, and will skip the cluster's earlier events when it does.
+   */
   #isAboutToSkip(): boolean {
     return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
   }

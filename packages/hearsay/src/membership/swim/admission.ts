@@ -5,7 +5,9 @@ import { suspicionTimeoutMs } from './formulas.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 
-/** At most this many members may be added without a ping. After that, an audit must succeed first. */
+/**
+ * After this many members have been added without a ping, each new member must answer a ping until an audit succeeds.
+ */
 const MAX_NEWCOMERS = 2048
 /**
  * The settings of an audit, which pings `sample` unproven members to find out whether they exist. An audit starts once
@@ -18,21 +20,21 @@ const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriod
  */
 const MAX_GONE = 128
 /**
- * The maximum number of challenge pings per period, for each of several budgets. Each proven member has its own budget
- * for the members that it announces. All unproven senders share one budget. Pings to members already in the table share
- * another.
+ * The number of challenge pings that one budget allows per period. Each proven member has its own budget, for pinging
+ * the members that it announces. All unproven senders share one budget. A separate budget covers pings to members that
+ * are already in the table.
  */
 const CHALLENGES_PER_PERIOD = 256
-/** The maximum number of challenges that await an ack. It also limits how many unproven senders are tracked. */
+/** The maximum number of unanswered challenges, and also the maximum number of unproven senders to track. */
 const MAX_PENDING = 4096
-/** How many challenge pings an unproven member is sent before it is evicted. */
+/** An unproven member is evicted after this many unanswered challenge pings. */
 const ATTEMPTS = 5
 /**
  * Challenge mode ends after this many quiet periods. A period is quiet if it has no unproven members and no flood of
  * alive messages.
  */
 const QUIET_PERIODS = 30
-/** In challenge mode, one of every `PROBE_SHARE` probes goes to an unproven member. */
+/** In challenge mode, one probe in every `PROBE_SHARE` goes to an unproven member. */
 const PROBE_SHARE = 3
 
 type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
@@ -40,7 +42,7 @@ type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
 /** The operations that {@link Admission} needs from the SWIM layer. */
 export interface AdmissionOwner {
   nextSequence(): number
-  /** Adds the member that an alive message announces. Called once that member has answered a challenge. */
+  /** Adds the member from an `alive` message. Called once that member has answered a challenge. */
   add(alive: Alive): void
   /** Declares a member dead, without gossiping it. */
   evict(row: Row): void
@@ -62,7 +64,7 @@ export class Admission implements AdmissionRules {
   /** The live unproven members, oldest first. Undefined outside of challenge mode. */
   #unproven: Map<string, Attempts> | undefined
   #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
-  /** The number of challenge pings that each sender has triggered with alive messages in this period. */
+  /** For each sender, the number of challenge pings that its `alive` messages have triggered in this period. */
   #spent: Map<PeerId | undefined, number> | undefined
   /** The current time, counted in protocol periods. */
   #period = 0

@@ -35,7 +35,7 @@ export class BroadcastQueue {
   /**
    * Queues a message that is not already in the queue.
    * @param size - Its encoded size, in bytes.
-   * @param name - If a queued message has the same name, it is replaced and counts as sent.
+   * @param name - The message replaces any queued message with the same name. The replaced message counts as sent.
    * @param onSent - Called once, when the message leaves the queue or {@link releaseWaiters} runs.
    */
   add(message: Message, size: number, name?: string, onSent?: () => void): void {
@@ -135,7 +135,7 @@ export class BroadcastQueue {
     }
   }
 
-  /** Removes messages. Callbacks run last because they may add messages. */
+  /** Removes messages, and only then runs their callbacks, because a callback can add messages. */
   #finish(slots: readonly number[]): void {
     const removed = slots.map((slot) => this.#messages[slot] as Message)
     for (const slot of slots) {
@@ -190,7 +190,7 @@ const MAX_MESSAGE_BYTES = 0xffff
  */
 const TRANSMIT = MAX_MESSAGE_BYTES + 1
 const REMOVED = 0x7fffffff
-/** The highest transmission count. It keeps every rank below `REMOVED`. */
+/** The upper limit for a message's transmission count. This limit keeps every rank below `REMOVED`. */
 const MAX_TRANSMISSIONS = 0x7fff
 
 function sizeOf(rank: number): number {

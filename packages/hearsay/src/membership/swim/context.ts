@@ -6,7 +6,7 @@ import { type Alive, SWIM_TAGS, type Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import type { TransportHealth } from './transport-health.ts'
 
-/** The interface through which SWIM's components apply the rules for unproven members. See `admission.ts`. */
+/** The rules for unproven members, as used by SWIM's components. See `admission.ts`. */
 export interface AdmissionRules {
   /**
    * The number of live members that this node is ignoring because they have not yet answered a challenge. Updated once
@@ -16,8 +16,8 @@ export interface AdmissionRules {
   /** Returns whether a member must be ignored because it has not yet answered a challenge ping. */
   isExcluded(row: Row): boolean
   /**
-   * Returns whether the member in an alive message may be added immediately. If not, the member must first answer a
-   * ping. Call this method only for members that are not already live.
+   * Returns whether to add the subject of an alive message immediately. If not, the member must first answer a ping.
+   * Call this method only for members that are not already live.
    */
   admits(from: PeerId, alive: Alive): boolean
   /**
@@ -112,8 +112,8 @@ export class SwimContext {
   }
 
   /**
-   * How long a member may pause without being declared dead, in milliseconds. It is 0 if any member is not a hearsay
-   * node.
+   * How long a member may pause without being declared dead, in milliseconds. The value is 0 unless all members are
+   * hearsay nodes.
    */
   get toleranceMs(): number {
     return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
@@ -195,8 +195,8 @@ export const TIMER = {
 
 /**
  * Lifeguard's local health multiplier (Dadgar, Phillips and Currey, "Lifeguard: Local Health Awareness for More
- * Accurate Failure Detection", 2018, section IV-A). A node that misses acks is probably unhealthy itself, so it
- * lengthens its timeouts.
+ * Accurate Failure Detection", 2018, section IV-A). If acks fail to arrive, the local node itself is probably
+ * unhealthy, so it lengthens its timeouts.
  */
 export class Awareness {
   readonly #limit: number

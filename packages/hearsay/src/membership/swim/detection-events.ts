@@ -1,8 +1,8 @@
 import type { PeerId } from '../../core/env.ts'
 
 /**
- * Events that record the details of failure detection. They can explain afterwards why a member was declared dead. They
- * are created only if a listener is set with {@link Swim.onDetection}.
+ * Events that record the details of failure detection. Use them to find out why a member was declared dead. They are
+ * created only if a listener is set with {@link Swim.onDetection}.
  */
 export type DetectionEvent = ProbeFailedEvent | SuspicionEvent | VerdictEvent | AccusedEvent | PeerTableEvent
 
@@ -21,8 +21,8 @@ export interface ProbeFailedEvent {
 }
 
 /**
- * Reports that a member has become a suspect (`suspected`), or that a further suspect message about it has arrived
- * (`seconded`).
+ * Reports a suspicion. `suspected` means that a member has become a suspect. `seconded` means that another suspect
+ * message about the member has arrived.
  */
 export interface SuspicionEvent {
   readonly type: 'suspected' | 'seconded'
@@ -52,6 +52,6 @@ export interface AccusedEvent {
 export interface PeerTableEvent {
   readonly type: 'peer-table'
   readonly peer: PeerId
-  /** Whether the peer's member table has this node under its current address. The state does not matter. */
+  /** Whether the peer's member table contains this node at this node's current address, in any state. */
   readonly listsSelf: boolean
 }

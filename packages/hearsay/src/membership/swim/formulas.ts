@@ -19,8 +19,8 @@ export function suspicionTimeoutMs(mult: number, n: number, probeIntervalMs: num
 }
 
 /**
- * Returns the suspicion timeout after c of k expected confirmations: max − (max − min) × ln(c + 1) / ln(k + 1), in
- * whole milliseconds and at least `minMs` (Lifeguard, section IV-B).
+ * Returns the suspicion timeout in whole milliseconds, at least `minMs`. After c of k expected confirmations, the
+ * timeout is max − (max − min) × ln(c + 1) / ln(k + 1) (Lifeguard, section IV-B).
  */
 export function dynamicSuspicionMs(confirmations: number, k: number, minMs: number, maxMs: number): number {
   if (k < 1) return minMs
@@ -35,8 +35,8 @@ export function expectedConfirmations(mult: number, n: number): number {
 }
 
 /**
- * Returns the push-pull interval in milliseconds. Above 32 members, it grows by `intervalMs` each time the cluster size
- * doubles.
+ * Returns the push-pull interval in milliseconds. Above 32 members, the interval grows by `intervalMs` each time the
+ * cluster size doubles.
  */
 export function pushPullIntervalMs(intervalMs: number, n: number): number {
   return n <= 32 ? intervalMs : intervalMs * (ceilLog2(n) - 5 + 1)

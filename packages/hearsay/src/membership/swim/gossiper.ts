@@ -8,7 +8,7 @@ import { GossipTargets } from './gossip-targets.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { CHECKSUM_VERSION } from './versions.ts'
 
-/** The bytes that each part adds to a compound message's length table. */
+/** The size of one part's entry in the length table of a compound message, in bytes. */
 export const PART_OVERHEAD = 2
 /** Old memberlist versions misread compound messages with 128 or more parts. */
 const MAX_PARTS = 127
@@ -17,10 +17,7 @@ const MAX_PARTS = 127
  * often.
  */
 const MAX_QUEUED = 4096
-/**
- * The maximum number of queued membership updates. If the cluster has more live members than this, their number is the
- * limit instead.
- */
+/** The maximum number of queued membership updates. In a larger cluster, the limit is the number of live members. */
 const MAX_QUEUED_UPDATES = 1024
 /** An empty list of queues, shared by all idle nodes. */
 const NO_LANES: readonly BroadcastQueue[] = []
@@ -30,8 +27,8 @@ const MIN_REMAINING_BYTES = 3
 /**
  * Disseminates broadcasts in gossip rounds and by piggybacking them on probe messages.
  *
- * Unlike in memberlist, a new broadcast triggers a round immediately. Such rounds are at least a tenth of the gossip
- * interval apart (see docs/decisions/0004). No timer runs while the queues are empty.
+ * Unlike in memberlist, a new broadcast triggers a round immediately. The minimum gap between such rounds is a tenth of
+ * the gossip interval (see docs/decisions/0004). No timer runs while the queues are empty.
  */
 export class Gossiper {
   readonly #context: SwimContext
@@ -111,7 +108,9 @@ export class Gossiper {
     env.send(to, this.queued === 0 ? message : this.#piggyback(to, message, node), channel ?? transports.channelTo(to))
   }
 
-  /** Schedules the next round: soon if a message is new, otherwise after the gossip interval. */
+  /**
+   * Schedules the next gossip round. It runs soon if a new message is queued, and otherwise after the gossip interval.
+   */
   wake(): void {
     if (this.queued === 0) return
     const { env, options } = this.#context
@@ -196,8 +195,8 @@ export class Gossiper {
   }
 
   /**
-   * Returns how many times each broadcast is sent. In clusters of up to nine members, memberlist's limit can be too low
-   * to reach every member, so the result may be higher.
+   * Returns how many times each broadcast is sent. This is normally memberlist's limit. In clusters of up to nine
+   * members, hearsay raises that limit if it is too low to reach every member.
    */
   #transmitLimit(): number {
     const { options, size } = this.#context

@@ -74,7 +74,7 @@ export class IndirectProber {
 
 /**
  * A helper sends a nack after this fraction of the probe timeout (Lifeguard, section IV-A). memberlist waits for the
- * full timeout. With its LAN settings, that nack arrives too late to count.
+ * full timeout instead, so with LAN settings its nack arrives too late to count.
  */
 const NACK_FRACTION = 0.8
 /**

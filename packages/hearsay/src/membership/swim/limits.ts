@@ -15,8 +15,8 @@ export const MAX_META_BYTES = 512
 export const MAX_INCARNATION_STEP = 1024
 
 /**
- * Returns the highest valid incarnation: 2^30, plus one per second since 1970. To refute an accusation, a member must
- * raise its incarnation. With a fixed limit, an accusation at that limit could never be refuted.
+ * Returns the highest valid incarnation: 2^30, plus one per second since 1970. The limit must grow, because a member
+ * refutes an accusation by raising its incarnation. A member that was accused at a fixed limit could not do so.
  */
 export function maxIncarnation(wallMs: number): number {
   return Math.min(0x40000000 + Math.floor(Math.max(0, wallMs) / 1000), 0xffff0000)
@@ -28,9 +28,9 @@ export function isNameTooLong(name: string): boolean {
 }
 
 /**
- * Checks a received statement about a member against the limits.
- * @param isSolicited - Whether the statement is part of the response to this node's push-pull.
- * @returns The reason to reject it, if any.
+ * Checks whether a received update about a member is within the limits.
+ * @param isSolicited - Whether the update is part of the response to this node's push-pull.
+ * @returns The reason to reject the update, if any.
  */
 export function checkUpdate(
   context: SwimContext,

@@ -31,7 +31,7 @@ export interface Members {
   views(): readonly MemberView[]
   /** Adds a member with the status `dead` and incarnation 0, so that any valid `alive` message overrides the entry. */
   add(node: string, peer: PeerId, random: () => number): Row
-  /** Removes the dead and left members that match the predicate. */
+  /** Removes the members that match the predicate and are dead or have left. */
   removeWhere(shouldRemove: (row: Row) => boolean): void
   /** Returns the next row in probe order, or {@link NO_ROW} at the end of a pass. */
   next(): Row
@@ -69,8 +69,8 @@ export interface Members {
   /** Records that a suspect or dead message about another member was received. */
   markSeen(update: Suspect | Dead): void
   /**
-   * Returns whether this exact message was seen before and can have no further effect. An implementation may always
-   * return `false`.
+   * Returns whether this exact message was seen before and can have no further effect. It is valid for an
+   * implementation to return `false` every time.
    */
   hasSeen(update: Suspect | Dead): boolean
   /** Returns an immutable snapshot of a row. */

@@ -127,7 +127,10 @@ export interface PushPull extends StreamRequest, Stamped {
   readonly members: readonly MemberRecord[]
   /** The application's state, such as Serf's clocks and events. */
   readonly state: Message | undefined
-  /** Greater than 0 if the sender has not reached a cluster yet. In that case, its table may lack most members. */
+  /**
+   * Greater than 0 if the sender has not reached a cluster yet. In that case, most members might be missing from its
+   * member table.
+   */
   readonly waiting?: number
 }
 

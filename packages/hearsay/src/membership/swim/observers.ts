@@ -31,7 +31,8 @@ export class Observers {
   readonly #gossip: Gossiper
   readonly #nextSequence: () => number
   /**
-   * The open polls, by ping sequence number. Each observer gets its own sequence number, so that it can vote only once.
+   * The open polls, by ping sequence number. Each observer gets its own sequence number, so an observer can vote only
+   * once.
    */
   readonly #polls = new Map<number, Poll>()
 
@@ -43,8 +44,8 @@ export class Observers {
 
   /**
    * Asks random observers to ping a suspect. Returns `false` if there are too few members to ask.
-   * @param isOverdue - Whether the suspicion has timed out. If so, one nack is enough for a verdict, because the nack
-   *   shows that this node can still receive messages.
+   * @param isOverdue - Whether the suspicion has timed out. After the timeout, one nack is enough for a verdict. A nack
+   *   proves that this node can still receive messages.
    */
   poll(row: Row, suspicion: Suspicion, isOverdue: boolean): boolean {
     const { env, table, node: sourceNode } = this.#context
@@ -77,8 +78,8 @@ export class Observers {
   }
 
   /**
-   * Counts a nack. Returns the suspect once a majority has sent nacks. A nack that arrives within half the probe
-   * timeout is ignored, because an ack may still follow.
+   * Counts a nack. Returns the suspect once a majority of its observers have sent nacks. Nacks in the first half of the
+   * probe timeout are ignored, because an ack may still follow.
    */
   onNack(sequence: number): Row | undefined {
     const { env, options } = this.#context

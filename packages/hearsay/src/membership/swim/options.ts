@@ -21,10 +21,10 @@ import {
  */
 export interface SwimOptions {
   /**
-   * A hearsay extension: how long a member may pause without being declared dead, in milliseconds. After a longer
-   * silence, a few members vote on whether it is dead. The tolerance does not grow with the cluster size. The option
-   * applies only if all members are hearsay nodes. With 0, only the suspicion timeouts apply, as in memberlist.
-   * Default: `suspicionMult` × `probeIntervalMs`.
+   * A hearsay extension: how long a member may pause without being declared dead, in milliseconds. If a member is
+   * silent for longer, a few other members vote on whether it is dead. The tolerance does not grow with the cluster
+   * size. The option applies only if all members are hearsay nodes. If the value is 0, only the suspicion timeouts
+   * apply, as in memberlist. Default: `suspicionMult` × `probeIntervalMs`.
    */
   readonly pauseToleranceMs: number
   /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
@@ -34,11 +34,11 @@ export interface SwimOptions {
    * round-trip time.
    */
   readonly probeTimeoutMs: number
-  /** The number of members asked to probe indirectly (SWIM's k). */
+  /** The number of members that are asked to send an indirect probe (SWIM's k). */
   readonly indirectChecks: number
   /**
    * Scales how many times a broadcast is transmitted. The count is `retransmitMult` × ceil(log10(n + 1)), which is λ
-   * log n in SWIM, section 4.1. Clusters of fewer than ten members use a higher count.
+   * log n in SWIM, section 4.1. With fewer than ten members, the count is higher than this formula gives.
    */
   readonly retransmitMult: number
   /** The minimum suspicion timeout is `suspicionMult` × log10(n) × the probe interval (Lifeguard's α). */
@@ -50,16 +50,16 @@ export interface SwimOptions {
    * more than 32 members. 0 disables the exchanges.
    */
   readonly pushPullIntervalMs: number
-  /** The interval between gossip rounds, in milliseconds. It applies while broadcasts are queued. */
+  /** The interval between gossip rounds, in milliseconds. Rounds run only while broadcasts are queued. */
   readonly gossipIntervalMs: number
-  /** The number of members that each gossip round is sent to. */
+  /** The number of members that this node gossips to in each round. */
   readonly gossipNodes: number
   /**
-   * How long dead members still receive gossip, in milliseconds. The gossip lets a member refute a false report of its
-   * death. After this time, SWIM drops the member.
+   * How long a member still receives gossip after it is declared dead, in milliseconds. The gossip lets a member refute
+   * a false report of its death. After this time, SWIM drops the member.
    */
   readonly gossipToTheDeadMs: number
-  /** The exclusive upper bound of the local health score (Lifeguard's S + 1). */
+  /** The local health score always stays below this value. Equals S + 1 in the Lifeguard paper. */
   readonly awarenessMaxMultiplier: number
   /**
    * How long a member must be dead before another address may take its name, in milliseconds. With 0 (memberlist's
@@ -85,26 +85,30 @@ export interface SwimOptions {
   readonly nacks: boolean
   /** Whether an unanswered probe is retried over TCP. */
   readonly streamPing: boolean
-  /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
+  /**
+   * Extension: whether new updates are gossiped immediately. These extra rounds are at least a tenth of the gossip
+   * interval apart.
+   */
   readonly eagerGossip: boolean
   /**
-   * Extension: some members probe a suspect out of turn, so that the suspicion is confirmed sooner. The number of
-   * probing members grows with the number of missing confirmations.
+   * Whether some members probe a suspect out of turn, so that the suspicion is confirmed sooner (a hearsay extension).
+   * More members do so when more confirmations are missing.
    */
   readonly probeSuspectsFirst: boolean
   /**
-   * Extension: detects an exited process sooner. If several members repeatedly get "connection refused" from a suspect,
-   * the suspect must refute the suspicion within one probe timeout.
+   * An extension that speeds up the detection of an exited process. If several members repeatedly get "connection
+   * refused" from a suspect, the suspect has only one probe timeout to refute the suspicion.
    */
   readonly refusalEvidence: boolean
   /**
-   * Extension: starts indirect probes after 40% of the probe timeout. Also ends a probe as soon as every helper has
-   * sent a nack.
+   * An extension that starts indirect probes after 40% of the probe timeout. It also ends a probe as soon as every
+   * helper has sent a nack.
    */
   readonly earlyIndirectProbes: boolean
   /**
-   * An extension to SWIM. A suspect is notified directly when the suspicion starts, and again before it is declared
-   * dead. The suspect sends its refutation directly too, instead of relying on gossip.
+   * Whether to notify suspects directly, which is an extension to SWIM. A suspect is notified when the suspicion
+   * starts, and again before it is declared dead. The suspect also sends its refutation directly, instead of relying on
+   * gossip.
    */
   readonly notifySuspects: boolean
   /**
@@ -113,12 +117,15 @@ export interface SwimOptions {
    */
   readonly rollCall: boolean
   /**
-   * An extension that computes each member's probe timeout from its measured round trips (RFC 6298). The timeout is at
-   * most the probe interval. As a result, indirect probes of nearby members start sooner, and distant members are not
-   * suspected just because they are slow. Off in all profiles.
+   * An extension that computes each member's probe timeout from its measured round trips (RFC 6298). Indirect probes of
+   * nearby members then start sooner, and distant members are not suspected just because they are slow. The timeout is
+   * at most the probe interval. Off in all profiles.
    */
   readonly adaptiveTimeouts: boolean
-  /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
+  /**
+   * Whether the node refutes suspicions about itself. Disable it only to check that tests catch a node that never
+   * refutes.
+   */
   readonly refute: boolean
 }
 

@@ -5,8 +5,8 @@ import type { Row } from './members.ts'
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */
 const SPREAD = 0.1
 /**
- * A probe period may be lengthened or shortened to align with the wall clock. This is the maximum change, as a fraction
- * of the probe interval.
+ * The maximum adjustment of a probe period, as a fraction of the probe interval. Periods are lengthened or shortened to
+ * align them with the wall clock.
  */
 const MAX_SLEW = 0.1
 
@@ -23,8 +23,8 @@ export class ProbeSchedule {
   #order: readonly Row[] | undefined = []
   #revision = -1
   /**
-   * The current round of probes over all members. `distances` holds one entry per period: the distance on the ring from
-   * this node to the target.
+   * The current round of probes over all members. For each period, `distances` holds the distance from this node to the
+   * probe target on the ring.
    */
   #round = { number: -1, distances: [] as number[] }
 

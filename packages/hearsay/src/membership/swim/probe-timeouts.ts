@@ -23,8 +23,8 @@ export class ProbeTimeouts {
   }
 
   /**
-   * Returns a member's timeout in milliseconds, capped at the probe interval. Returns `undefined` if the member has not
-   * been measured.
+   * Returns a member's timeout in milliseconds, capped at the probe interval. Returns `undefined` if there are no
+   * measurements for the member.
    */
   of(node: string): number | undefined {
     const estimate = this.#estimates.get(node)

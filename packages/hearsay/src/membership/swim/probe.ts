@@ -1,7 +1,7 @@
 import type { TimerId } from '../../core/env.ts'
 import { NO_ROW, type Row } from './members.ts'
 
-/** The target of a ping. The name reveals whether the table row has since been reused for another member. */
+/** The target of a ping. The member's name is stored too, because its table row can be reused for another member. */
 export interface PingTarget {
   readonly sequence: number
   readonly row: Row
@@ -19,7 +19,7 @@ export class Probe implements PingTarget {
   /** The target's incarnation when the probe started. A failed probe counts only against this incarnation. */
   incarnation = 0
   startedAt = 0
-  /** How long the probe waits for an ack, in milliseconds. The wait is rounded to the nearest tick. */
+  /** How long the probe waits for an ack, in milliseconds. The actual wait is rounded to the nearest tick. */
   durationMs = 0
   /** The minimum duration of a failed probe, in milliseconds. Nacks cannot end the probe sooner. */
   minDurationMs = 0

@@ -28,11 +28,11 @@ import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.
  * paper.
  */
 export class Prober {
-  /** The number of probes that have failed since the last successful one. The owner may reset it. */
+  /** The number of probes that have failed since the last successful one. `Swim` can also reset this counter. */
   failuresInARow = 0
   /**
-   * Generates unpredictable sequence numbers. If unset, a counter is used, so any member could guess a number and forge
-   * an ack.
+   * Generates unpredictable sequence numbers. Without this function, the numbers come from a counter, and any member
+   * could guess one to forge an ack.
    */
   randomSequence: (() => number) | undefined
   readonly #context: SwimContext
@@ -45,7 +45,7 @@ export class Prober {
   /** The suspects to probe ahead of the normal probe order, so that the suspicions are confirmed sooner. */
   #preferred: Set<string> | undefined
   #sequence = 0
-  /** True until the latest probe's target acks the datagram ping directly. */
+  /** Set when a probe starts, and cleared when the target directly acks the datagram ping. */
   #isPingMissed = false
   readonly #latest = new Probe()
   /** The target of the latest probe. Set only if the target answered over a connection but not by datagram. */
@@ -88,8 +88,8 @@ export class Prober {
   }
 
   /**
-   * Decides at random whether to probe a suspect next. This is more likely if the suspicion still needs many
-   * confirmations.
+   * Decides at random whether to probe a suspect next. The more confirmations the suspicion still needs, the more
+   * likely the probe is.
    */
   onSuspicion(row: Row): void {
     const { table, options, random, live } = this.#context
@@ -151,8 +151,8 @@ export class Prober {
   }
 
   /**
-   * Records the round-trip time of a direct ack. Late acks count too. Otherwise, a timeout could never grow once it was
-   * too short.
+   * Records the round-trip time of a direct ack. Late acks count too, so that a timeout that is too short can grow
+   * again.
    */
   #measure(timeouts: ProbeTimeouts, from: PeerId, ack: Ack): void {
     const { table, env } = this.#context
@@ -196,7 +196,10 @@ export class Prober {
     this.#observe(this.#targetOf(this.#probe), 'stream', true)
   }
 
-  /** Shortens the current probe if its TCP ping was refused, because the target's process has probably exited. */
+  /**
+   * Ends the current probe sooner if the target refused the TCP ping. A refusal means that the target's process has
+   * probably exited.
+   */
   onUndeliverable({ to, message, refused, connectionsUnsupported }: UndeliverableEvent): void {
     const probe = this.#probe
     const { env, options, transports } = this.#context
@@ -268,7 +271,10 @@ export class Prober {
     this.#gossip.sendWithPiggyback(this.#context.table.peer(row), ping.node, ping, 'connection')
   }
 
-  /** Lifeguard's buddy system: the ping includes the suspicion, so that the suspect can refute immediately. */
+  /**
+   * Pings a suspected member. The ping includes the suspicion, so that the member can refute it immediately
+   * (Lifeguard's buddy system).
+   */
   #pingSuspect(row: Row, ping: Ping): void {
     const { env, table, node } = this.#context
     const checked = table.maxVersion(row) >= CHECKSUM_VERSION
@@ -463,8 +469,8 @@ export class Prober {
 }
 
 /**
- * Returns how much a failed probe worsens this node's health score. A refused connection costs nothing, because it
- * shows that this node's network works.
+ * Returns how much a failed probe worsens this node's health score. There is no penalty for a refused connection,
+ * because the refusal shows that this node's network works.
  */
 function healthPenalty({ refused, expectedNacks, nacks }: Probe): number {
   if (refused) return 0

@@ -12,15 +12,15 @@ import type { StateRules } from './rules.ts'
 import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
 
-/** Rejected input triggers at most one push-pull in this many milliseconds. */
+/** The minimum interval between push-pulls that are triggered by rejected input. */
 const CATCH_UP_INTERVAL_MS = 1000
 
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
 /**
- * Supplies and receives the `waiting` field of push-pulls. The field tells whether the sender is still waiting to reach
- * a cluster.
+ * Handles the `waiting` field of outgoing and incoming push-pull messages. The field tells whether the sender is still
+ * waiting to reach a cluster.
  */
 export interface WaitingExchange {
   readonly distance: number
@@ -75,14 +75,14 @@ export class PushPullExchange {
     env.setTimer(pushPullIntervalMs(options.pushPullIntervalMs, size), TIMER.pushPull, 0)
   }
 
-  /** Starts an exchange with a peer, if it is a member. */
+  /** Starts a push-pull exchange with a peer, if the peer is a live member. */
   syncWith(peer: PeerId): void {
     const { table, leaving } = this.#context
     const row = table.findPeer(peer)
     if (row !== NO_ROW && table.isAlive(row) && !leaving) this.#push(peer, false)
   }
 
-  /** Starts an exchange with a peer that may not be a member yet. */
+  /** Starts an exchange with a peer. The peer does not have to be a member yet. */
   join(peer: PeerId): void {
     this.#joining ??= new Map()
     if (this.#joining.has(peer)) return // the pending join reports the outcome for both

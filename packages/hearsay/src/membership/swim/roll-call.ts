@@ -6,19 +6,20 @@ import { NO_ROW, type Row } from './members.ts'
 import { type Dead, type IndirectPing, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 import { STREAM_PING_VERSION } from './versions.ts'
 
-/** A roll call first pings this many members, to find out whether most of the cluster is silent. */
+/** A roll call starts by pinging this many members. This sample shows whether most of the cluster is silent. */
 const SAMPLE_SIZE = 16
 /** The maximum number of members in one roll call. A larger cluster needs several roll calls. */
 const MAX_ROLL = 1024
 /**
- * A roll call stops once this fraction of the pinged members has answered. Normal probes then find the dead members.
+ * A roll call stops once this fraction of the pinged members has answered. Any dead members are left for normal probes
+ * to detect.
  */
 const ENOUGH_SURVIVORS = 0.4
 /** A roll call pings every silent member once within this many protocol periods. */
 const PASS_PERIODS = 6
-/** The minimum number of pings per member. This allows for a direct ping, an indirect ping and a TCP ping. */
+/** The minimum number of pings per member. It is enough to try each kind of ping: direct, indirect and TCP. */
 const MIN_CALLS = 4
-/** Once any member has answered, a roll call times out after this fraction of the maximum suspicion timeout. */
+/** The timeout of a roll call that has received at least one answer, as a fraction of the maximum suspicion timeout. */
 const WITNESSED_TIMEOUT = 2 / 3
 
 /** A member that has not answered. */
@@ -66,8 +67,8 @@ export class RollCall {
   }
 
   /**
-   * Treats any message from a member as an answer to the roll call. An overloaded node may read the actual ack too
-   * late.
+   * Treats any message from a member as an answer to the roll call. If this node is overloaded, it might read the
+   * member's ack too late.
    */
   onTraffic(from: PeerId): void {
     const sequence = this.#sequences.get(from)

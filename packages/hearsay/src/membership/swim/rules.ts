@@ -12,7 +12,7 @@ import type { SuspectNotifier } from './suspect-notifier.ts'
 import { Suspicion } from './suspicion.ts'
 import { areInvalidVersions } from './versions.ts'
 
-/** The destination of broadcasts. Only the newest message for each name stays queued. */
+/** The destination for broadcast messages. It keeps only the newest queued message for each name. */
 export interface BroadcastSink {
   broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void
   cancel(name: string): void
@@ -30,7 +30,7 @@ export class StateRules {
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
   readonly #onClaim: (row: Row) => void
-  /** For each member name, the last address that made a failed attempt to claim it. */
+  /** For each member name, the last address that tried and failed to claim that name. */
   #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
@@ -69,7 +69,10 @@ export class StateRules {
     if (isUpdate) emit(this.#context, { type: 'member-updated', member: table.view(row) })
   }
 
-  /** Returns `true` if applying a record would certainly have no effect. That is the usual case in a stable cluster. */
+  /**
+   * Returns `true` if applying the record is certain to change nothing. In a stable cluster, most records are
+   * redundant.
+   */
   isRedundant({ node, peer, incarnation, state }: MemberRecord): boolean {
     const { table, selfRow } = this.#context
     const row = table.find(node)
@@ -170,7 +173,7 @@ export class StateRules {
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /** Notifies a node that was refused a member name. The name is now free, so the node can claim it again. */
+  /** Tells a node that the member name it was denied earlier is now free, so that it can claim the name again. */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
@@ -195,8 +198,8 @@ export class StateRules {
 
   /**
    * Sends a suspect its last warning, or declares the suspect dead once its time is up. In a cluster of hearsay nodes,
-   * this node may first ask observers whether it missed a refutation. It stops asking after the maximum suspicion
-   * timeout.
+   * this node may first ask observers whether it missed a refutation. It stops asking once the suspicion has reached
+   * its maximum timeout.
    * @param poll - Asks the observers, and returns whether there are any.
    */
   onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
@@ -263,8 +266,8 @@ export class StateRules {
   }
 
   /**
-   * Returns whether another address may take a member's name. It may if the member has left, or has been dead long
-   * enough.
+   * Returns whether a node at another address can take over a member's name. The member must have left, or have been
+   * dead long enough.
    */
   #canReclaimName(row: Row): boolean {
     const { table, env, options } = this.#context
@@ -352,7 +355,7 @@ export class StateRules {
   }
 
   /**
-   * Handles proof that the suspect's process has exited. The suspicion then lasts at most one probe timeout in total.
+   * Handles proof that the suspect's process has exited. Caps the total duration of the suspicion at one probe timeout.
    */
   confirmExit(row: Row): void {
     const { table, options } = this.#context
@@ -404,17 +407,16 @@ export class StateRules {
 /** The maximum number of rejected name claims that are remembered. */
 const MAX_CLAIMANTS = 1024
 
-/** After a suspicion has timed out, the observers are polled once per this many probe intervals. */
+/** The number of probe intervals between polls of the observers, once a suspicion has timed out. */
 const POLL_RETRY_PERIODS = 4
 /**
- * While an overloaded node waits for the observers' vote, a suspicion may last this many times the maximum suspicion
- * timeout.
+ * A multiplier for the maximum suspicion timeout. It applies while an overloaded node waits for the observers to vote.
  */
 const BACKLOG_TIMEOUTS = 3
 
 /**
- * The delay from the start of a suspicion to the last connection attempt, as a fraction of the probe timeout. It
- * applies to suspects that refuse connections.
+ * The delay before the last attempt to connect to a suspect that refuses connections. It is a fraction of the probe
+ * timeout, and is measured from the start of the suspicion.
  */
 const FINAL_CHECK_FRACTION = 0.8
 

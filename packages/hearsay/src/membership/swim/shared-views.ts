@@ -28,8 +28,8 @@ export function changedViews(
 }
 
 /**
- * Returns the records that differ between `list` and its base list. `now` holds those records as they are in `list`,
- * and `before` as they are in the base. Returns `undefined` if `list` has no base.
+ * Returns the records that differ between `list` and its base list. The field `now` has the records from `list`, and
+ * the field `before` has the records from the base. Returns `undefined` if `list` has no base.
  */
 export function changedRecords(
   list: readonly MemberRecord[],
@@ -53,7 +53,10 @@ export function differingIndexes(theirs: readonly MemberRecord[], ours: readonly
   return [...indexes].filter((index) => theirs[index] !== ours[index])
 }
 
-/** Returns whether two lists derive from the same base list, and neither has changed a member's protocol versions. */
+/**
+ * Returns whether two lists derive from the same base list, and both still have the base list's protocol versions for
+ * every member.
+ */
 export function haveVersionsOfBase(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {
   return originOf(a).base === originOf(b).base && [a, b].every(keepsVersions)
 }

@@ -10,8 +10,8 @@ import type { Suspicion } from './suspicion.ts'
 export type SendTo = (to: PeerId, message: Message) => void
 
 /**
- * Tells members directly that they are suspected, so that they can refute in time. Gossip alone may not reach them when
- * most members are dead or fake (see docs/decisions/0008).
+ * Tells members directly that they are suspected, so that they can refute in time. Gossip alone might not reach them
+ * when most members are dead or fake (see docs/decisions/0008).
  */
 export class SuspectNotifier {
   readonly #context: SwimContext
@@ -24,18 +24,15 @@ export class SuspectNotifier {
     this.#sendTo = sendTo
   }
 
-  /**
-   * Sends a member a message about itself: either this node suspects the member, or another node claims the member's
-   * name.
-   */
+  /** Notifies a member that this node suspects it, or that another node is using its name. */
   notify(row: Row, message: Suspect | Alive): void {
     const { table, selfRow, options } = this.#context
     if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), message)
   }
 
   /**
-   * Returns the milliseconds until the next step of a suspicion. The first step is a last warning, one probe timeout
-   * before the deadline. The second step is the deadline itself.
+   * Returns the time until the next step of a suspicion, in milliseconds. A suspicion has two steps: a final warning,
+   * and then the deadline one probe timeout later.
    */
   nextStepMs(suspicion: Suspicion): number {
     const { env, options } = this.#context
@@ -69,7 +66,7 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
-  /** Sends an `alive` message in reply to a member that reported this node as suspect or dead. */
+  /** Replies with an `alive` message when a member has reported this node as suspect or dead. */
   reply(to: PeerId): void {
     const { env, options, leaving, table, selfRow } = this.#context
     if (!options.notifySuspects || !options.refute || leaving || !table.isAlive(selfRow)) return
@@ -88,14 +85,17 @@ export class SuspectNotifier {
     if (row !== NO_ROW && table.peer(row) === (source ?? from)) this.onActive(row)
   }
 
-  /** Handles traffic from a member. If the member is marked suspect or dead, gives it the chance to refute. */
+  /**
+   * Handles traffic from a member. A member that is marked suspect or dead is notified, so that it can refute that
+   * state.
+   */
   onActive(row: Row): void {
     if (this.#context.options.notifySuspects) this.#sendState(row)
   }
 
   /**
-   * Tells `claimant` that the name it wants is free. This sends a dead message for that name. The claimant refutes the
-   * message, and so takes over the name.
+   * Tells `claimant` that the name it wants is free, by sending it a `dead` message for that name. The claimant takes
+   * over the name by refuting the message.
    */
   notifyClaimant(row: Row, claimant: PeerId): void {
     const { table, node: from, options } = this.#context
@@ -110,8 +110,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Corrects a peer that still gossips that a departed member is alive. Otherwise the peer would keep that member's
-   * name reserved, and reject a new node with the same name.
+   * Tells a peer that a member has left, when the peer still gossips the member as alive. Without this correction, the
+   * peer would keep the member's name reserved, and reject a new node with the same name.
    */
   reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
     const { table, options } = this.#context
@@ -125,8 +125,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells a member that it is listed as suspect, dead or left, so that it can refute the claim. Does nothing if it is
-   * listed as alive.
+   * Tells a member that its status here is `suspect`, `dead` or `left`, so that the member can refute that status. Does
+   * nothing if the status is `alive`.
    */
   #sendState(row: Row): void {
     const { table, node: from } = this.#context

@@ -3,11 +3,11 @@ import { dynamicSuspicionMs } from './formulas.ts'
 
 /** The confirmations and the deadline of an active suspicion. */
 export class Suspicion {
-  /** This timer fires first to send the suspect a last warning, and again to end the suspicion at its deadline. */
+  /** This timer fires twice: first to send the suspect a last warning, then to end the suspicion at its deadline. */
   timer: TimerId = 0
   /** Whether this node has sent the suspect its last warning. */
   isNotified = false
-  /** The timer for the last connection attempt to the suspect, or 0 if there is none. */
+  /** The timer that starts the final attempt to connect to the suspect, or 0 if no timer is set. */
   checkTimer: TimerId = 0
   /** The timer for polling the observers, or 0 if none is set. */
   pollTimer: TimerId = 0
@@ -32,7 +32,7 @@ export class Suspicion {
   #timeoutCapMs: number | undefined
   #extendedMs = 0
 
-  /** @param k - After this many confirmations, the timeout is down to `minMs`. */
+  /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
     this.accuser = accuser
     this.#startedAt = startedAt
@@ -51,7 +51,10 @@ export class Suspicion {
     return this.missing <= 0 && this.#secondWitness !== undefined
   }
 
-  /** Counts an independent confirmation. Returns whether it is new and the suspicion still needed confirmations. */
+  /**
+   * Counts an independent confirmation. Returns false if it is a duplicate, or if the suspicion already has enough
+   * confirmations.
+   */
   confirm(from: string): boolean {
     if (this.missing <= 0 || from === this.accuser || from === this.#firstConfirmer) return false
     if (this.#laterConfirmers?.includes(from)) return false
@@ -62,8 +65,8 @@ export class Suspicion {
   }
 
   /**
-   * Records that the suspect refused a connection from the member `from`. Returns whether that member was counted as a
-   * witness.
+   * Records that the member `from` tried to connect to the suspect and was refused. Returns whether `from` was counted
+   * as a witness.
    */
   addWitness(from: string): boolean {
     if (this.#secondWitness !== undefined || from === this.#firstWitness) return false
@@ -73,8 +76,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns whether the suspect has refused connections from both `self` and another member. If `others` is 0, there
-   * are no other members, so refusing `self` is enough.
+   * Returns whether the suspect has refused a connection from `self` and a connection from another member. If there are
+   * no other members (`others` is 0), the first condition is enough.
    */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true
@@ -87,8 +90,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns the milliseconds left until the suspicion's age reaches its maximum timeout multiplied by `times`. Returns
-   * 0 if the suspect's process is known to have exited.
+   * Returns the milliseconds left until the suspicion has lasted `times` × its maximum timeout. Returns 0 if the
+   * suspect's process is known to have exited.
    */
   graceMs(now: number, times: number): number {
     return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0

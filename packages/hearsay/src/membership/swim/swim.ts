@@ -45,12 +45,13 @@ const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 /**
- * The conditions for a roll call, in which this node pings all members. It requires `failures` consecutive failed
- * probes and at least `minMembers` members.
+ * The conditions for a roll call, in which this node pings all members. A roll call requires `failures` consecutive
+ * failed probes and at least `minMembers` members.
  */
 const ROLL_CALL = { failures: 2, minMembers: 5 } as const
 /**
- * When a vote declares a member dead, this node tells at most this many members directly. Gossip reaches the others.
+ * The maximum number of members that this node notifies directly when a vote declares a member dead. The others learn
+ * of it through gossip.
  */
 const MAX_VERDICT_RECIPIENTS = 1024
 
@@ -64,15 +65,15 @@ export interface SwimIdentity {
   /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
   /**
-   * Returns the milliseconds since the Unix epoch. The upper limits of counters, such as the incarnation, grow with
-   * this time. Default: always 0.
+   * Returns the milliseconds since the Unix epoch. Counters such as the incarnation have an upper limit that grows with
+   * this value. By default, always returns 0.
    */
   readonly wallClock?: () => number
   /** Returns how many bytes of a member's metadata count toward the 512-byte limit. By default, all bytes count. */
   readonly metaSize?: (meta: Uint8Array) => number
   /**
-   * Looks up the process that sent `alive`. If that process was removed from the member table, returns its last known
-   * incarnation. Default: always `undefined`.
+   * Returns the last known incarnation of the process that sent `alive`, if that process was removed from the member
+   * table. By default, always returns `undefined`.
    */
   readonly formerIncarnation?: (alive: Alive) => number | undefined
   /**
@@ -82,7 +83,7 @@ export interface SwimIdentity {
   readonly areRecordsSigned?: boolean
   /**
    * Returns whether a member is a hearsay node. `pauseToleranceMs` and the shared probe order apply only while all
-   * members are hearsay nodes. Default: memberlist's rules always apply.
+   * members are hearsay nodes. If this option is omitted, memberlist's rules always apply.
    */
   readonly isHearsay?: ((meta: Uint8Array) => boolean) | undefined
   /** Enables admission control. `secureRandom` returns a uint32 that other members cannot predict. Default: off. */
@@ -230,13 +231,13 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     yield* this.#context.table.views()
   }
 
-  /** Sets a listener that is called synchronously with the details of failure detection. */
+  /** Sets a listener for detailed failure detection events. The listener is called synchronously. */
   onDetection(listener: (runtimeEvent: DetectionEvent) => void): void {
     this.#context.onDetection = listener
   }
 
   /**
-   * Sets a listener that is called when this node is probed but knows no other member. This can happen just after a
+   * Sets a listener for probes that arrive while this node knows no other member. Such probes can arrive just after a
    * restart.
    */
   onProbedAlone(listener: (prober: PeerId) => void): void {
@@ -339,16 +340,16 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Treats each member as unverified until it answers a new ping. Call this after a very long pause, when this node's
-   * member list may be outdated.
+   * Marks all members as unverified until they answer a new ping. Call this after a very long pause, which can leave
+   * the member list outdated.
    */
   doubtMembers(): void {
     this.#admission?.forgetProofs()
   }
 
   /**
-   * Adds a member without gossiping it. Does nothing if the member is already known. Use it in simulated clusters,
-   * where every node adds the same members.
+   * Adds a member without announcing it to peers. Does nothing if the member is already known. Use it in simulated
+   * clusters, where every node adds the same members.
    */
   introduce(member: Alive): void {
     this.#rules.introduce(member)
@@ -363,14 +364,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.provideState(provider)
   }
 
-  /** Adds a field to each push-pull that says whether its sender is still waiting for a cluster. */
+  /** Adds a field to each push-pull. The field says whether the sender is still waiting to reach a cluster. */
   exchangeWaiting(waiting: WaitingExchange): void {
     this.#exchange.waiting = waiting
   }
 
   /**
-   * Reverses the order of a join whenever `isNeeded` returns true: this node fetches the peer's member table before it
-   * sends its own. A refused join then leaves the peer's table unchanged.
+   * Makes a join pull before it pushes, whenever `isNeeded` returns true. This node then fetches the peer's member
+   * table before sending its own, so a refused join leaves the peer's table unchanged.
    */
   askBeforeJoining(isNeeded: () => boolean): void {
     this.#exchange.asksFirst = isNeeded
@@ -456,8 +457,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   /**
    * Tries to connect to a live member, and suspects the member if the connection is refused.
-   * @param hasSuccessor - Whether a new node claims the member's name. If so, no second member needs to confirm the
-   *   refusal.
+   * @param hasSuccessor - Whether a new node claims the member's name. If so, the refusal needs no confirmation from
+   *   another member.
    */
   #suspectIfExited(row: Row, hasSuccessor: boolean): void {
     const { table, selfRow, node: from, options } = this.#context

@@ -1,11 +1,11 @@
 import type { Channel, PeerId } from '../../core/env.ts'
 import type { TransportKind, TransportState, TransportStates } from '../../core/ports.ts'
 
-/** After this many datagrams to a peer are missed in a row, the UDP path counts as blocked. */
+/** The number of consecutive lost datagrams after which the UDP path to a peer counts as blocked. */
 const MAX_CONSECUTIVE_MISSES = 3
 /**
- * When datagrams fail to reach this many peers, this node assumes that they reach no peer. Any successful datagram
- * resets the count.
+ * Once datagrams to this many peers have failed, this node assumes that datagrams are blocked for all peers. Any
+ * successful datagram resets the count.
  */
 const MAX_BLOCKED_PEERS = 2
 
@@ -14,13 +14,16 @@ const MAX_BLOCKED_PEERS = 2
  * are blocked, packets go over a TCP connection instead.
  */
 export class TransportHealth {
-  /** One bit field per peer (see the constants below), to stay compact in large clusters. */
+  /**
+   * The flags of each peer, packed into one number to save memory in large clusters. The constants below define the
+   * bits.
+   */
   readonly #flags = new Map<PeerId, number>()
-  /** False until a transport fails or a peer opens a connection. While it is false, all packets go out as datagrams. */
+  /** False until a transport fails or a peer opens a connection. Until then, all packets go out as datagrams. */
   #mayNeedConnections = false
   /**
    * The number of peers that became unreachable by datagram since the last successful datagram. The count starts one
-   * below the limit, so a single blocked peer is enough at startup.
+   * below the limit, so at startup a single blocked peer makes this node switch to connections.
    */
   #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
@@ -57,7 +60,7 @@ export class TransportHealth {
     if (isUp && (updated & STREAM_FAILED) !== 0) this.observe(peer, 'stream', false)
   }
 
-  /** Records a direct probe that failed although an indirect one succeeded. */
+  /** Records that a direct probe failed but an indirect probe succeeded. */
   onDatagramMiss(peer: PeerId): void {
     const flags = this.#flagsOf(peer)
     const missed = Math.min((flags >>> MISSED_SHIFT) + 1, MAX_CONSECUTIVE_MISSES)
@@ -74,8 +77,8 @@ export class TransportHealth {
   }
 
   /**
-   * Forgets a peer's stream failures when an `alive` message about the peer arrives. The streams may have failed only
-   * because the peer was down.
+   * Forgets a peer's stream failures. Called when an `alive` message about the peer arrives, because the streams may
+   * have failed only while the peer was down.
    */
   clearStreamFailure(peer: PeerId): void {
     const flags = this.#flagsOf(peer)
@@ -96,8 +99,8 @@ export class TransportHealth {
   }
 
   /**
-   * Drops the state of peers that are not in `peers`. Peers with an open connection are kept, because they may become
-   * members.
+   * Forgets the peers that are not in `peers`. A peer with an open connection is kept anyway, because it might become a
+   * member.
    */
   keepOnly(peers: ReadonlySet<PeerId>): void {
     for (const [peer, flags] of this.#flags) {
@@ -116,10 +119,7 @@ const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
 const CONNECTION_UNSUPPORTED = 1 << 4
 /** This flag is set when a stream fails, and cleared when a stream succeeds. */
 const STREAM_FAILED = 1 << 5
-/**
- * Set if the peer sends its packets over a connection that the peer opened. A successful datagram probe clears this
- * flag.
- */
+/** Set if the peer opened a connection and sends its packets over it. A successful datagram probe clears this flag. */
 const INBOUND_CONNECTION = 1 << 6
 /** The highest bits count consecutive missed datagrams. */
 const MISSED_SHIFT = 7

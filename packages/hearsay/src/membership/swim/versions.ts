@@ -19,7 +19,7 @@ export const NACK_VERSION = 4
 /** The first version that supports checksums. */
 export const CHECKSUM_VERSION = 5
 
-/** Returns whether a version range is invalid. Omitted versions are accepted. */
+/** Returns whether a version range is invalid. A missing range counts as valid. */
 export function areInvalidVersions(versions: Versions): boolean {
   const [min = 0, max = 0] = versions
   return versions.length >= 3 && (min === 0 || max === 0 || min > max)
@@ -29,9 +29,8 @@ export function areInvalidVersions(versions: Versions): boolean {
 export type Versioned = Pick<MemberRecord, 'node' | 'state' | 'versions'>
 
 /**
- * Checks two member tables for compatibility. All alive members must support the protocol version that each member
- * currently uses.
- * @returns A message that names an incompatible member, or `undefined`.
+ * Checks two member tables for compatibility. Each protocol version in use must be supported by all alive members.
+ * @returns An error message about an incompatible member, or `undefined`.
  */
 export function findIncompatible(local: readonly Versioned[], remote: readonly Versioned[]): string | undefined {
   const ranges = RANGES.map(({ kind, first }) => rangeOf(kind, first, local, remote))
@@ -51,7 +50,7 @@ interface Range {
   max: number
 }
 
-/** Returns the version range that all alive members support. Plain loops are used for speed. */
+/** Returns the range of versions that every alive member supports. Uses plain loops for speed. */
 function rangeOf(kind: string, first: number, local: readonly Versioned[], remote: readonly Versioned[]): Range {
   const range = { kind, currentIndex: first + 2, min: 0, max: 255 }
   for (const members of [local, remote]) {

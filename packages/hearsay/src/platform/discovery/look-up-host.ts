@@ -10,8 +10,8 @@ const RESOLVER_OPTIONS = { timeout: 2000, tries: 1 }
 /**
  * Returns the IP addresses of a host, or rejects with the error of the system's resolver.
  *
- * If the system's resolver is slow, this function also tries the hosts file and a direct DNS query. Node.js runs only
- * two `getaddrinfo` calls at a time, so two stuck lookups would otherwise block all others.
+ * If the system's resolver is slow, this function also tries the hosts file and a direct DNS query. Without this
+ * fallback, two stuck lookups would block all others, because Node.js runs only two `getaddrinfo` calls at a time.
  */
 export function lookUpHost(host: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {

@@ -13,7 +13,7 @@ import { discoveryError } from './discovery-error.ts'
 const RESPONSE_WINDOW_MS = 700
 /** The record TTL in seconds, as RFC 6762 recommends for host records. */
 const TTL_S = 120
-/** The maximum number of hosts that may respond to one query. Responses from further hosts are ignored. */
+/** The maximum number of hosts whose responses to one query are accepted. */
 const MAX_SENDERS = 256
 const MAX_SEEDS_PER_SENDER = 32
 /**

@@ -41,7 +41,7 @@ export class ProgramSeedSource implements SeedSource {
 /** The DNS timeout in milliseconds and the number of attempts. */
 const RESOLVER_OPTIONS = { timeout: 3000, tries: 2 }
 
-/** Reads seeds from DNS SRV records (RFC 2782). Priorities and weights are ignored: every target is joined. */
+/** Reads seeds from DNS SRV records (RFC 2782). Priorities and weights are ignored: the node joins every target. */
 export class SrvRecords implements SeedSource {
   readonly text: string
   readonly #name: string

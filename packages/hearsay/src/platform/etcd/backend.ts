@@ -16,8 +16,8 @@ import {
 import type { Gateway } from './gateway.ts'
 
 /**
- * How often a watch checks that its etcd member is still up. Silence does not prove a failure, because it may mean that
- * no key has changed.
+ * How often a watch checks that its etcd member is still up. The check is needed because a watch is also silent when no
+ * key changes.
  */
 const PROBE_INTERVAL_MS = 3000
 
@@ -43,7 +43,7 @@ interface WatchResponse {
   readonly events?: readonly { readonly type?: 'DELETE'; readonly kv: KeyValue }[]
 }
 
-/** Translates the calls of a strong store to etcd's API. It keeps using the same etcd member until a call fails. */
+/** Translates strong store calls into etcd API calls. It keeps using the same etcd member until a call fails. */
 export class EtcdBackend implements StrongBackend {
   readonly #members: readonly Gateway[]
   readonly #prefix: string

@@ -28,9 +28,9 @@ export interface EtcdOptions {
 }
 
 /**
- * Returns a {@link StrongStore} that keeps its data in an etcd cluster, version 3.4 or later. It connects through
- * etcd's JSON gateway on first use, and switches to the next endpoint when one fails. Close the nodes that use the
- * store before you close the store.
+ * Returns a {@link StrongStore} that keeps its data in an etcd cluster, version 3.4 or later. The store connects to
+ * etcd's JSON gateway on first use. If an endpoint fails, the store switches to the next one. Close the nodes that use
+ * the store before you close the store.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BAD_CERTIFICATE` if a TLS file cannot be used.
  * @example
@@ -57,7 +57,7 @@ export function etcdStore(options: EtcdOptions): StrongStore {
   return new StrongClient(new EtcdBackend(members, prefix), NODE_CLOCK)
 }
 
-/** Parses an endpoint. The error does not quote the endpoint, which may contain a password. */
+/** Parses an endpoint. Error messages omit the endpoint, because it may contain a password. */
 function parseEndpoint(endpoint: string, index: number): URL {
   const url = typeof endpoint === 'string' && URL.canParse(endpoint) ? new URL(endpoint) : undefined
   if (url !== undefined && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url

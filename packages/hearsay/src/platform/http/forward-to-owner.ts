@@ -24,7 +24,7 @@ export interface ForwardOptions<Request = IncomingMessage> {
   readonly port?: number | string | undefined
   /**
    * How long to wait for the start of the response to a forwarded request, in milliseconds. The wait includes the
-   * upload and all retries. The same limit applies to each pause in the response, and to the wait while a key moves to
+   * upload and all retries. The same timeout also limits each pause in the response, and the wait for a key to move to
    * its new owner. Default: 30000.
    */
   readonly timeoutMs?: number | undefined
@@ -56,18 +56,18 @@ interface Exchange {
 }
 
 /**
- * How long an idle connection stays open, unless a `Keep-Alive` header asks for less. Keep this below 5 s, the idle
- * timeout of a Node.js server.
+ * How long an idle connection stays open, unless a `Keep-Alive` header sets a shorter timeout. The value must stay
+ * below 5 s, the idle timeout of a Node.js server.
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long this member keeps holding a request's key after the client disconnects. This must be below 5 s, because the
- * ring then takes the key away.
+ * How long this member keeps holding a request's key after the client disconnects. This time must be below 5 s, because
+ * the ring takes the key away after 5 s.
  */
 const ABORT_GRACE_MS = 4000
 /**
- * How many times to check for a member's port tag. The checks take about 2 s in total. A member can appear in the ring
- * before its tags arrive.
+ * A member can appear in the ring before its tags arrive, so its port tag is checked up to this many times. The checks
+ * take about 2 s in total.
  */
 const MISSING_TAG_ATTEMPTS = 12
 
@@ -88,8 +88,8 @@ const STATUS: Partial<Record<HearsayErrorCode, number>> = {
  * middleware calls `next` and holds the key until the response has finished. On any other member, it proxies the
  * request to the owner. Install it before any body parser.
  *
- * On failure, the middleware responds with the JSON `{ code, message }` and does not call `next`. The status 400, 500,
- * 503 or 508 means that the handler has not run. With 502 or 504, the handler may have run.
+ * On failure, the middleware responds with the JSON `{ code, message }` and does not call `next`. If the status is 400,
+ * 500, 503 or 508, the handler has not run. If it is 502 or 504, the handler may have run.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED` if the ring is closed.
  * @example

@@ -4,8 +4,8 @@ const HOPS = 'hearsay-hops'
 const TIMEOUT = 'hearsay-timeout-ms'
 
 /**
- * The headers that are not forwarded (RFC 9110, section 7.6.1). `Expect` is included because this server has already
- * answered it. `Trailer` is included because trailers are not forwarded.
+ * The headers that are not forwarded (RFC 9110, section 7.6.1). `Expect` is on the list because this server has already
+ * answered it. `Trailer` is on the list because trailers are not forwarded.
  */
 const HOP_BY_HOP = new Set([
   'connection',
@@ -27,8 +27,8 @@ export interface Budget {
 }
 
 /**
- * Reads the hop count and the remaining time from a request's headers. The configured limits still apply, because a
- * client can forge these headers.
+ * Reads the hop count and the remaining time from a request's headers. A client can forge these headers, so they cannot
+ * override the configured limits.
  */
 export function readBudget({ headers }: IncomingMessage, maxTimeoutMs: number): Budget {
   const read = (name: string): number | undefined =>

@@ -5,7 +5,7 @@ import { lifecycleOf } from '../../node/leave.ts'
 
 /**
  * How long a request waits for a ring key to move to its new owner. After this time, the request borrows the key from
- * the old owner. Otherwise a handler that holds the key would deadlock when it awaits the request.
+ * the old owner. Without borrowing, a handler would deadlock if it awaited the request while holding the key.
  */
 const BORROW_AFTER_MS = 500
 
@@ -35,7 +35,7 @@ export function trackMembers(ring: Owners): void {
 
 /**
  * If this node owns `key`, acquires the key and resolves with its `KeyHold`. Otherwise, resolves with the member to
- * forward the request to. If the ring has closed, that member is chosen at random.
+ * forward the request to. If the ring has closed, resolves with another member, chosen at random.
  */
 export async function holdOrLocate(
   ring: Owners,

@@ -7,8 +7,8 @@ import { lifecycleOf } from '../../node/leave.ts'
 /** Options for {@link createProbes}. */
 export interface ProbeOptions {
   /**
-   * The handles, such as stores and rings, that must be ready before the readiness probe passes. The node itself must
-   * always be ready. Default: none.
+   * The handles, such as stores and rings, that must be ready before the readiness probe passes. The probe always waits
+   * for the node itself too. Default: none.
    */
   readonly waitFor?: readonly { readonly name?: string; ready(options: WaitOptions): Promise<unknown> }[] | undefined
 }
@@ -37,8 +37,8 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 }
 
 /**
- * Creates the handlers for liveness and readiness probes. Neither probe fails because of a partition or another
- * member's failure. Otherwise, one fault could take all replicas out of service.
+ * Creates the handlers for liveness and readiness probes. Both probes ignore partitions and the failures of other
+ * members, so that one fault cannot take all replicas out of service.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example

@@ -6,7 +6,10 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 /** How long to wait for a busy client to send its next request, or to answer a WebSocket's closing handshake. */
 const CLIENT_GRACE_MS = 250
 const POLL_MS = 10
-/** The maximum number of event loop turns for accepting queued connections: twice the default listen backlog. */
+/**
+ * The maximum number of event loop turns to spend accepting queued connections. The value is twice the default listen
+ * backlog.
+ */
 const MAX_QUEUED = 1024
 const REQUEST_CHANNEL = 'http.server.request.start'
 
@@ -18,7 +21,7 @@ interface Exchange {
 
 /**
  * Closes HTTP servers without failing any request. A plain `server.close()` resets keep-alive connections even if a
- * request is in transit. That method also waits forever for WebSockets and for clients that keep sending.
+ * request is in transit. `server.close()` also waits forever for WebSockets and for clients that keep sending.
  */
 export class ServerDrain {
   readonly #servers: Set<Server>
@@ -27,8 +30,8 @@ export class ServerDrain {
   #isDraining = false
 
   /**
-   * @param servers - The servers to drain. Default: every HTTP server in the process. Each one is discovered when it
-   *   receives its first request.
+   * @param servers - The servers to drain. Default: every HTTP server in the process. With the default, a server is
+   *   discovered when it receives its first request.
    */
   constructor(servers: readonly Server[] | undefined) {
     this.#servers = new Set(servers)
@@ -102,7 +105,10 @@ export class ServerDrain {
       await sleep(POLL_MS)
   }
 
-  /** Waits until the servers have accepted all queued connections. Closing a server would reset them. */
+  /**
+   * Waits until the servers have accepted all queued connections. Closing a server too soon would reset those
+   * connections.
+   */
   async #emptyAcceptQueues(signal: AbortSignal): Promise<void> {
     let accepted = 0
     const count = (): void => void accepted++
@@ -137,8 +143,8 @@ export class ServerDrain {
 }
 
 /**
- * Returns whether a response is a server-sent event stream. It also searches the serialized headers, because
- * `getHeader()` misses headers set by `writeHead()`.
+ * Returns whether a response is a server-sent event stream. `getHeader()` misses headers set by `writeHead()`, so this
+ * function also searches the serialized headers.
  */
 function isEventStream(response: ServerResponse): boolean {
   const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(response.getHeader('content-type'))}`

@@ -15,8 +15,8 @@ interface Slot {
   /** The result of the newest setup. */
   current?: Promise<unknown>
   /**
-   * Called when a hot reload replaces `setup`. It resolves the pending `current` promise, so that waiting callers get
-   * the new result.
+   * Called when a hot reload replaces `setup`. Passes the new result to the callers that are still waiting for
+   * `current`.
    */
   supersede?: (result: Promise<unknown>) => void
   hasFailed?: boolean
@@ -26,16 +26,16 @@ interface Slot {
 const RELOAD_LEAVE_MS = 2000
 
 /**
- * Keeps a single node per process, even if the calling module is evaluated several times. Repeated evaluation happens
- * with hot reloading and Next.js bundles. Call `sharedNode()` at the top level of one module.
+ * Keeps a single node per process, even if the calling module is evaluated several times. Hot reloading and Next.js
+ * bundles both evaluate modules more than once. Call `sharedNode()` at the top level of one module.
  *
  * Unless `NODE_ENV` is `production`, evaluating the module again replaces the node. The old node leaves, and a new node
  * starts with the new options and `setup`. If `setup` starts timers, stop them on the node's `close` event.
  *
  * @param setup - Opens the handles and registers the listeners of a new node. If it throws, that node leaves.
  * @returns A function that starts the node if necessary, and resolves with the result of the newest `setup`. Call the
- *   function every time you need the result, instead of caching it. It rejects if `createNode()` or `setup` fails, and
- *   the next call tries again.
+ *   function every time you need the result, instead of caching the result. The function rejects if `createNode()` or
+ *   `setup` fails, and the next call tries again.
  * @example
  * const cluster = sharedNode({ bind: '127.0.0.1:0' }, (node) => ({ orders: node.topic('orders') }))
  * const { orders } = await cluster()

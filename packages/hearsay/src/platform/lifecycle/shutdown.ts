@@ -12,7 +12,7 @@ import { ServerDrain } from './server-drain.ts'
 /** Options for {@link handleShutdown}. */
 export interface ShutdownOptions {
   /**
-   * The HTTP servers to drain. A socket.io server that uses this node's adapter is closed with them. Default: every
+   * The HTTP servers to drain. A socket.io server that uses this node's adapter is also closed. Default: every
    * `node:http` and `node:https` server that has received a request in this process.
    */
   readonly server?: Server | readonly Server[] | undefined
@@ -22,13 +22,16 @@ export interface ShutdownOptions {
    */
   readonly delayMs?: number | undefined
   /**
-   * The time from the signal to the exit, in milliseconds. Keep it below your platform's grace period. Default: 25,000,
-   * or 90% of `kill_timeout` under PM2.
+   * The maximum time from the signal until the process exits, in milliseconds. Keep it below your platform's grace
+   * period. Default: 25,000, or 90% of `kill_timeout` under PM2.
    */
   readonly timeoutMs?: number | undefined
   /** Called after the last HTTP request, while the node still works. Stop timers, queue consumers and other servers here. */
   readonly beforeLeave?: (() => unknown) | undefined
-  /** Called last, even after a failure. Flush telemetry and close database pools here. */
+  /**
+   * The last step of the shutdown. It runs even if an earlier step failed. Flush telemetry and close database pools
+   * here.
+   */
   readonly afterLeave?: (() => unknown) | undefined
 }
 
@@ -41,8 +44,8 @@ const DEADLINES = { servers: 0.5, beforeLeave: 0.6, handover: 0.85, leave: 0.9, 
 const DEFAULT_TIMEOUT_MS = 25_000
 const PM2_KILL_TIMEOUT_MS = 1600
 /**
- * A second signal within this time is ignored, because one Ctrl-C can arrive twice: from the terminal, and from a
- * parent process such as npm.
+ * A second signal within this time is ignored. One Ctrl-C can arrive twice: from the terminal, and from a parent
+ * process such as npm.
  */
 const DUPLICATE_SIGNAL_MS = 1000
 const JOIN_WAIT_MS = 2000
@@ -62,9 +65,10 @@ let running = 0
  *
  * The exit code is normally 0. It is 1 if a step failed, a request was cut off, or the node could not hand over state
  * that is not on disk. The reason goes to the node's logger, or else to standard error. A second signal makes the
- * process exit immediately, unless it arrives within one second of the first.
+ * process exit immediately, unless the two signals are within one second of each other.
  *
- * @returns A function that removes the signal handlers. They are also removed when the node has left.
+ * @returns A function that removes the signal handlers. The handlers are also removed automatically once the node has
+ *   left.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
  * import { createServer } from 'node:http'
@@ -185,7 +189,7 @@ async function shutDown(
   await run('afterLeave', 'afterLeave', afterLeave)
 }
 
-/** Returns whether the line was logged. A closed logger may throw. */
+/** Logs a line, and returns whether that succeeded. Catches errors, because a closed logger can throw. */
 function tryLog(logger: Logger | undefined, level: keyof Logger, fields: object, message: string): boolean {
   try {
     logger?.[level](fields, message)

@@ -3,7 +3,7 @@ import { assertStrongFormat } from '../../features/strong-store/index.ts'
 import { LmdbStorage } from './lmdb-storage.ts'
 
 /**
- * Checks that a store's existing folder can be opened. The check changes no data.
+ * Checks that an existing store folder can be opened. Does not modify any data.
  *
  * @throws {HearsayError} The same errors as when the store is opened.
  * @example

@@ -3,7 +3,7 @@ import { flatString } from 'hearsay-common'
 /** The longest key, in UTF-16 code units. A code unit takes up to three bytes, and LMDB allows 1,978 bytes per key. */
 export const MAX_KEY_LENGTH = 600
 
-/** The first byte of every record's key. LMDB does not allow an empty key. */
+/** The first byte of every record's key. The prefix is needed because LMDB does not allow an empty key. */
 const RECORD_PREFIX = 1
 
 /**

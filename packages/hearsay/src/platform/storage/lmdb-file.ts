@@ -13,7 +13,7 @@ import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 
 const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
-  /** The mode of the database and its lock file. lmdb's types omit this option. */
+  /** The file permissions of the database and its lock file. This option is missing from lmdb's type declarations. */
   permissionsMode: PRIVATE_FILE_MODE,
   noSubdir: true,
   encoder: recordEncoder,
@@ -31,8 +31,8 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
    */
   maxReaders: 1,
   /**
-   * Starts with a large memory map, because LMDB never frees the old map when it switches to a larger one. This is done
-   * only on 64-bit Linux. Other systems may run out of address space or enlarge the file.
+   * On 64-bit Linux, starts with a large memory map, because LMDB leaks the old map each time the map grows. On other
+   * systems, a large map could exhaust the address space or enlarge the file.
    */
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
@@ -89,7 +89,7 @@ async function loadLmdb(): Promise<Lmdb> {
   }
 }
 
-/** Checks that a file is writable, because the lmdb package can crash the process when it fails to open a file. */
+/** Checks that a file is writable. The lmdb package can crash the process if it fails to open a file. */
 async function assertWritableFile(path: string): Promise<void> {
   if (!(await stat(path)).isFile()) throw new HearsayError('ERR_FILE', `${path} is not a regular file: move it away`)
   await access(path, constants.R_OK | constants.W_OK)
@@ -130,9 +130,9 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
 }
 
 /**
- * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Both checks are needed. Without
- * `readerList()`, LMDB blocks for ten seconds if a reader in another container has the same pid. Without `numReaders`,
- * two processes could open the database if its lock file allows several readers.
+ * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Two checks look for other readers,
+ * and both are needed. Without `readerList()`, LMDB blocks for ten seconds if a reader in another container has the
+ * same pid. Without `numReaders`, two processes could open the database if its lock file allows several readers.
  */
 function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {

@@ -14,9 +14,9 @@ const OVERFLOW_REFERENCE = { page: 0, transaction: 8, pages: 16, bytes: 24 } as 
 const ID_BYTES = 8
 
 /**
- * Checks the layout version and the structure of an LMDB file, without mapping or changing the file. LMDB trusts the
- * file, so a truncated file or a damaged page would crash the process. Records have their own checksums, and are not
- * checked here.
+ * Checks the layout version and the structure of an LMDB file. Does not memory-map or change the file. LMDB does not
+ * validate the file itself, so a truncated file or a damaged page would crash the process. Records have their own
+ * checksums, and are not checked here.
  *
  * @throws {HearsayError} `ERR_CORRUPT` if the file is damaged; `ERR_BUSY` if another process is writing to it; the
  *   errors of {@link assertLayout}.
@@ -56,7 +56,10 @@ async function checkFile(pages: LmdbPages, path: string): Promise<void> {
   assertLayout(layout, path)
 }
 
-/** Returns the layout version in the file's first entry, or undefined if that entry is something else. */
+/**
+ * Returns the layout version, which is stored in the file's first entry. Returns undefined if the first entry holds
+ * other data.
+ */
 function readLayout(pages: LmdbPages): number | undefined {
   let { root: number, depth: height } = pages.tree('mainTree')
   for (; height > 0; height--) {
@@ -84,7 +87,7 @@ interface Level {
 class TreeCheck {
   readonly #file: LmdbPages
   readonly #tree: Tree
-  /** Maps each page number to the page's 1-based position in its tree level, or to 0 if the page is unused. */
+  /** Each page's position in its tree level, indexed by page number. Positions start at 1. An unused page has 0. */
   readonly #uses: Uint32Array
   /** The end offset of each B+tree node in the current page, indexed by its start offset. All other entries are 0. */
   readonly #nodeEnds: Uint32Array
@@ -132,8 +135,8 @@ class TreeCheck {
   }
 
   /**
-   * Checks a level of branch pages, and returns the level below it. The first key of a branch page is not stored: it
-   * equals the page's lower bound.
+   * Checks one level of branch pages, and returns the next level down. A branch page does not store its first key,
+   * because that key equals the page's lower bound.
    */
   async #checkBranches(level: Level): Promise<Level> {
     const children = new Array<Level>(level.pages.length)
@@ -246,8 +249,8 @@ class TreeCheck {
   }
 
   /**
-   * Checks a free-page list, which holds a count and then page numbers. A negative entry -n marks a run of n
-   * consecutive pages. The next entry is the run's first page.
+   * Checks a list of free pages. The list holds a count, followed by page numbers. A negative entry -n stands for n
+   * consecutive pages, and the next entry gives the first of those pages.
    */
   #checkFreePages(number: number, list: DataView): void {
     this.#file.assertPage(number, list.byteLength >= ID_BYTES && (uint64(list, 0) + 1) * ID_BYTES <= list.byteLength)
@@ -281,7 +284,7 @@ function dataBytes(page: DataView, node: number): number {
   return isInOverflow ? OVERFLOW_REFERENCE.bytes : page.getUint32(node + NODE.size, true)
 }
 
-/** Returns whether the key of node `a` is not greater than the key of node `b`. */
+/** Returns whether node `a`'s key is less than or equal to node `b`'s key. */
 function areInOrder(page: DataView, a: number, b: number): boolean {
   const end = NODE.key + Math.min(keyBytes(page, a), keyBytes(page, b))
   let at: number = NODE.key

@@ -3,7 +3,7 @@ import { HearsayError } from 'hearsay-common'
 /** The version of the file layout, including the format of the records. */
 export const LAYOUT = 2
 
-/** The key of the file's layout version, a one-byte value. This key comes first in every layout. */
+/** The key under which the file stores its layout version, as one byte. This key comes first in every layout. */
 export const LAYOUT_KEY: Uint8Array = Uint8Array.of(0)
 
 /**

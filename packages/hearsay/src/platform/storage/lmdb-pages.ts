@@ -36,7 +36,7 @@ const MAX_GAP_BYTES = 1 << 15
 /** One of the two B+trees of a file: the entries, or the list of free pages. */
 export interface Tree {
   readonly isFreeList: boolean
-  /** 0 if the tree is empty, and 1 if its root is a leaf. */
+  /** The tree's depth: 0 if the tree is empty, and 1 if its root is a leaf. */
   readonly depth: number
   readonly root: number
   readonly entries: number
@@ -50,7 +50,7 @@ export class LmdbPages {
   readonly transaction: number
   readonly pageBytes: number
   readonly lastPage: number
-  /** The number of complete pages in the file. The list of free pages may contain higher page numbers. */
+  /** The number of complete pages in the file. The list of free pages can include pages beyond the end of the file. */
   readonly count: number
   /** Whether the file is known to be a hearsay store. This affects only the wording of errors. */
   isStore = false
@@ -96,8 +96,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads pages of the type `flags` in file order. It combines them into a few large reads, and runs the next read
-   * concurrently with `visit`.
+   * Reads pages in file order. `flags` is their expected type. The pages are fetched in a few large reads, and the next
+   * read runs concurrently with `visit`.
    * @param visit - Receives bytes that are valid only during the call.
    */
   async scan(pages: readonly number[], flags: number, visit: (number: number, page: DataView) => void): Promise<void> {
@@ -134,8 +134,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads as many of the sorted `pages` as fit in one file read. Stops at a large gap between page numbers, or when
-   * `buffer` is full. Returns the numbers of the pages read.
+   * Reads the first few of the sorted `pages` with a single file read. Stops at a large gap between page numbers, or
+   * when `buffer` is full. Returns the page numbers that it read.
    */
   async #readRun(pages: Float64Array, buffer: Uint8Array): Promise<Float64Array> {
     const start = (pages[0] ?? 0) * this.pageBytes

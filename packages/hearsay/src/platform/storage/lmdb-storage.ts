@@ -16,7 +16,8 @@ export interface LmdbStorageOptions {
 }
 
 /**
- * An iteration reads entries in chunks, and the first chunk has this many. The chunk size then doubles, up to a limit.
+ * The number of entries in the first chunk that an iterator reads. The chunk size then doubles, up to
+ * `MAX_CHUNK_ENTRIES`.
  */
 const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
@@ -53,8 +54,8 @@ export class LmdbStorage implements RecordStorage {
   }
 
   /**
-   * Reads a record. Reading still works between `close()` and the end of the final flush, because `onDurable` callbacks
-   * may read. After that, this method throws `ERR_CLOSED`.
+   * Reads a record. After `close()`, reads keep working until the final flush ends, because `onDurable` callbacks may
+   * need them. Later reads throw `ERR_CLOSED`.
    */
   get(key: string): Uint8Array | undefined {
     if (this.#isClosed) throw this.#closedError()
@@ -181,8 +182,7 @@ export class LmdbStorage implements RecordStorage {
 }
 
 /**
- * Calls `onDurable`. If the callback throws, the exception is rethrown outside the flush, so that it is not mistaken
- * for a storage failure.
+ * Calls `onDurable`. An exception from it must not look like a storage failure, so it is rethrown outside the flush.
  */
 function acknowledge(onDurable: () => void): void {
   try {

@@ -49,7 +49,7 @@ export function putTimestamp({ wallMs, logical, node }: HybridTimestamp, into: U
   return at + TIMESTAMP_BYTES
 }
 
-/** Reads the output of {@link putTimestamp}. The caller checks the length. */
+/** Reads the output of {@link putTimestamp}. The caller must check the input length. */
 export function timestampAt(bytes: Uint8Array, at: number): HybridTimestamp {
   const middle = getWord(bytes, at + 4)
   return {

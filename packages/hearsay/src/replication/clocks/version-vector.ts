@@ -4,9 +4,9 @@ import type { ByteReader, ByteWriter } from 'hearsay-common'
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 
 /**
- * Describes one version of some data by counting its updates from each replica. Comparing two vectors shows whether one
- * version is newer or the two conflict. See Parker et al., "Detection of mutual inconsistency in distributed systems",
- * IEEE TSE 1983.
+ * Identifies a version of some data by the number of updates from each replica. Comparing two vectors shows which
+ * version is newer, or that the versions conflict. See Parker et al., "Detection of mutual inconsistency in distributed
+ * systems", IEEE TSE 1983.
  *
  * @example
  * const ours = new VersionVector()
@@ -24,12 +24,12 @@ export class VersionVector {
     this.#counts = new Map(counts)
   }
 
-  /** Returns the ids of the replicas that have events, sorted. */
+  /** Returns the sorted ids of the replicas that have events. */
   replicas(): string[] {
     return [...this.#counts.keys()].sort()
   }
 
-  /** Returns a replica's count, or 0 if it has no events. */
+  /** Returns a replica's event count, or 0 if the replica has no events. */
   get(replica: string): number {
     return this.#counts.get(replica) ?? 0
   }

@@ -2,12 +2,12 @@ import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { MissingMember, MissingMembers } from './protocol/witness.ts'
 
-/** The minimum time between two checks of whether a missing member has exited. */
+/** The minimum interval for checking whether a missing member has exited. */
 const CHECK_INTERVAL_MS = 1000
-/** How long members take to register their interests with a new member, in a small cluster. */
+/** The time that members of a small cluster need to register their interests with a new member. */
 const REGISTRATION_MS = 500
 /**
- * A cluster counts as small if it has at most this many members besides this node. The value equals the number of
+ * Predecessors are tracked only if the cluster has at most this many other members. The value equals the number of
  * trackers per interest.
  */
 const MAX_PREDECESSORS = 3

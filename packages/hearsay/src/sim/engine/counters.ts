@@ -15,7 +15,7 @@ export class Counters {
   datagramsDelivered = 0
   /** The number of datagrams lost in the network because of partitions or random loss. */
   datagramsLost = 0
-  /** Datagrams that arrived at a crashed node or a full receive buffer. */
+  /** The number of datagrams that were dropped because the receiver had crashed or its receive buffer was full. */
   datagramsDropped = 0
   datagramsDuplicated = 0
   /** Datagrams with a flipped bit. If the decoder rejects such a datagram, it also counts as lost. */

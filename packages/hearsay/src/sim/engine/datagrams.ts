@@ -18,7 +18,7 @@ export class Datagrams {
     this.#ordinals = ordinals
   }
 
-  /** The number of datagrams that are in flight, plus those queued for a paused node. */
+  /** The number of datagrams that are in flight or queued for a paused node. */
   get pending(): number {
     return this.#inFlight.size
   }

@@ -11,7 +11,7 @@ export const EVENT = {
   stream: 2,
   /** An exchange times out. Owner: the dialer. Key: the exchange id. */
   streamTimeout: 3,
-  /** A resumed node receives its lag event. Owner: the node. */
+  /** Delivers the lag event to a node that has resumed. Owner: the node. */
   wake: 4,
   /**
    * Runs a scheduled action, such as a fault or a workload step. Owner: the node that receives the action as input, if
@@ -31,8 +31,8 @@ export const EVENT_MASK = 7
 /** Virtual ticks are microseconds. */
 export const TICKS_PER_MS = 1000
 /**
- * The offset added to a paused node's timers so that they do not fire, in ticks (about 36 years). It is small enough to
- * add and subtract without rounding errors.
+ * A paused node's timers are postponed by this many ticks (about 36 years), so that they do not fire. The value is
+ * small enough to add and subtract without rounding errors.
  */
 export const PARKED = 0x4000000000000
 

@@ -30,12 +30,12 @@ export class InFlightPool {
     return message
   }
 
-  /** Returns the sender of the datagram in a slot. Valid until the slot is reused. */
+  /** Returns the sender of the datagram in a slot. The sender can be read until the slot is reused. */
   senderOf(slot: number): number {
     return this.#senders[slot] as number
   }
 
-  /** Returns the tick at which the datagram in a slot was sent. Valid until the slot is reused. */
+  /** Returns the tick at which a slot's datagram was sent. Call it before the slot is reused. */
   sentTickOf(slot: number): number {
     return this.#sentTicks[slot] as number
   }

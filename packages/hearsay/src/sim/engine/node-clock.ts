@@ -1,6 +1,6 @@
 /**
  * A node's local clock. It follows virtual time at a rate set by the node's drift, and stops while the node is paused.
- * The clock never goes back. Instead of jumping back, it stands still for the length of the jump.
+ * The clock is monotonic: if it is set back by some amount, it stands still for that long instead.
  */
 export class NodeClock {
   #rate: number
@@ -26,8 +26,8 @@ export class NodeClock {
   }
 
   /**
-   * Returns the virtual tick at which a new timer's delay starts. This is normally `tick`. If the node is paused, it is
-   * the start of the pause.
+   * Returns the virtual tick from which a new timer counts its delay. This is `tick`, unless the node is paused. A
+   * paused node uses the tick at which the pause began.
    */
   base(tick: number): number {
     return this.#pausedAt ?? tick

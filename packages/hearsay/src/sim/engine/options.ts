@@ -7,7 +7,7 @@ export interface Wire {
   encode(message: Message): Uint8Array
   decode(bytes: Uint8Array): Message
   /**
-   * Flips one bit of a datagram and decodes it. Returns undefined if the decoder rejects it.
+   * Flips one bit of a datagram, and decodes the result. Returns undefined if the decoder rejects the datagram.
    *
    * @param random - A uint32 source that selects the bit.
    */
@@ -22,8 +22,8 @@ export interface SimOptions {
   /** Returns a message's size in bytes. Default: 50 for every message. */
   readonly sizeOf?: (message: Message) => number
   /**
-   * The number of bytes available for the messages in one packet. Default: 1398, which is memberlist's 1400 minus the
-   * compound header.
+   * The number of bytes available for the messages in one packet. Default: 1398 (memberlist's 1400 bytes, less the
+   * header of a compound message).
    */
   readonly packetBudget?: number
   /** How much of the run to record. Default: `'hash'`. */

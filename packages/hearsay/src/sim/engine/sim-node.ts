@@ -184,8 +184,8 @@ export class SimNode {
   }
 
   /**
-   * Starts a new process at the same address, with a new stack and a new random stream. A running process is crashed
-   * first.
+   * Starts a new process at the same address, with a new stack and a new random stream. If the old process is still
+   * running, this method crashes it first.
    */
   restart(createLayer: LayerFactory): void {
     this.crash()
@@ -214,8 +214,8 @@ export class SimNode {
   }
 
   /**
-   * Resumes a paused process. The process first receives a `lag` event, then its queued input. Its timers fire last,
-   * delayed by the length of the pause.
+   * Resumes a paused process. The process receives a `lag` event, and then its queued input. Its timers fire after
+   * that, delayed by the length of the pause.
    */
   resume(): void {
     if (this.#state !== 'paused') return
@@ -269,8 +269,8 @@ export class SimNode {
   }
 
   /**
-   * Moves the node's clock forward by `ms`, so that its timers fire earlier. A negative jump stalls the clock for that
-   * long.
+   * Moves the node's clock forward by `ms`, so that its timers fire earlier. If `ms` is negative, the clock stands
+   * still for `-ms` instead.
    */
   jumpClock(ms: number): void {
     if (this.#state === 'crashed') return

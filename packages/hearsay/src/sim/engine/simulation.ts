@@ -162,7 +162,7 @@ export class Simulation {
 
   /**
    * Queues `action` at a node, like an incoming message. The action waits while the node is paused or busy, or while a
-   * fault holds back its messages. If the node is down, the action is discarded.
+   * fault holds back the node's messages. If the node is down, the action is discarded.
    */
   input(node: SimNode, action: () => void): void {
     this.#scheduleAction(this.now, node.index, action)

@@ -35,8 +35,8 @@ export class Streams {
   }
 
   /**
-   * Sends `message` over a stream. If `to` is waiting for a reply from `node`, the message is that reply. Otherwise a
-   * new stream is opened.
+   * Sends `message` over a stream. If the receiver is waiting for a reply from `node`, sends the message as that reply.
+   * Otherwise, opens a new stream.
    */
   send(node: SimNode, to: PeerId, message: Message): void {
     const waiting = expectsReply(message) ? undefined : this.#awaiting(node, to)
@@ -44,7 +44,7 @@ export class Streams {
     else this.#reply(waiting, message)
   }
 
-  /** Handles one arriving step of an exchange: the connection attempt, the request or the reply. */
+  /** Handles the arrival of an exchange's connection attempt, request or reply. */
   arrive(id: number): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined) return
@@ -178,7 +178,7 @@ export class Streams {
     }
   }
 
-  /** If the node cannot read now, queues the exchange at the node and returns true. */
+  /** Returns whether the node is unable to read now. If so, also queues the exchange at the node. */
   #mustWait(node: SimNode, exchange: Exchange): boolean {
     if (node.isBusy) node.hold(EVENT.stream, exchange.id)
     else if (node.isWaking) this.#world.schedule(this.#world.tick, node.index, EVENT.stream, exchange.id)
@@ -199,8 +199,8 @@ export class Streams {
   }
 
   /**
-   * Returns the exchange in which `to` is waiting for a reply from `node`. If there are several, it prefers the
-   * exchange that `node` is handling now, and otherwise picks the oldest.
+   * Returns the exchange in which `to` awaits a reply from `node`. If there are several, returns the one that `node` is
+   * handling now, or else the oldest.
    */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
     const pending = this.#pendingRequests.get(node.index)
@@ -231,8 +231,8 @@ export class Streams {
   }
 
   /**
-   * Discards an exchange if the dialer has stopped waiting, unless the request has already reached the remote machine.
-   * Returns whether the exchange was discarded.
+   * Discards an exchange that the dialer has abandoned, and returns whether it did. Keeps the exchange if its request
+   * has already reached the remote machine.
    */
   #discardIfAbandoned(exchange: Exchange): boolean {
     if (exchange.isOpen || (exchange.leg === 'request' && exchange.isReceived)) return false
@@ -311,7 +311,10 @@ function expectsReply(message: StreamRequest): boolean {
   return message.expectsReply === true
 }
 
-/** When this many incoming requests are unanswered, a node discards those whose senders have stopped waiting. */
+/**
+ * The number of unanswered incoming requests that triggers a cleanup. The cleanup discards each request whose sender
+ * has stopped waiting.
+ */
 const MAX_PENDING_REQUESTS = 32
 
 /** A phase of a stream exchange. Each phase is one simulation event. */
@@ -323,7 +326,7 @@ export interface Exchange {
   readonly from: number
   readonly to: number
   /**
-   * How many times the accepting node had been started when the connection was made. A change means that the node has
+   * The accepting node's start count when the connection was made. If the current count differs, the node has
    * restarted.
    */
   toProcess: number

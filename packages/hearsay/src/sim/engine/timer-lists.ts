@@ -1,6 +1,6 @@
 /**
- * Keeps a doubly linked list of each node's pending timers. A crash or pause then visits only that node's timers,
- * instead of every timer in the simulation.
+ * Keeps one doubly linked list of pending timers per node. Crashing or pausing a node then visits only that node's
+ * timers, instead of every timer in the simulation.
  */
 export class TimerLists {
   /** For each timer entry, the next and the previous entry in its list. */

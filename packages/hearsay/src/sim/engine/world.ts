@@ -85,7 +85,7 @@ export class World {
     return handle
   }
 
-  /** Cancels an event of `node`. Does nothing if the handle is stale or belongs to another node. */
+  /** Cancels one of the node's scheduled events. Does nothing if the handle is stale or belongs to another node. */
   cancelOwned(node: number, handle: number): void {
     const entry = this.wheel.entryOf(handle)
     if (entry === -1 || this.wheel.ownerOf(entry) !== node) return
@@ -99,7 +99,9 @@ export class World {
     this.timers.clear(node)
   }
 
-  /** Shifts all events that {@link scheduleOwned} scheduled for a node, preserving their order. */
+  /**
+   * Moves a node's events in time by `ticks`, preserving their order. Applies to all events from {@link scheduleOwned}.
+   */
   shiftAllOwned(node: number, ticks: number): void {
     for (const entry of this.timers.entriesOf(node)) {
       this.wheel.move(this.wheel.handleOf(entry), this.wheel.atOf(entry) + ticks)
@@ -107,8 +109,8 @@ export class World {
   }
 
   /**
-   * Reschedules all timers and timeouts of a node. The function `to` maps each old tick to the new one. Events for CPU
-   * work are not moved.
+   * Reschedules all timers and timeouts of a node. `to(at)` returns the new tick for an event that was due at tick
+   * `at`. Events for CPU work are not moved.
    */
   moveAllOwned(node: number, to: (at: number) => number): void {
     for (const entry of this.timers.entriesOf(node)) {

@@ -17,8 +17,8 @@ export interface ApplyOptions {
 /**
  * Schedules the start and end of every fault.
  *
- * A fault that has no effect, such as crashing a crashed node, is ignored. The end of a fault reverts only that fault's
- * own effects.
+ * A fault that has no effect, such as crashing a crashed node, is ignored. When a fault ends, only its own effects are
+ * undone.
  *
  * @example
  * applySchedule(sim, [{ kind: 'crash', at: 1000, durationMs: 5000, nodes: [0] }], { restart: createLayer })

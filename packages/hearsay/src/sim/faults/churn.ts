@@ -13,7 +13,7 @@ export interface ChurnOptions {
   readonly minDownMs?: number
   /** When churn starts. Default: 0. */
   readonly fromMs?: number
-  /** How long churn lasts. All nodes are up again by its end. */
+  /** How long the churn lasts. By the end of this time, all nodes are up again. */
   readonly durationMs: number
 }
 

@@ -15,7 +15,10 @@ interface PendingTrigger {
   readonly action: () => void
 }
 
-/** Counts the events that simulated nodes emit, and fires each fault trigger when its count is reached. */
+/**
+ * Counts the events that simulated nodes emit. Fires a fault trigger when its event has occurred the required number of
+ * times.
+ */
 export class EventTap {
   readonly #sim: Simulation
   #pending: readonly PendingTrigger[] = []

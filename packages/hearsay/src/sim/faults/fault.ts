@@ -1,7 +1,4 @@
-/**
- * Repeats a fault every `periodMs` after its first start. If the fault lasts longer than `periodMs`, the repetitions
- * overlap.
- */
+/** Makes a fault start again every `periodMs`. If the fault lasts longer than `periodMs`, the repetitions overlap. */
 export interface Repetition {
   readonly periodMs: number
   /**
@@ -16,8 +13,8 @@ export interface Repetition {
 }
 
 /**
- * Delays a fault until the nodes have emitted enough of the given events. Counting starts at the fault's `at` time.
- * Events from all nodes are added together, so a failure that ten nodes report counts as ten events.
+ * Delays a fault until the given events have been emitted a certain number of times. Counting starts at the fault's
+ * `at` time. Events from all nodes are added together, so a failure that ten nodes report counts as ten events.
  */
 export interface Trigger {
   readonly joins?: number
@@ -26,7 +23,7 @@ export interface Trigger {
   /** How many failure reports to wait for. Graceful leaves do not count. */
   readonly deaths?: number
   readonly leaves?: number
-  /** The number of events to wait for, by event type. Use it for event types that have no field of their own. */
+  /** How many events of each type to wait for. Use this field for event types that the other fields do not cover. */
   readonly events?: Readonly<Record<string, number>>
   /** If the trigger has not fired by this virtual time, the fault never starts. */
   readonly untilMs?: number
@@ -82,7 +79,7 @@ export interface LossFault extends TimedFault {
   readonly to?: readonly number[]
 }
 
-/** Adds latency on the links from `from` to `to`. An omitted list means all nodes. */
+/** Adds latency on the links from `from` to `to`. Each of the two lists defaults to all nodes. */
 export interface LatencyFault extends TimedFault {
   readonly kind: 'latency'
   readonly latencyMs: number
@@ -92,7 +89,7 @@ export interface LatencyFault extends TimedFault {
 
 /**
  * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. If no checksum detects the
- * corruption, the datagram is accepted as valid. This may keep the cluster from converging.
+ * corruption, the datagram is accepted as valid. The cluster might then fail to converge.
  */
 export interface CorruptionFault extends TimedFault {
   readonly kind: 'corruption'
@@ -106,8 +103,7 @@ export interface FlappingFault extends TimedFault {
   readonly kind: 'flapping'
   readonly groups: readonly [readonly number[], readonly number[]]
   /**
-   * How long each partition lasts, in milliseconds. `checkSchedule()` requires both `partitionMs` and `connectedMs` to
-   * be at least 1.
+   * How long each partition lasts, in milliseconds. `checkSchedule()` rejects a value below 1 here or in `connectedMs`.
    */
   readonly partitionMs: number
   readonly connectedMs: number
@@ -188,5 +184,5 @@ export type Fault =
   | RecoveryFault
   | HealFault
 
-/** A list of faults in any order. Removing a fault does not change the other faults. */
+/** A list of faults, in any order. The faults are independent, so removing one does not affect the others. */
 export type FaultSchedule = readonly Fault[]

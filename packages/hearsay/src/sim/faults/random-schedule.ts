@@ -39,8 +39,8 @@ export interface RandomScheduleOptions {
   /** The fraction of faults that wait for a trigger: a suspicion, a refutation or a failure. Default: 0. */
   readonly triggered?: number
   /**
-   * The probability that a fault repeats. It does not apply to faults with a trigger, which never repeat. A fault
-   * repeats only if the schedule has enough time left. Default: 0.
+   * The probability that a fault repeats. A fault never repeats if it has a trigger, or if the schedule has too little
+   * time left. Default: 0.
    */
   readonly repeated?: number
 }

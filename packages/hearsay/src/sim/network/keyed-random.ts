@@ -25,8 +25,8 @@ export class KeyedRandom {
   }
 
   /**
-   * Returns a generator of random uint32 values for the current message (see `select()`). Each `number` gives an
-   * independent sequence.
+   * Returns a generator of random uint32 values for the current message (see `select()`). Different arguments give
+   * independent sequences.
    */
   purpose(number: number): () => number {
     this.#state = mix(this.#message + Math.imul(number + 1, 0xc2b2ae3d)) ^ this.#check

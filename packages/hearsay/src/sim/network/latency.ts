@@ -13,7 +13,10 @@ import {
 } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 
-/** A one-way latency distribution in milliseconds that is the same for all links. A number is a constant latency. */
+/**
+ * The distribution of one-way latency, in milliseconds. All links use the same distribution. A plain number means a
+ * constant latency.
+ */
 export type LinkLatency =
   | number
   | { readonly kind: 'uniform'; readonly minMs: number; readonly maxMs: number }

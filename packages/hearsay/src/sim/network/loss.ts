@@ -17,13 +17,13 @@ export interface BurstLoss {
   readonly badLoss?: number
 }
 
-/** A packet loss model: an independent probability per datagram, or bursts. */
+/** A packet loss model. It is either an independent loss probability per datagram or a {@link BurstLoss}. */
 export type Loss = number | BurstLoss
 
 /** Returns the loss probability of a link at a tick. */
 export type LossSampler = (from: number, to: number, tick: number) => number
 
-/** Creates a sampler for a loss model. Throws a RangeError that names the field if the model is invalid. */
+/** Creates a sampler for a loss model. If the model is invalid, throws a RangeError that identifies the field. */
 export function lossSampler(loss: Loss, seed: number, field = 'loss'): LossSampler {
   if (typeof loss !== 'number') return bursts(loss, seed, field)
   const rate = probability(loss, field)

@@ -109,7 +109,7 @@ export class Network {
   }
 
   /**
-   * Adds a loss probability on the links that start at a node in `from` and end at a node in `to`. An omitted list
+   * Adds packet loss to the links from the `from` nodes to the `to` nodes. `loss` is a probability. An omitted list
    * means all nodes.
    */
   addLoss(loss: number, from?: readonly number[], to?: readonly number[]): Undo {
@@ -122,8 +122,8 @@ export class Network {
   }
 
   /**
-   * Makes the links from the `from` nodes to the `to` nodes corrupt packets with the given probability. An omitted list
-   * means all nodes.
+   * Corrupts packets with the given probability. Applies to packets that a node in `from` sends to a node in `to`. An
+   * omitted list means all nodes.
    */
   addCorruption(corruption: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { corruption: probability(corruption, 'corruption') }))
@@ -155,8 +155,8 @@ export class Network {
   }
 
   /**
-   * Samples the delay of a datagram. Later calls of {@link duplicateDelay} and {@link corruptionRandom} apply to this
-   * datagram.
+   * Samples the delay of a datagram. Subsequent calls to {@link duplicateDelay} and {@link corruptionRandom} refer to
+   * the same datagram.
    *
    * @param ordinal - The datagram's position among the sender's messages in this tick.
    * @returns Milliseconds until it arrives, or -1 if it is lost.
@@ -172,7 +172,7 @@ export class Network {
    * Queues a message on its sender's network interface. Call it once per message, even if the network will lose the
    * message.
    *
-   * @returns The milliseconds until the message has been sent, or -1 if it is a datagram and the queue is full.
+   * @returns The sending delay in milliseconds. For a datagram, -1 means that the queue is full.
    */
   sendingDelay(from: PeerId, tick: number, size: number, channel: Channel): number {
     if (this.#interfaces === undefined) return 0
@@ -181,7 +181,8 @@ export class Network {
   }
 
   /**
-   * Randomly decides whether the current datagram (`first`) or its duplicate (`second`) is corrupted.
+   * Randomly decides whether to corrupt one copy of the current datagram. `copy` selects the original (`first`) or the
+   * duplicate (`second`).
    *
    * @returns A random number generator for choosing the bit to flip, or undefined if the copy is intact.
    */
@@ -201,8 +202,8 @@ export class Network {
   }
 
   /**
-   * Returns the delay of one transfer over a stream, in milliseconds. Each lost packet adds a retransmission timeout,
-   * which doubles each time.
+   * Returns the delay of one transfer over a stream, in milliseconds. Each lost packet adds a retransmission timeout.
+   * The timeout doubles with every loss.
    */
   streamDelay(from: PeerId, to: PeerId, tick: number, ordinal: number): number {
     this.#applyRules(from, to, 'stream', tick)

@@ -1,7 +1,7 @@
 import { Bitset } from 'hearsay-common'
 import type { Channel, PeerId } from '../../core/env.ts'
 
-/** A rule's decision for a message: pass it, drop it, or add loss, latency or corruption. */
+/** A rule's decision for a message: let it through, drop it, or add loss, latency or corruption. */
 export type RuleVerdict =
   | 'pass'
   | 'drop'
@@ -9,8 +9,8 @@ export type RuleVerdict =
 
 /**
  * A pure function that decides what happens to a message. Rules run for every message, in the order in which they were
- * added. If any rule returns `'drop'`, the message is dropped. Loss, latency and corruption from several rules
- * accumulate.
+ * added. If any rule returns `'drop'`, the message is dropped. If several rules add loss, latency or corruption, the
+ * effects accumulate.
  */
 export type NetworkRule = (from: PeerId, to: PeerId, channel: Channel) => RuleVerdict
 
@@ -37,8 +37,8 @@ export function oneWayPartitionRule(from: readonly number[], to: readonly number
 }
 
 /**
- * Creates a rule that arranges `nodes` in a ring. Each node can reach only its `reach` nearest neighbors on either
- * side. Nodes outside the ring are not affected.
+ * Creates a rule that arranges `nodes` in a ring. Each node can contact only its nearest neighbors: `reach` nodes on
+ * each side. Nodes outside the ring are not affected.
  *
  * @example
  * sim.network.addRule(ringRule([0, 1, 2, 3, 4], 1))

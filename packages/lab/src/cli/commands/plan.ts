@@ -130,7 +130,7 @@ async function check(options: PlanOptions, file: string, output: Output, runner:
   await checkFile({ file, conditions, targets, runs, seed, progress }, output, runner)
 }
 
-/** Runs `action`, and converts errors about invalid options or configuration files to usage errors. */
+/** Runs `action`. If it fails because of an invalid option or configuration file, throws a usage error instead. */
 async function withUsageErrors(action: () => Promise<void>): Promise<void> {
   try {
     await action()

@@ -104,7 +104,7 @@ async function measureAll(
 }
 
 /**
- * Returns the arguments for {@link ProgressBar.update}. The rate excludes sweep points that an earlier run completed.
+ * Returns the arguments for {@link ProgressBar.update}. The rate counts only the sweep points completed in this run.
  */
 export function describeProgress(
   { done, points, resumed }: SweepProgress,

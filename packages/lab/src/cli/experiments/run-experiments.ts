@@ -53,7 +53,7 @@ async function runUntilInterrupted(
   })
 }
 
-/** Returns a listener that shows the progress of one experiment: the first that has not finished. */
+/** Returns a listener that shows the progress of the first unfinished experiment. */
 export function createProgressListener(bar: Pick<ProgressBar, 'update'>): (progress: RunProgress) => void {
   const running = new Map<number, RunProgress>()
   return (progress) => {

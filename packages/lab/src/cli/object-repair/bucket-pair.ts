@@ -93,7 +93,7 @@ export class BucketPair implements AsyncDisposable {
   /**
    * Scans both buckets, and updates their indexes in memory only. Returns any warnings. Also returns the URL of each
    * bucket that appears to have been wiped, restored or replaced.
-   * @param isAllowed - Returns true to exempt a change from the check for wiped, restored or replaced buckets.
+   * @param isAllowed - Returns true if a change should not count as a sign of a wiped, restored or replaced bucket.
    */
   async scan(
     isAllowed: (id: string) => boolean,

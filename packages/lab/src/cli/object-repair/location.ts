@@ -1,6 +1,6 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
 
-/** The location of a bucket or of a folder in a bucket, with the settings to connect to it. */
+/** A bucket, or a folder in a bucket, together with its connection settings. */
 export interface Location {
   /** The canonical URL, without the query. It identifies the bucket in the state folder. */
   readonly url: string

@@ -16,7 +16,7 @@ export interface Plan {
   readonly warnings: readonly string[]
 }
 
-/** The result of applying a plan. The buckets are equal if there are no problems. */
+/** The result of applying a plan. If it lists no problems, the buckets are now equal. */
 export interface Outcome {
   readonly applied: readonly Step[]
   readonly problems: readonly Problem[]
@@ -114,8 +114,8 @@ async function applyPlan(
 
 /**
  * Scans the buckets again.
- * @throws CliError if a bucket seems to have been wiped, restored or replaced since the plan was made. The scan results
- *   are not saved in that case, so the next plan warns about the bucket.
+ * @throws CliError if a bucket seems to have been wiped, restored or replaced since the plan was made. In that case the
+ *   scan results are discarded, so that the next plan warns about the bucket.
  */
 async function rescan(pair: BucketPair, plan: SavedPlan, options?: Pick<ScanOptions, 'verify'>): Promise<void> {
   const allowed = new Set(plan.allowed)

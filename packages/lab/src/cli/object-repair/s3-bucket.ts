@@ -38,7 +38,7 @@ function metadataOf(head: HeadObjectOutput, tags: readonly Tag[]): Metadata {
   return Object.fromEntries(pairs.filter(isSet))
 }
 
-/** Returns the parameters of an upload that stores this metadata. */
+/** Converts metadata to S3 upload parameters. */
 function uploadParameters(metadata: Metadata): Omit<CreateMultipartUploadRequest, 'Bucket' | 'Key'> {
   const user = Object.entries(metadata).filter(([name]) => name.startsWith(USER_PREFIX))
   return {
@@ -75,7 +75,8 @@ export class S3Bucket implements Bucket, Disposable {
 
   /**
    * Loads the SDK and creates a client.
-   * @param stop - Cancels all requests. This controller is also aborted automatically if the server cannot be reached.
+   * @param stop - Abort this controller to cancel all requests. It is also aborted automatically if the server cannot
+   *   be reached.
    */
   static async open(
     location: Location,
@@ -184,8 +185,8 @@ export class S3Bucket implements Bucket, Disposable {
   /**
    * Checks that the server honors conditional requests, because some servers ignore the conditions. The check uses a
    * temporary object.
-   * @throws CliError if the server ignores a condition, or if a write could create a folder that hides an object of the
-   *   same name
+   * @throws CliError if the server ignores a condition, or if an existing object has the same name as a folder that the
+   *   repair needs
    */
   async assertConditionalWrites(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void> {
     for (const key of foldersOf(`${this.#location.prefix}${PRIVATE_PREFIX}trash/`))
@@ -252,8 +253,8 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Returns an If-Match condition for the object. If-Match does not detect metadata changes, so this method also checks
-   * for changes itself, and throws if it finds any.
+   * Returns an If-Match condition for the object. Throws if the object has already changed. The extra check is needed
+   * because If-Match misses metadata changes.
    */
   async #ifUnchanged(object: ObjectInfo): Promise<{ readonly IfMatch: string }> {
     if (!isUnchanged(object, await this.stat(object.key))) throw new Error(CHANGED)

@@ -62,8 +62,8 @@ export interface SavedPlan {
 /**
  * The files that `object-repair` keeps for one pair of buckets.
  *
- * - `index.jsonl`: a snapshot of both indexes, followed by a log with one line before each step and one after it. One
- *   file holds everything, so that the parts cannot get out of sync.
+ * - `index.jsonl`: a snapshot of both indexes, followed by a log. The log gets one line before each step and one line
+ *   after it. The snapshot and the log share a file, so that they cannot get out of sync.
  * - `checksums.jsonl`: a cache of the objects that were read since the snapshot.
  * - `plan.json`: the last plan that was shown.
  */
@@ -80,7 +80,7 @@ export class StateFolder implements AsyncDisposable {
     this.#release = release
   }
 
-  /** Creates, locks and reads the state folder. If the lock is lost later, it calls `stop.abort()`. */
+  /** Creates, locks and reads the state folder. If the lock is lost later, `stop` is aborted. */
   static async open(path: string, urls: readonly string[], stop: AbortController): Promise<StateFolder> {
     const state = new StateFolder(path, await lockFolder(path, stop))
     try {
@@ -179,10 +179,7 @@ export class StateFolder implements AsyncDisposable {
   }
 }
 
-/**
- * Locks the folder. If it is already locked, waits for the lock to expire, because the lock's holder may have been
- * killed.
- */
+/** Locks the folder. If it is already locked, waits in case the holder has been killed and the lock expires. */
 async function lockFolder(path: string, stop: AbortController): Promise<() => Promise<void>> {
   const onCompromised = (): void => stop.abort(new CliError(EXIT.failed, `the lock on ${path} was lost`))
   for (let retries = 0; retries < LOCK_RETRIES; retries++) {

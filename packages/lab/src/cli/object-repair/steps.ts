@@ -12,7 +12,7 @@ export interface Step {
   readonly key: string
   /** The size of the object that is written or deleted. */
   readonly bytes: number
-  /** The key that stores the losing object of a conflict. */
+  /** The key under which the losing object of a conflict is kept. */
   readonly keptAs: string | undefined
 }
 
@@ -40,9 +40,8 @@ export function followUpOf(otherBucket: string, { kind, local }: Action): Step[]
 }
 
 /**
- * Creates a function that checks whether a step is safe. It returns undefined for a safe step, and the reason for an
- * unsafe one. A write can be unsafe because some servers treat keys as file paths. On SeaweedFS, for example, writing
- * `a/b` hides the object `a`.
+ * Creates a function that returns why a step is unsafe, or undefined if the step is safe. A write can be unsafe because
+ * some servers treat keys as file paths. On SeaweedFS, for example, writing `a/b` hides the object `a`.
  *
  * @param keys - The keys in both buckets, including folder markers.
  */
@@ -58,7 +57,7 @@ export function createKeyCheck(keys: ReadonlySet<string>): (step: Step) => strin
   }
 }
 
-/** Returns the first hexadecimal digits of the SHA-256 of a JSON value. */
+/** Hashes a JSON value with SHA-256, and returns the first `digits` hexadecimal digits. */
 export function shortHash(value: unknown, digits: number): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, digits)
 }

@@ -51,7 +51,7 @@ function simulated({
   }
 }
 
-/** Rejects settings that the simulation does not model, because its results would be misleading. */
+/** Rejects settings that the simulation does not model. Ignoring them would give misleading results. */
 function rejectUnsupported(file: string, options: AgentSettings): void {
   const keys = (Object.keys(FIXED) as (keyof typeof FIXED)[]).filter(
     (key) => options[key] !== undefined && options[key] !== FIXED[key],

@@ -9,7 +9,7 @@ const PATH_IN_CHECKOUT = /(?:\.build\/)?packages\/lab\/(?:src\/cli\/sim|dist)\/[
 
 /**
  * Returns the package version, such as `0.2.0`. In a git checkout of hearsay, the commit is appended:
- * `0.2.0+1a2b3c4d5e6f`. Uncommitted changes also add `-dirty`.
+ * `0.2.0+1a2b3c4d5e6f`. If there are uncommitted changes, `-dirty` is appended too.
  */
 export function codeVersion(): string {
   const root = checkoutRoot(import.meta.url)

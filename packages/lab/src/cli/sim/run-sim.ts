@@ -74,7 +74,7 @@ export async function runSim(file: string, options: SimRunOptions): Promise<void
   assertActionsAccepted(outcome)
 }
 
-/** Returns whether a value has the `protocol` field, which only the playground's runs have. */
+/** Returns whether a value has the `protocol` field. Only a run from the playground has this field. */
 function hasProtocol(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'protocol' in value
 }

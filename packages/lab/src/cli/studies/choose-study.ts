@@ -3,7 +3,9 @@ import { nearest } from 'hearsay-common'
 import { studies } from '../../studies/index.ts'
 import type { Study } from '../../studies/study.ts'
 
-/** Returns the study with this name. @throws CliError for an unknown name, with a suggestion of the closest name */
+/**
+ * Returns the study with this name. @throws CliError if the name is unknown. The error suggests the closest known name.
+ */
 export function chooseStudy(name: string): Study {
   const study = studies.find((candidate) => candidate.name === name)
   if (study !== undefined) return study

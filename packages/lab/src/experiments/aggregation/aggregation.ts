@@ -57,8 +57,8 @@ async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
 }
 
 /**
- * Runs push-sum, and returns the number of rounds needed to reach each bound in `ERRORS`. The total sum and the total
- * weight should both stay constant. `change` is their relative drift.
+ * Runs push-sum, and returns the number of rounds needed to reach each bound in `ERRORS`. Push-sum should conserve two
+ * totals: the sum and the weight. `change` is the relative drift of these totals.
  */
 function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
   const random = createRandom(seed)

@@ -40,7 +40,7 @@ export class PushSumRounds {
     return worst
   }
 
-  /** Two totals over all nodes: one of the sums, and one of the weights. Each total is divided by its initial value. */
+  /** The total of the nodes' sums, and the total of their weights. Each total is divided by its initial value. */
   get conserved(): readonly [sums: number, weights: number] {
     const n = this.#sums.length
     return [total(this.#sums) / n / this.#mean, total(this.#weights) / n]

@@ -10,7 +10,9 @@ const OUTBOUND = 8
 const EPOCH_MS = 600_000
 /** The number of epochs. Every node sends one message per epoch. */
 const EPOCHS = 8
-/** How long to wait for a message to spread. It exceeds the longest stem phase plus the longest embargo timer. */
+/**
+ * How long to wait for a message to spread. This time exceeds the longest stem phase plus the longest embargo timer.
+ */
 const SETTLE_MS = 600_000
 const SPY_SHARE = 0.2
 const HOLE_SHARE = 0.2
@@ -73,8 +75,8 @@ async function run(context: RunContext): Promise<Measurements> {
 }
 
 /**
- * Measures how many hops messages travel in Dandelion's stem phase. Each node sends one message per epoch. Messages are
- * not flooded afterwards.
+ * Measures how many hops messages travel in Dandelion's stem phase. Each node sends one message per epoch. The
+ * experiment skips the flooding that normally follows the stem phase.
  */
 async function measureStems(seed: number, context: RunContext): Promise<Measurement> {
   const nodes = Math.max(40, Math.round(STEM_NODES * context.scale))
@@ -136,8 +138,8 @@ async function measureSpies(seed: number, context: RunContext): Promise<Record<s
 }
 
 /**
- * Sends one message from every node that is not in `excluded`, and returns each message's origin. Sending takes less
- * than a minute, so few nodes start a new epoch in that time.
+ * Sends one message from every node that is not in `excluded`, and returns each message's origin. All messages are sent
+ * within a minute, so that most nodes stay in one epoch.
  */
 async function sendOneEach(
   network: StemNetwork,

@@ -104,7 +104,7 @@ const ANNOUNCEMENT_TAGS: ReadonlySet<number> = new Set([
   ANNOUNCE_TAGS.settle,
 ])
 
-/** A relay network that counts announcement bytes and times the spread of each message. */
+/** A relay network that measures the bytes spent on announcements, and how long each message takes to spread. */
 class MeteredNetwork {
   readonly #sim: Simulation
   readonly #relays: readonly AnnounceRelay[]

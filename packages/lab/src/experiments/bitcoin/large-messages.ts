@@ -37,7 +37,7 @@ export const largeMessages: Experiment = {
   run,
 }
 
-/** Creates the claim that propagation becomes `published` times slower, with a tolerance of ±10%. */
+/** Creates a claim that propagation slows down by a factor of `published`, with a tolerance of ±10%. */
 function slowdownClaim(id: string, text: string, published: number): Claim {
   const band = { min: 0.9 * published, max: 1.1 * published }
   return { id, text, measure: id, published, provenance: 'formula', band, unit: 'times' }

@@ -53,7 +53,7 @@ export class StemNetwork {
   readonly stemHops: number[] = []
   /** The number of nodes that each message has reached. */
   readonly reached: number[] = []
-  /** For each message, the first honest node from which a spy received the message or its announcement. */
+  /** For each message, the first honest node that sent the message or its announcement to a spy. */
   readonly firstSeenFrom: (PeerId | undefined)[] = []
   readonly #options: StemNetworkOptions
   readonly #hash = memoizedSha256()
@@ -139,7 +139,7 @@ export class StemNetwork {
   }
 }
 
-/** Settings that effectively disable catch-up. It is not needed, because this network loses no messages. */
+/** Settings that effectively disable catch-up. Catch-up is not needed, because this network loses no messages. */
 const NO_CATCH_UP = { catchUpMs: LONG_TIMEOUT_MS }
 
 /** A layer that discards every broadcast. */

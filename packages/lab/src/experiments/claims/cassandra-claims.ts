@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { digestLimitRun, networkShareRun } from './runs/cassandra-runs.ts'
 
-/** The statements that are assessed from section A2 of the research notes. That section covers Cassandra. */
+/** The assessed statements about Cassandra, from section A2 of the research notes. */
 export const cassandraClaims: readonly LedgerEntry[] = [
   {
     ...at('A2', 278),

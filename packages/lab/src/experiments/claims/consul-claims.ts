@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { meshSavingsRun } from './runs/consul-runs.ts'
 
-/** The assessed statements from section A3 of the research notes: Consul. */
+/** The statements about Consul from section A3 of the research notes, each with its assessment. */
 export const consulClaims: readonly LedgerEntry[] = [
   {
     ...at('A3', 370),

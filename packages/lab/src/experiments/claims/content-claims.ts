@@ -15,7 +15,7 @@ function countRun(items: string, listed: number, claimed: number): LedgerCheck {
   }
 }
 
-/** The assessed statements from section A8 of the research notes: ShareChat and Hotstar. */
+/** The statements about ShareChat and Hotstar from section A8 of the research notes, each with its assessment. */
 export const contentClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 831),

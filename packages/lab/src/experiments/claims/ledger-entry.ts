@@ -1,7 +1,9 @@
 import type { Measurements, Provenance } from '../experiment.ts'
 import type { LedgerSection } from './ledger-sections.ts'
 
-/** The assessment of a statement. `unverifiable` means that no source is given and outsiders cannot check it. */
+/**
+ * The assessment of a statement. `unverifiable` means that the statement has no source and outsiders cannot check it.
+ */
 export type LedgerVerdict = 'right' | 'plausible' | 'dubious' | 'wrong' | 'unverifiable'
 
 /** How a statement can be checked. */
@@ -9,7 +11,10 @@ export type CheckMethod = 'simulation' | 'loopback' | 'formula' | 'public record
 
 /** The result of a check, and the verdict that it implies. */
 export interface CheckResult {
-  /** The computed values, and the values that would make the statement true. Each name includes its unit. */
+  /**
+   * The computed values, along with the values needed for the statement to be true. The name of each figure includes
+   * its unit.
+   */
   readonly figures: Measurements
   /** The verdict that follows from the figures alone. It must match the verdict of the ledger entry. */
   readonly verdict: LedgerVerdict
@@ -25,8 +30,8 @@ export interface LedgerCheck {
 /** A statement from the research notes, together with our assessment of it. */
 export interface LedgerEntry {
   /**
-   * The statement's section and line in the research notes, such as "A1-60". A letter is appended if the line makes
-   * several statements.
+   * The statement's section and line in the research notes, such as "A1-60". If the line contains several statements,
+   * the id ends with a letter.
    */
   readonly id: string
   readonly section: LedgerSection
@@ -50,9 +55,9 @@ export interface LedgerEntry {
   /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
   /**
-   * The case study claim that tests this statement. The claim must hold if the verdict is `right` or `plausible`. It
-   * must fail if the verdict is `dubious` or `wrong`. The `studies` check enforces this. For `unverifiable`, any result
-   * is accepted.
+   * Identifies a claim in a case study. That claim tests this statement. The claim must hold if the verdict is `right`
+   * or `plausible`. It must fail if the verdict is `dubious` or `wrong`. The `studies` check enforces this. For
+   * `unverifiable`, any result is accepted.
    */
   readonly study?: { readonly name: string; readonly claim: string }
   readonly run?: LedgerCheck

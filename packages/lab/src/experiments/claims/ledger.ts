@@ -15,8 +15,8 @@ import { theoryClaims } from './theory-claims.ts'
 import type { LedgerEntry } from './ledger-entry.ts'
 
 /**
- * The assessment of each statement in the research notes. This project started from those notes, which describe gossip
- * protocols but cite no sources.
+ * The assessment of each statement in the research notes. The notes were this project's starting point. They describe
+ * gossip protocols but cite no sources.
  */
 export const ledger: readonly LedgerEntry[] = [
   ...theoryClaims,

@@ -1,8 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
 /**
- * The statements that are assessed from section A9 of the research notes. That section covers partitions and region
- * outages.
+ * Assessments of the statements in section A9 of the research notes. That section covers partitions and region outages.
  */
 export const partitionClaims: readonly LedgerEntry[] = [
   {

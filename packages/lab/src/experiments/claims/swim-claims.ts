@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { fixedSuspicionRun } from './runs/swim-settings-runs.ts'
 
-/** The assessed statements from section A9 of the research notes: SWIM. */
+/** The assessments of the statements about SWIM in section A9 of the research notes. */
 export const swimClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 1184),

@@ -21,11 +21,11 @@ export interface ThreadModel {
 }
 
 /**
- * A simulated multithreaded process that can be blocked. Between `close()` and `open()`, a thread blocks as soon as it
- * tries to send or receive.
+ * A simulated multithreaded process that can be blocked. After `close()` and until `open()`, each thread blocks as soon
+ * as it tries to send or receive.
  *
- * Timers of unblocked threads keep firing. One thread reads all datagrams, so a backlog takes time to drain. Each
- * stream has its own thread.
+ * A thread's timers keep firing until that thread blocks. One thread reads all datagrams, so a backlog takes time to
+ * drain. Each stream has its own thread.
  */
 export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly inner: L
@@ -58,8 +58,7 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   }
 
   /**
-   * Unblocks the process. It first handles waiting streams, then resumes blocked threads, then fires overdue periodic
-   * timers, and finally reads datagrams.
+   * Unblocks the process. The backlog runs in this order: streams, blocked threads, overdue periodic timers, datagrams.
    */
   open(): void {
     this.#gatedEnv.isClosed = false

@@ -50,7 +50,7 @@ export class BusyProcess implements Layer {
 }
 
 /**
- * The kind of timer that fires when a message's service time ends. The value is high to avoid colliding with the
- * layers' timer kinds.
+ * The timer kind for the end of a message's service time. The value is high, so it does not collide with the layers'
+ * timer kinds.
  */
 const SERVED = 0xffff

@@ -2,8 +2,8 @@ import type { MembershipEvent } from 'hearsay/core'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**
- * Records when each member first appears in an event of the given type, on any node. Call this before running the
- * cluster.
+ * Records, for each member, when any node first emits an event of the given type about that member. Call this before
+ * running the cluster.
  *
  * @returns Virtual time in milliseconds by member index. The map fills as the cluster runs.
  */

@@ -23,8 +23,8 @@ const SEED_COUNT = 3
 const SERF_EVENTS = ['join', 'fail', 'user-event'] as const
 
 /**
- * A virtual cluster of nodes with default options, named `n0`, `n1` and so on. It gives read access to their membership
- * layers.
+ * A virtual cluster of nodes that use the default options. The nodes are named `n0`, `n1` and so on. The cluster gives
+ * read access to each node's membership layers.
  */
 export class NodeCluster {
   readonly net: VirtualNetwork<ClusterNode>
@@ -59,7 +59,7 @@ export class NodeCluster {
     return this.net.createNode({ ...this.#optionsAt(this.sim.nodes.length), join })
   }
 
-  /** Returns the latest node on a machine, even if it has closed. */
+  /** Returns the node that was most recently started on a machine. The node may have closed since. */
   latest(index: number): BaseNode {
     return this.#nodes[index] as BaseNode
   }
@@ -75,8 +75,7 @@ export class NodeCluster {
   }
 
   /**
-   * Lets a task run in the background. An error from the task ends the run, unless the task failed because its node
-   * closed.
+   * Lets a task run in the background. If the task fails with any error other than `ERR_CLOSED`, the simulation ends.
    */
   background(task: Promise<unknown>): void {
     task.catch((error: unknown) => {

@@ -26,7 +26,7 @@ export interface SwimClusterOptions {
   /** If set, nodes use heartbeats in addition to probes. Default: probes only. */
   readonly accrual?: Partial<AccrualOptions>
   readonly network?: NetworkOptions
-  /** Creates a node's gate, which can block that node. Defaults to a {@link GatedProcess}. */
+  /** Creates the gate that is used to block a node. By default, the gate is a {@link GatedProcess}. */
   readonly gate?: GateFactory
   /**
    * Returns each node's start time in virtual milliseconds. If set, nodes start with no known members and must join.

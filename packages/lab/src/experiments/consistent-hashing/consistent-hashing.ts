@@ -61,8 +61,8 @@ export function jumpHash(keyHigh: number, keyLow: number, buckets: number): numb
  */
 const DEVIATIONS = { 1: 0.9979, 10: 0.3152, 100: 0.0997, 1000: 0.0316 }
 /**
- * Results from the Maglev paper, by table size. `karger` and `rendezvous` give the percentage of spare capacity that
- * each algorithm needs for 1,000 backends.
+ * Results from the Maglev paper, by table size. The fields `karger` and `rendezvous` hold the spare capacity that each
+ * algorithm needs with 1,000 backends, in percent.
  */
 const TABLES = [
   { size: 65_537, karger: 29.7, rendezvous: 49.5, runs: 20 },
@@ -86,7 +86,10 @@ const ALGORITHMS: Readonly<Record<string, (seeds: readonly number[]) => (hash: n
   rendezvous: (seeds) => (hash) => rendezvous(seeds, hash),
 }
 
-/** Reproduces the published balance and key movement of four consistent hashing algorithms. */
+/**
+ * Reproduces the published results for four consistent hashing algorithms: how evenly they spread keys, and how many
+ * keys move.
+ */
 export const consistentHashing: Experiment = {
   id: 'consistent-hashing',
   title: 'Consistent hashing: the balance of rings, rendezvous hashing and Maglev, and the keys that a change moves',

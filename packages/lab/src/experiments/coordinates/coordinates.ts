@@ -23,7 +23,7 @@ function settle(truth: RttMatrix, dimensions: number, random: () => number): rea
   return nodes.map(({ coordinate }) => coordinate)
 }
 
-/** Returns the mean and maximum relative error of the estimates for all pairs. */
+/** Returns the mean and the maximum of the estimates' relative errors, over all pairs. */
 function errorsOf(
   truth: RttMatrix,
   coordinates: readonly Coordinate[],
@@ -41,9 +41,15 @@ const SEEDS = 100
 const RADIUS = 0.1
 /** The maximum ratio of a measured median to its reference value. It allows for sampling error. */
 const ALLOWANCE = 1.15
-/** How far hearsay's pass rate may fall below Serf's. This margin is about three standard deviations. */
+/**
+ * The tolerance for hearsay's pass rate: it can be this much lower than Serf's. The tolerance is about three standard
+ * deviations.
+ */
 const SHARE_TOLERANCE = 0.15
-/** The limits on Vivaldi heights in Serf's circle test, as fractions of the circle's radius. */
+/**
+ * The limits in Serf's circle test: the minimum Vivaldi height of the center node, and the maximum height of any other
+ * node. Both are fractions of the circle's radius.
+ */
 const [MIN_CENTER_HEIGHT, MAX_OTHER_HEIGHT] = [0.97, 0.03]
 
 /** The mean and the maximum relative error of the RTT estimates, over all pairs of nodes. */
@@ -60,8 +66,8 @@ interface Trial {
   readonly truth: (random: () => number) => RttMatrix
   readonly bounds: Errors
   /**
-   * The results of running Serf's own code with 2,000 random seeds (see the README). `passing` is the fraction of seeds
-   * that pass Serf's test.
+   * The results from Serf's own implementation, run with 2,000 random seeds (see the README). The `passing` field is
+   * the fraction of seeds that pass Serf's test.
    */
   readonly serf: Errors & { readonly passing: number }
 }
@@ -194,8 +200,8 @@ function heightClaims(): readonly Claim[] {
 }
 
 /**
- * Creates the claims about the share of random seeds that pass Serf's test. Serf itself fails with many seeds, so
- * hearsay only has to pass about as often.
+ * Creates the claims about how often Serf's test passes with a random seed. Serf itself fails the test for many seeds,
+ * so hearsay only has to match Serf's pass rate roughly.
  */
 function seedsClaims({ name, text, serf }: Trial): readonly Claim[] {
   const seeds = `${name}, seeds`

@@ -71,8 +71,8 @@ export class BitFlipCluster {
   }
 
   /**
-   * Returns whether a node's member list is corrupt: it has a nonexistent member, or the wrong state for the update's
-   * publisher.
+   * Returns whether a node's member list is corrupt. A corrupt list has a nonexistent member, or shows the update's
+   * publisher in the wrong state.
    */
   #isCorrupted(swim: Swim): boolean {
     const record = swim.find(nodeName(PUBLISHER))
@@ -83,7 +83,10 @@ export class BitFlipCluster {
   }
 }
 
-/** How often the members' state is checked. This interval is shorter than the 20 ms between rounds of eager gossip. */
+/**
+ * How often the members' state is checked. The checks are more frequent than the rounds of eager gossip, which are 20
+ * ms apart.
+ */
 const POLL_MS = 10
 /** How long to wait for an update to spread. Reaching every member takes about a fifth of this time. */
 const SPREAD_MS = 1500

@@ -6,7 +6,7 @@ import { BitFlipCluster, type BitFlipOptions } from './bit-flip-cluster.ts'
 
 const NODES = 32
 const RUNS = 200
-/** The protocol versions of an old memberlist, which had no checksums on gossip. */
+/** The protocol versions of an old memberlist release that did not checksum its gossip. */
 const NO_CHECKSUM_VERSIONS: Versions = [1, 4, 2, 0, 0, 0]
 
 const OWN_CLAIMS: readonly Claim[] = [

@@ -16,19 +16,19 @@ const SETTINGS: Partial<StoreOptions> = { tombstoneMs: 600_000 }
  */
 export interface PartitionScenario {
   readonly seed: number
-  /** The number of partitioned nodes. They can still reach each other. */
+  /** The number of nodes that the partition cuts off. These nodes can still reach each other. */
   readonly partitioned: number
   readonly partitionMs: number
   /**
-   * Of the nodes that saw the deletions, this many keep their storage. The others restart empty before the partition
-   * heals. Default: all keep their storage.
+   * The number of nodes that keep their storage, among those that saw the deletions. The rest of that group restarts
+   * empty before the partition heals. Default: all keep their storage.
    */
   readonly retaining?: number
 }
 
 /**
- * Returns the share of deleted keys that have reappeared on at least one node. It is measured two minutes after the
- * partition heals.
+ * Returns the share of deleted keys that have reappeared on at least one node. The share is measured two minutes after
+ * the partition heals.
  */
 export function resurrectedShare({
   seed,
@@ -54,7 +54,7 @@ export function resurrectedShare({
   return keys.filter((key) => stores.some((store) => store.get(key) !== undefined)).length / KEYS
 }
 
-/** Starts a simulated cluster that runs the production store on the given storages. */
+/** Starts a simulated cluster that runs the production store code. The nodes keep their data in `storages`. */
 function storeCluster(seed: number, storages: readonly MemoryStorage[]): LayerCluster<StoreReplica> {
   const network = { latency: { kind: 'uniform', minMs: 1, maxMs: 50 } } as const
   return new LayerCluster({ seed, nodes: NODES, trace: 'off', network }, (stack, env, sim) => {

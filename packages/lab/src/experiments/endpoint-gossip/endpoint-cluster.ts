@@ -28,8 +28,8 @@ export class EndpointCluster extends LayerCluster<EndpointGossip> {
   }
 
   /**
-   * Finds the first node with a wrong view of which nodes are live, and describes the problem. Returns undefined if all
-   * views are correct.
+   * Checks that each node knows which nodes are live. Describes the first wrong view, or returns undefined if all views
+   * are correct.
    */
   disagreement(): string | undefined {
     const { live } = this

@@ -6,7 +6,7 @@ const DURATIONS_MS = [32_768, 16_384] as const
 const INTERVALS_MS = [64, 1024, 4096] as const
 const RUN_MS = 120_000
 
-/** Checks that one repeatedly overloaded member does not cause healthy members to be declared dead. */
+/** Checks that healthy members are not declared dead when one member is repeatedly overloaded. */
 export const flapping: Experiment = {
   id: 'flapping',
   title: 'One overloaded member causes healthy members to be declared dead',

@@ -36,7 +36,7 @@ export interface AttackRun {
   readonly deliveredShare: number
   readonly p99Ms: number
   readonly maxMs: number
-  /** The share of Sybils in the honest nodes' meshes when the run ends. */
+  /** The fraction of the honest nodes' mesh peers that are Sybils when the run ends. */
   readonly sybilShare: number
 }
 
@@ -56,7 +56,7 @@ export const ATTACK_SETUP = {
 /** The mesh degrees used in the GossipSub v1.1 evaluation report. */
 const DEGREES = { d: 8, dLow: 6, dHigh: 12, dScore: 6, dOut: 2, dLazy: 12 }
 
-/** GossipSub settings that make a Sybil add every peer to its mesh. */
+/** GossipSub settings for a Sybil node. With them, the node adds every peer to its mesh. */
 const GREEDY = { d: 1000, dLow: 1000, dHigh: 1000, dScore: 0, dOut: 0, dontWantBytes: 0x40000000 }
 
 /** The score parameters used in the GossipSub v1.1 evaluation report. */

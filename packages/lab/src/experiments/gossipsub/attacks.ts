@@ -19,11 +19,11 @@ const ATTACKS: readonly Attack[] = [
  */
 const DEFEATS_V1_0 = ['eclipse of the network', 'cold boot']
 
-/** Explains why the claim about the fraction of Sybil peers in the meshes is for information only. */
+/** Explains why one claim is only informational: the claim about the fraction of Sybil peers in the meshes. */
 const SYBIL_SHARE_NOTE =
   'a Sybil that follows the protocol is pruned only once mesh deliveries are scored, after the report’s 60 s activation, and another peer is then tried: three minutes allow three attempts'
 
-/** Runs the attacks from the Testground report on GossipSub v1.1 and v1.0. */
+/** Runs the Testground report's attacks against GossipSub v1.1 and v1.0. */
 export const gossipSubAttacks: Experiment = {
   id: 'gossipsub-attacks',
   title: 'GossipSub: eclipse, censorship and degradation attacks by Sybils',
@@ -116,8 +116,8 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
 const ONE_MINUTE = 60_000
 
 /**
- * Returns how close a run is to failing, where 1 or more means failure. A run fails if 5% of deliveries are lost, or if
- * any delivery takes 6 s.
+ * Returns how close a run came to failing. A result of 1 or more means that it failed. A run fails if 5% of deliveries
+ * are lost, or if any delivery takes 6 s.
  */
 function failureRatio({ deliveredShare, maxMs }: AttackRun): number {
   return Math.max((1 - deliveredShare) / 0.05, maxMs / 6000)

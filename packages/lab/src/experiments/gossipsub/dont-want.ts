@@ -11,7 +11,10 @@ const SETUP = {
   everyMs: 4000,
   minLatencyMs: 45,
   maxLatencyMs: 130,
-  /** The speed of a home uplink: 25 Mbit/s. At this speed, sending 128 KiB takes less time than any link's latency. */
+  /**
+   * The speed of a home uplink: 25 Mbit/s. At this speed, the time to send 128 KiB is shorter than the latency of any
+   * link.
+   */
   bytesPerSecond: 3_125_000,
   largeBytes: 128 * 1024,
   smallBytes: 1000,

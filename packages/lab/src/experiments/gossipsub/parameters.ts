@@ -110,7 +110,7 @@ async function measure({ seed, scale, signal }: RunContext): Promise<Record<stri
   }
 }
 
-/** Returns how many peers outside the mesh have not been told of a message (with IHAVE) after three heartbeats. */
+/** Returns how many peers outside the mesh have received no IHAVE for a message after three heartbeats. */
 function missedPeers(seed: number): number {
   const [layer, env] = node(seed, OTHERS + GOSSIPSUB_DEFAULTS.d, {})
   layer.publish(TOPIC, Uint8Array.of(1))

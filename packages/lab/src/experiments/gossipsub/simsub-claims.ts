@@ -35,7 +35,7 @@ const PUBLISHED: readonly Published[] = [
 ]
 
 /**
- * Explains why some claims neither pass nor fail. Their published values depend on how fast the simsub simulator ran.
+ * Explains why some claims neither pass nor fail: their published values depend on the speed of the simsub simulator.
  */
 const REAL_TIME_NOTE =
   'simsub runs all nodes in one process in real time, so CPU time adds to every delay and late messages are requested more often'
@@ -82,7 +82,7 @@ function deliveryClaim(id: string, text: string, measure: string): Claim {
   return { id, text, measure, published: 1, provenance: 'source', band: { min: 1, max: 1 } }
 }
 
-/** Creates a claim that a count is within a factor of `factor` of the published value. */
+/** Creates a claim that a count is at most `factor` times higher or lower than the published value. */
 function countClaim(id: string, text: string, measure: string, published: number, factor: number): Claim {
   return {
     id,

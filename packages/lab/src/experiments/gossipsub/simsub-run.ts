@@ -3,7 +3,7 @@ import type { GossipSubConfig } from 'hearsay-extras/unstable'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TopicNet } from './topic-net.ts'
 
-/** The results of one run of the setup from vyzo's GossipSub simulator (simsub). */
+/** The results of one run that reproduces the setup of simsub, vyzo's GossipSub simulator. */
 export interface SimsubRun {
   /** The number of message copies sent. */
   readonly messages: number
@@ -33,7 +33,7 @@ export const SIMSUB = {
   jitter: 0.1,
 } as const
 
-/** simsub's v1.0 configuration: mesh only, with gossip to six peers. */
+/** The GossipSub v1.0 configuration of simsub. It uses only the mesh, plus gossip to six peers. */
 export const VERSION_1_0: GossipSubConfig = {
   modes: { floodPublish: false },
   options: { gossipFactor: 0, dontWantBytes: 0x40000000 },
@@ -41,7 +41,8 @@ export const VERSION_1_0: GossipSubConfig = {
 /** simsub's v1.1 configuration: flood publishing, with gossip to a quarter of the peers. */
 export const VERSION_1_1: GossipSubConfig = { options: { dontWantBytes: 0x40000000 } }
 /**
- * The lazy configuration: a mesh peer that delivers duplicates stops sending full messages, and only announces them.
+ * The lazy configuration. If a mesh peer delivers duplicates, it switches from sending full messages to sending only
+ * announcements.
  */
 export const LAZY: GossipSubConfig = {
   modes: { floodPublish: false, lazyMesh: true },

@@ -24,7 +24,7 @@ export const simsub: Experiment = {
 
 const VERSIONS: Readonly<Record<string, GossipSubConfig>> = { 'v1.0': VERSION_1_0, 'v1.1': VERSION_1_1, lazy: LAZY }
 
-/** How many networks to simulate, keyed by network size. Small networks are repeated to collect enough samples. */
+/** How many networks to simulate, keyed by network size. Small sizes need several networks to yield enough samples. */
 const NETWORKS: Readonly<Record<number, number>> = { 250: 8, 1000: 1 }
 
 async function measure(context: RunContext): Promise<Record<string, Measurement>> {

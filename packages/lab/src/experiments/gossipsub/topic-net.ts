@@ -29,7 +29,7 @@ export interface TopicNetOptions {
   readonly links: readonly ReadonlySet<number>[]
   readonly network: NetworkOptions
   readonly configOf: (node: number) => GossipSubConfig
-  /** Delays are recorded only for the first `counted` nodes. Default: all nodes. */
+  /** The number of nodes whose delays are recorded, starting from the first node. Default: all nodes. */
   readonly counted?: number
   /** Creates a custom layer for a node, or returns undefined to use a regular GossipSub layer. */
   readonly customLayer?: (node: number, env: Env<Rpc>) => Layer | undefined
@@ -113,8 +113,8 @@ export function randomLinks(seed: number, nodes: number, dials: number): Set<num
 }
 
 /**
- * Returns a latency function. Each link gets a uniformly sampled base latency, and each message adds jitter
- * proportional to that base.
+ * Returns a latency function. Each link has a base latency, drawn from a uniform distribution. Each message also gets
+ * jitter that is proportional to the base latency.
  */
 export function linkLatency(
   seed: number,

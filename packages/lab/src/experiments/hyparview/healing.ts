@@ -8,19 +8,18 @@ import type { OverlayRun } from '../overlay/overlay-run.ts'
 import { restoreOverlay, MESSAGE_MS } from './runs.ts'
 import type { SettledOverlays } from './setup.ts'
 
-/** The number of messages that are averaged for each estimate of reliability. */
+/** Each estimate of reliability is an average over this many messages. */
 const MESSAGES = 10
 const MESSAGES_BEFORE = 40
-/** The largest fraction of dead links at which the overlay is tested. Above it, the overlay counts as not healed. */
+/** If more than this fraction of links is dead, the overlay counts as not healed and its reliability is not tested. */
 const MAX_DEAD_LINKS = 0.005
 /**
- * The tolerance for the first test message of a cycle, in percentage points. If reliability has dropped by this much
- * since before the failure, the overlay has not healed yet.
+ * A tolerance, in percentage points. The overlay has not healed if a cycle's first test message falls this far below
+ * the reliability before the failure.
  */
 const MAX_SHORTFALL = 0.5
 /**
- * The standard deviation of reliability, in percent, is this value divided by √n. This holds for n nodes and a fan-out
- * of 4.
+ * With n nodes and a fan-out of 4, the standard deviation of the reliability is this value divided by √n, in percent.
  */
 const RELIABILITY_DEVIATION = 15
 /** The number of cycles after which the measurement gives up. */

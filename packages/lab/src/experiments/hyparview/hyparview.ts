@@ -8,14 +8,14 @@ import { type SettledOverlays, settle } from './setup.ts'
 const NODES = 10_000
 const MIN_NODES = 300
 /**
- * The number of messages to send after a failure is this constant divided by the share of live nodes. With fewer live
- * nodes, the results vary more, so more samples are needed.
+ * After a failure, the experiment sends `FLOODS / (share of live nodes)` messages. With fewer live nodes, the results
+ * vary more, so more samples are needed.
  */
 const FLOODS = 5
-/** The value to use instead of `FLOODS` when the percentage of failed nodes is at least `SCATTERED_FROM`. */
+/** Replaces `FLOODS` when at least `SCATTERED_FROM` percent of the nodes have failed. */
 const SCATTERED_FLOODS = 15
 const SCATTERED_FROM = 80
-/** The number of messages to send with CyclonAcked. The nodes' views stop changing halfway through. */
+/** The number of messages to send with CyclonAcked. The nodes' views are stable after about half of these messages. */
 const ACKED_MESSAGES = 60
 const PAPER_MESSAGES = 1000
 

@@ -42,8 +42,8 @@ export async function reliabilityAfter(
 }
 
 /**
- * Estimates the mean result over `messages` messages. `shares` holds the results of the first messages only. The mean
- * of its last third stands in for each remaining result.
+ * Estimates the mean result of a run with `messages` messages. `shares` holds results for only the first part of the
+ * run. Each missing result is assumed to be the mean of the last third of `shares`.
  */
 export function extrapolatedMean(shares: readonly number[], messages: number): Measurement {
   const last = meanOf(shares.slice(-Math.ceil(shares.length / 3)))

@@ -43,7 +43,7 @@ export interface Anomaly {
   readonly concurrent: number
   /** How long the members stay blocked each time, in milliseconds (D in the Lifeguard paper). */
   readonly durationMs: number
-  /** The interval between the periods in which members are blocked, in milliseconds (I in the Lifeguard paper). */
+  /** The gap between two periods in which members are blocked, in milliseconds (`I` in the Lifeguard paper). */
   readonly intervalMs: number
 }
 

@@ -4,7 +4,7 @@ import type { Claim } from '../experiment.ts'
 const TOO_FEW =
   'in the paper only one false positive in 250 is reported by a healthy member; the reduced grid yields a handful, or one burst of a hundred, so their ratios are noise'
 
-/** Explains why the claims about Lifeguard's buddy system neither pass nor fail. */
+/** The reason why the claims about Lifeguard's buddy system get no pass or fail verdict. */
 const NO_DIFFERENCE =
   'the buddy system makes no difference here, in the grid or in longer runs: if the prober has learned of a suspicion by gossip, so has the suspect (README.md)'
 

@@ -19,7 +19,7 @@ export function allCells(
 }
 
 /**
- * Returns half of the parameter combinations, chosen in a checkerboard pattern so that every value is still covered.
+ * Returns half of the parameter combinations. They form a checkerboard pattern, so each parameter value still appears.
  */
 export function checkerboardCells(
   concurrent: readonly number[],
@@ -43,8 +43,8 @@ export interface GridRun {
 }
 
 /**
- * Runs every protocol variant with every parameter combination. Each combination has one seed, so every variant blocks
- * the same members.
+ * Runs every protocol variant with every parameter combination. For a given combination, all variants use the same
+ * random seed, so the same members are blocked.
  */
 export async function runGrid<V extends VariantName>(
   variants: readonly V[],

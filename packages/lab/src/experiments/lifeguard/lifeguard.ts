@@ -109,8 +109,8 @@ function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: nu
 }
 
 /**
- * Compares the measured ranking of the variants, by false positives, with the ranking in the Lifeguard paper. Counts
- * the adjacent pairs that are in the same order.
+ * Ranks the variants by their measured false positives. Counts the adjacent pairs whose order matches the Lifeguard
+ * paper's ranking.
  */
 function order(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const inOrder = (names: readonly (typeof MAIN)[number][]): number => {
@@ -157,7 +157,7 @@ async function medianFullLatency(name: VariantName, grid: GridRun, repeats: numb
   return quantile(times, 0.5)
 }
 
-/** Measures the time from a real crash to its first detection. */
+/** Measures the time from a member's crash to its first detection. */
 async function latencies(
   seed: number,
   members: number,

@@ -13,7 +13,7 @@ export type VariantName =
   | 'alpha3'
   | 'alpha4'
 
-/** memberlist's behavior without Lifeguard, including the fallback probe over a stream. */
+/** The options that give memberlist's behavior without Lifeguard. They include the fallback probe over a stream. */
 const MEMBERLIST: Partial<SwimOptions> = { ...PLAIN_SWIM, streamPing: true }
 const PROBE: Partial<SwimOptions> = { localHealth: true, nacks: true }
 const SUSPICION: Partial<SwimOptions> = { dynamicSuspicion: true }
@@ -21,14 +21,14 @@ const BUDDY: Partial<SwimOptions> = { buddySystem: true }
 
 /**
  * Lifeguard's settings in the paper: alpha 5, beta 6 and a maximum health score of 8. At that score, the probe interval
- * is 9 times as long.
+ * is multiplied by 9.
  */
 const ALPHA: Partial<SwimOptions> = { suspicionMult: 5, suspicionMaxTimeoutMult: 6, awarenessMaxMultiplier: 9 }
 
 const LIFEGUARD: Partial<SwimOptions> = { ...MEMBERLIST, ...ALPHA, ...PROBE, ...SUSPICION, ...BUDDY }
 /**
- * hearsay's variant: the Lifeguard paper's settings, plus hearsay's default `pauseToleranceMs`. The option is set
- * explicitly, because it would otherwise grow with the paper's suspicion multiplier.
+ * hearsay's variant: the Lifeguard paper's settings, plus hearsay's default `pauseToleranceMs`. That option is set
+ * explicitly, because its value would otherwise grow with the paper's suspicion multiplier.
  */
 const HEARSAY: Partial<SwimOptions> = { ...ALPHA, pauseToleranceMs: PROFILES.lan.pauseToleranceMs }
 
@@ -40,7 +40,9 @@ export const VARIANTS: Readonly<Record<VariantName, Partial<SwimOptions>>> = {
   buddy: { ...MEMBERLIST, ...ALPHA, ...BUDDY },
   lifeguard: LIFEGUARD,
   hearsay: HEARSAY,
-  /** A variant that ignores refused connections. It models a dead host, which does not answer at all. */
+  /**
+   * A variant that ignores refused connections. It models a host that is down, and so cannot even refuse a connection.
+   */
   hearsayNoRefusalEvidence: { ...HEARSAY, refusalEvidence: false },
   alpha2: { ...LIFEGUARD, suspicionMult: 2 },
   alpha3: { ...LIFEGUARD, suspicionMult: 3 },

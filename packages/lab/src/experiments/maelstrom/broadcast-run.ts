@@ -69,7 +69,10 @@ export function runBroadcast(plan: BroadcastPlan): BroadcastOutcome {
   }
 }
 
-/** Schedules operations on random nodes, between 0 and 2/rate seconds apart. Returns the number of operations. */
+/**
+ * Schedules operations on random nodes. Consecutive operations are 0 to 2/rate seconds apart. Returns the number of
+ * operations.
+ */
 function schedule(
   sim: Simulation,
   plan: BroadcastPlan,

@@ -50,7 +50,7 @@ const PARTITION_MS = [5000, 10_000] as const
 
 type Subject = Pick<BroadcastPlan, 'createNode' | 'injectFaults'> & Partial<Pick<BroadcastPlan, 'latency'>>
 
-/** An exponential distribution, sampled at the midpoints of 2000 equally likely intervals. */
+/** An exponential latency distribution, approximated by 2000 evenly spaced quantiles. */
 const EXPONENTIAL: Latency = {
   kind: 'samples',
   samplesMs: Array.from({ length: 2000 }, (_, i) => -LATENCY_MS * ln(1 - (i + 0.5) / 2000)),

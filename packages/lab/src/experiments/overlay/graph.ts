@@ -28,7 +28,9 @@ export function distancesFrom(links: Links, start: number): ReadonlyMap<number, 
   return distances
 }
 
-/** Returns the mean length of the shortest paths from `sources` random nodes to all reachable nodes. */
+/**
+ * Picks `sources` random nodes. Returns the mean length of the shortest paths from those nodes to all reachable nodes.
+ */
 export function meanPath(links: Links, sources: number, random: () => number): number {
   const nodes = [...links.keys()]
   let [sum, paths] = [0, 0]

@@ -7,7 +7,7 @@ import type { OverlayNode, OverlayRun } from './overlay-run.ts'
 const ALL_PERCENT = 99.5
 const MESSAGES = 3
 
-/** Returns whether at least two of three messages from random nodes reach every node. */
+/** Sends three messages from random nodes. Returns whether at least two of the messages reach every node. */
 export function isHealed(run: OverlayRun<OverlayNode>, messageMs: number): boolean {
   const complete = Array.from({ length: MESSAGES }, () => run.reliability(run.broadcast(messageMs))).filter(
     (percent) => percent >= ALL_PERCENT,

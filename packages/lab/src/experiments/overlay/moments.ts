@@ -4,7 +4,7 @@ export function standardDeviation(values: readonly number[]): number {
   return Math.sqrt(meanValue(values.map((value) => (value - mean) * (value - mean))))
 }
 
-/** Returns the share of values within a relative `tolerance` of the mean. */
+/** Returns the fraction of values that lie near the mean. `tolerance` is relative to the mean. */
 export function shareNearMean(values: readonly number[], tolerance: number): number {
   const mean = meanValue(values)
   return values.filter((value) => Math.abs(value - mean) <= tolerance * mean).length / values.length

@@ -7,7 +7,7 @@ class NoShuffleEnv extends WrappedEnv {
   }
 }
 
-/** Wraps the environment to suppress shuffles. If `hasCycles` is true, returns it unchanged. */
+/** Returns `env` itself if `hasCycles` is true. Otherwise returns a wrapper that suppresses shuffles. */
 export function withCycles(env: Env, hasCycles: boolean): Env {
   return hasCycles ? env : new NoShuffleEnv(env)
 }

@@ -9,7 +9,10 @@ import type { EagerPushOptions } from '../../protocols/eager-push/options.ts'
 import { EAGER_PUSH_PROTOCOL } from '../../protocols/eager-push/protocol.ts'
 import { withCycles } from './no-shuffle-env.ts'
 
-/** The interval between shuffles, in milliseconds. The papers call it a cycle. A message spreads in far less time. */
+/**
+ * The interval between shuffles, in milliseconds. The papers call this interval a cycle. Spreading a message takes far
+ * less than one cycle.
+ */
 export const CYCLE_MS = 100_000
 
 /** A HyParView node that floods. */

@@ -101,8 +101,8 @@ function edgeCases(): Measurements {
 }
 
 /**
- * Measures the detector after a local pause. At first, a peer sends one heartbeat per second. Then the local node
- * pauses for 6 s, and the peer stops sending.
+ * Measures how the detector behaves after a local pause. At first, a peer sends one heartbeat per second. Then the
+ * local node pauses for 6 s, and the peer stops sending.
  */
 function afterPause(): Measurements {
   const detector = new CassandraPhiAccrual({ windowSize: 10, threshold: 2 })

@@ -8,7 +8,7 @@ const MEAN_MS = 100
 const DEVIATION_MS = 10
 const WINDOW = 1000
 const PHIS = [0.5, 1, 2, 3, 4] as const
-/** The abort signal is checked once per this many heartbeats. */
+/** The number of heartbeats between checks of the abort signal. */
 const STRIDE = 100_000
 
 /** Checks the definition of φ. For a threshold T, only one heartbeat in 10^T should arrive so late that φ reaches T. */

@@ -14,8 +14,8 @@ const QUIET_MS = 300_000
 const MIN_QUIET_MS = 5000
 
 /**
- * The heartbeat settings to compare. `probes` disables heartbeats. `aggressive` sets `acceptablePauseMs` just high
- * enough to tolerate one lost heartbeat.
+ * The heartbeat settings to compare. The `probes` variant disables heartbeats. The `aggressive` variant sets
+ * `acceptablePauseMs` just high enough to tolerate one lost heartbeat.
  */
 const VARIANTS = {
   probes: undefined,
@@ -144,7 +144,7 @@ function shares(all: Measurements): Measurements {
   }
 }
 
-/** Two times, both measured from a crash: until the member is first suspected, and until it is first declared dead. */
+/** How long after a crash the member is first suspected, and first declared dead. */
 interface DetectionTimes {
   readonly suspectedMs: number
   readonly deadMs: number

@@ -39,7 +39,10 @@ const unverifiedClaims: readonly Claim[] = [
   near('arrival-deviation', 'standard deviation of the interval between arrivals', 104.1, 30, 'memory', 'ms'),
 ]
 
-/** Approximates the paper's week-long trace between Japan and Switzerland from its summary statistics. */
+/**
+ * Approximates the paper's trace from its summary statistics. The original trace covers one week on a link between
+ * Japan and Switzerland.
+ */
 export const phiWanTrace: Experiment = {
   id: 'phi-wan-trace',
   title: 'On a WAN link with bursty loss, a higher Φ gives fewer mistakes and slower detection',
@@ -162,7 +165,7 @@ function measurementsOf(tally: Tally, link: WanLink, scale: number): Measurement
   }
 }
 
-/** Counts the values that are lower than their predecessor. NaN counts as lower. */
+/** Counts the values that are lower than the previous value. NaN is treated as lower. */
 function descents(values: readonly number[]): number {
   return values.slice(1).filter((value, i) => !(value >= (values[i] as number))).length
 }

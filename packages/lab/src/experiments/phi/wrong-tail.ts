@@ -14,8 +14,8 @@ const TIMEOUT_MS = 600_000
 const POLL_MS = 50
 
 /**
- * Demonstrates a common bug in φ detectors. They should use the probability that a heartbeat arrives later than now,
- * but use the probability that it arrives earlier.
+ * Demonstrates a common bug in φ detectors. A correct detector uses the probability that a heartbeat arrives later than
+ * now. A buggy one uses the probability that it arrives earlier.
  */
 export const phiWrongTail: Experiment = {
   id: 'phi-wrong-tail',
@@ -92,7 +92,7 @@ function lowerTailPhi({ mean, deviation }: Pick<Stream, 'mean' | 'deviation'>, s
   return -log10UpperTail((mean - silence) / deviation)
 }
 
-/** Returns whether `phi` reaches the threshold for some silence between `start` and `TIMEOUT_MS`. */
+/** Returns whether `phi` reaches the threshold while the silence grows from `start` to `TIMEOUT_MS`. */
 function convicts(phi: (silence: number) => number, start: number): boolean {
   for (let silence = start; silence <= TIMEOUT_MS; silence += POLL_MS) if (phi(silence) >= THRESHOLD) return true
   return false

@@ -45,8 +45,8 @@ export function candidates({ latencyMs }: Conditions): Settings[] {
 }
 
 /**
- * Measures how much `settings` differ from the LAN profile. Of the candidates that meet the targets, the closest one is
- * recommended.
+ * Measures how much `settings` differ from the LAN profile. The planner recommends the closest candidate that meets the
+ * targets.
  */
 function distanceFromDefaults(settings: Settings): number {
   const keys = ['probeIntervalMs', 'suspicionMult', 'gossipIntervalMs'] as const
@@ -56,7 +56,7 @@ function distanceFromDefaults(settings: Settings): number {
   )
 }
 
-/** Estimates the performance of settings from the formulas for SWIM and gossip. */
+/** Estimates how the settings will perform, using the formulas for SWIM and gossip. */
 export function estimate(settings: Settings, conditions: Conditions): Estimate {
   const { nodes } = conditions
   const options = swimOptions('lan', settings)

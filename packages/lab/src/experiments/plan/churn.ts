@@ -1,14 +1,17 @@
 import { ln, randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { DynamicCluster } from './dynamic-cluster.ts'
 
-/** How long to wait before reusing a departed member's node index. memberlist gossips to dead members for 30 s. */
+/**
+ * How long to wait before reusing a departed member's node index. The wait must exceed the 30 s during which memberlist
+ * still gossips to a dead member.
+ */
 const VACANT_MS = 60_000
 const MS_PER_HOUR = 3_600_000
 /** The delay before retrying a postponed join or departure. */
 const WAIT_MS = 1000
 /**
- * Churn never shrinks the cluster below this many fully joined members. A trial needs one member to crash, and another
- * for it to rejoin through.
+ * Churn never shrinks the cluster below this many fully joined members. A trial needs two: one member crashes, and then
+ * rejoins through the other.
  */
 const MIN_SETTLED = 2
 

@@ -7,7 +7,7 @@ export const MAX_PROBE_INTERVAL_MS = 5000
 
 /**
  * The minimum probe timeout, as a multiple of the mean one-way latency. The slowest round trip takes three times that
- * latency, so this must exceed 3.
+ * latency, so the multiple must exceed 3.
  */
 export const LATENCIES_PER_PROBE = 4
 
@@ -15,7 +15,7 @@ export const LATENCIES_PER_PROBE = 4
 export const MAX_NODES = 2000
 
 /**
- * Up to this cluster size, each simulated member runs a complete node with default options. At this size, a search
+ * The largest simulated cluster in which each member runs a complete node with default options. At this size, a search
  * takes a few minutes on two cores.
  */
 export const MAX_DEFAULT_NODES = 100
@@ -51,11 +51,11 @@ export interface Conditions {
 /** Upper limits on performance metrics. An omitted metric is unconstrained. */
 export interface Targets {
   /**
-   * The 99th percentile of the detection time, in milliseconds. That time runs from a host failure until every survivor
-   * has detected it.
+   * The 99th percentile of the detection time, in milliseconds. Detection time is measured from a host failure until
+   * every surviving member has detected the failure.
    */
   readonly detectP99Ms?: number
-  /** How often a live member may be wrongly declared dead, per member per day. */
+  /** The acceptable number of false death declarations, per member per day. */
   readonly falseDeathsPerDay?: number
   /** Bytes sent per member per second when idle, including IP and UDP headers and the traffic caused by churn. */
   readonly bytesPerSecond?: number
@@ -63,7 +63,10 @@ export interface Targets {
   readonly eventP99Ms?: number
 }
 
-/** Validates the conditions. @throws ExperimentOptionError naming the field and its allowed range */
+/**
+ * Validates the conditions. @throws ExperimentOptionError if a field is invalid. The message gives the field's name and
+ * its allowed range.
+ */
 export function checkConditions(conditions: Conditions): Conditions {
   inRange('nodes', conditions.nodes, 2, MAX_NODES)
   inRange('loss', conditions.loss, 0, 0.5)
@@ -82,11 +85,11 @@ export function checkTargets(targets: Targets): Targets {
 }
 
 /**
- * The maximum departures per member per hour. At a higher rate, nodes would live less than two minutes and barely
- * finish joining.
+ * The maximum number of departures per member per hour. At a higher rate, nodes would live less than two minutes and
+ * barely finish joining.
  */
 const MAX_CHURN = 30
-/** The smallest cluster that can have churn, because churn never removes the last two members. */
+/** The minimum cluster size for churn. Churn never removes the last two members. */
 const MIN_NODES_WITH_CHURN = 3
 
 /** The maximum latency. At a higher latency, probes would time out with all candidate settings. */

@@ -11,7 +11,8 @@ export interface DynamicClusterOptions extends ProcessOptions {
 }
 
 /**
- * How a member fails. After a process crash its host refuses connections; after a host failure all traffic is dropped.
+ * How a member fails. With `process`, the process crashes and its host refuses connections. With `host`, the host fails
+ * and all traffic is dropped.
  */
 export type DeathKind = 'process' | 'host'
 
@@ -23,7 +24,8 @@ const SETTLED_MS = 1000
  * A simulated cluster whose members join, leave and fail. Members are identified by their slot, which is the
  * simulator's node index.
  *
- * Do not call its methods from a handler. Call them from a scheduled action, or while the simulation is not running.
+ * Do not call this class's methods from a handler. Call them from a scheduled action, or while the simulation is not
+ * running.
  */
 export class DynamicCluster {
   readonly sim: Simulation
@@ -38,7 +40,7 @@ export class DynamicCluster {
   /** Reusable slots, oldest first. */
   readonly #free: number[] = []
   readonly #pendingEvents = new Set<PendingEvent>()
-  /** The false deaths so far. Each is identified by the member's node index, start time and incarnation. */
+  /** The false deaths so far. Each death is identified by the member's node index, start time and incarnation. */
   readonly #falseDeaths = new Set<string>()
 
   /** Creates a cluster whose initial members all know each other. */
@@ -79,8 +81,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Starts tracking which members emit a matching event. Every member in `settled` is expected to emit it, apart from
-   * `except` and members that depart.
+   * Starts tracking which members emit a matching event. Expects the event from every member in `settled`, unless that
+   * member is `except` or departs.
    */
   expectEvent(matches: (event: SerfEvent) => boolean, except: number): PendingEvent {
     const pending = new PendingEvent(

@@ -16,7 +16,7 @@ export class PendingEvent {
     return this.#pending.size === 0
   }
 
-  /** When a member most recently emitted the event, in milliseconds. `undefined` if no member has emitted it. */
+  /** The last time that any member emitted the event, in milliseconds. `undefined` if no member has emitted it. */
   get lastEmittedAt(): number | undefined {
     return this.#lastEmittedAt
   }

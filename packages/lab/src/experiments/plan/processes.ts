@@ -56,7 +56,7 @@ export interface Processes {
 /** How long a new cluster runs before it counts as idle. Overlay shuffles cause extra traffic at first. */
 const REST_MS = 60_000
 
-/** Runs default nodes in the virtual cluster. They know each other from the start. */
+/** Runs nodes with the default setup in the virtual cluster. The nodes know each other from the start. */
 export function defaultNodes(
   { seed, size, network, swim = {}, accrual, broadcasts = true }: ProcessOptions,
   onEvent: SerfListener,
@@ -86,8 +86,8 @@ export function defaultNodes(
 }
 
 /**
- * Runs only the membership layers: SWIM, Serf and network coordinates. The members know each other from the start, and
- * their metadata has the same size as in a node with default options.
+ * Runs only the membership layers: SWIM, Serf and network coordinates. The members know each other from the start.
+ * Their metadata is as large as the metadata of a default node.
  */
 export function membershipLayers(
   { seed, size, spare, network, accrual, swim }: ProcessOptions,
@@ -122,7 +122,7 @@ export function membershipLayers(
 }
 
 /**
- * The size of a default node's metadata after compression. It compresses well, because it is almost identical on all
+ * The compressed size of a node's default metadata. The metadata compresses well, because it is almost identical on all
  * nodes.
  */
 const METADATA_BYTES = 35

@@ -28,7 +28,7 @@ export interface PlanResult {
   readonly isFeasible: boolean
   /** All simulated settings, in order. */
   readonly tried: readonly Evaluation[]
-  /** If the targets cannot all be met, a description of the conflict between them. */
+  /** Describes the conflict between the targets, if they cannot all be met. */
   readonly conflict: string | undefined
 }
 
@@ -50,7 +50,7 @@ export type MeasureSettings = (
 export interface SearchOptions {
   /** The number of trials used to confirm the recommended settings. */
   readonly runs: number
-  /** Receives the name of the current phase and its completed fraction, from 0 to 1. */
+  /** Receives the name of the current phase and the phase's progress, from 0 to 1. */
   readonly progress: (label: string, done: number) => void
   readonly measure: MeasureSettings
 }
@@ -59,8 +59,8 @@ export interface SearchOptions {
 const BATCH_SIZE = 8
 const LARGE_CLUSTER_BATCH_SIZE = 2
 /**
- * The maximum number of candidates to simulate, chosen arbitrarily. At this limit, the search returns the candidate
- * closest to the targets.
+ * The maximum number of candidates to simulate. The number is arbitrary. At this limit, the search returns the
+ * candidate closest to the targets.
  */
 const MAX_CANDIDATES = 32
 const SCREENING_BUDGET: SimulationBudget = { runs: 1, deaths: 8, kills: 2, events: 8 }
@@ -198,14 +198,17 @@ function explainConflict(tried: readonly Evaluation[], targets: Targets): string
   return `${names.join(' and ')} can each be met, but not together`
 }
 
-/** Removes duplicate evaluations. For settings that were measured twice, keeps the second, more thorough evaluation. */
+/**
+ * Removes duplicate evaluations. If the same settings were measured twice, keeps the second evaluation, which is more
+ * thorough.
+ */
 function latest(tried: readonly Evaluation[]): Evaluation[] {
   return [...new Map(tried.map((item) => [item.settings, item])).values()]
 }
 
 /**
- * Returns a function that corrects estimates. It multiplies each metric by the mean of measured / estimated in the
- * simulations so far.
+ * Returns a function that corrects estimates. The correction factor for each metric is the mean ratio of measured to
+ * estimated values in the simulations so far.
  */
 function calibration(considered: readonly Candidate[], tried: readonly Evaluation[]): (expected: Estimate) => Estimate {
   const ratio = (select: (item: Estimate) => number, measured: (item: Performance) => number): number => {
@@ -254,8 +257,8 @@ function byDistance(all: readonly Candidate[], targets: Targets): Candidate[] {
 }
 
 /**
- * Returns the fraction of `value` that lies above `target`, from 0 to 1. The fraction is relative to `value` because
- * `target` may be 0.
+ * Returns `(value - target) / value`, or 0 if `value` does not exceed `target`. It divides by `value` because `target`
+ * may be 0.
  */
 function overshoot(value: number, target: number = Number.POSITIVE_INFINITY): number {
   return value > target ? 1 - target / value : 0

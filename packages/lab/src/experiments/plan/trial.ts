@@ -8,7 +8,7 @@ import { type DeathKind, DynamicCluster } from './dynamic-cluster.ts'
 import type { PendingEvent } from './pending-event.ts'
 import type { NodeSettings } from './processes.ts'
 
-/** The number of failures and user events in one trial. */
+/** How many failures and how many user events one trial has. */
 export interface TrialWorkload {
   /** The number of host failures. */
   readonly deaths: number
@@ -31,13 +31,13 @@ export interface TrialSpec {
 /** The measurements of one trial. */
 export interface TrialResult {
   /**
-   * The detection time of each host failure: the milliseconds until every survivor had detected it. A failure is
-   * omitted if churn removed all survivors first.
+   * For each host failure, the time until every survivor had detected it, in milliseconds. A failure is omitted if
+   * churn removed all survivors first.
    */
   readonly detectMs: readonly number[]
   /** For each process crash, the milliseconds until every survivor detected it. */
   readonly killMs: readonly number[]
-  /** For each user event, the milliseconds until every other member received it. */
+  /** The time that each user event took to reach all other members, in milliseconds. */
   readonly eventMs: readonly number[]
   readonly falseDeaths: number
   /** The sum of all members' simulated lifetimes, in days. */
@@ -53,7 +53,7 @@ export const EVENT_BYTES = 64
 /** The pause between two user events. */
 export const EVENT_GAP_MS = 250
 /**
- * After a failed member restarts, a trial waits this long before the next failure. It also adds a random fraction of a
+ * The pause between a member's restart and the next failure. A trial lengthens the pause by a random fraction of a
  * probe interval.
  */
 export const RECOVERY_MS = 1000
@@ -65,7 +65,7 @@ const DETECTION_TIMEOUT_MS = 400_000
 const REJOIN_TIMEOUT_MS = 60_000
 /** The idle phase of a trial lasts until churn has replaced about this many members. */
 const IDLE_CHURN_CHANGES = 4
-/** To observe churn, the idle phase may be extended up to this length. */
+/** The longest that the idle phase waits for churn. */
 const MAX_IDLE_MS = 180_000
 
 /**
@@ -174,8 +174,8 @@ class Trial {
   }
 
   /**
-   * Returns how many milliseconds it takes until every remaining member has emitted the event, at most `timeoutMs`.
-   * Returns `undefined` if all members departed without emitting it.
+   * Waits up to `timeoutMs` for every remaining member to emit the event. Returns the elapsed milliseconds, or
+   * `undefined` if all members departed without emitting it.
    */
   async #wait(pending: PendingEvent, since: number, timeoutMs: number): Promise<number | undefined> {
     const { sim, processes } = this.#cluster

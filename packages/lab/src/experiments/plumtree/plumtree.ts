@@ -104,7 +104,9 @@ function expected(views: SettledViews): { readonly eager: number; readonly contr
   return { eager: ends - (views.length - 1), control: ends - 2 * views.length + 2 }
 }
 
-/** Returns the percentage by which variant `name` sends more control messages than variant `baseline`. */
+/**
+ * Returns the extra control traffic of one variant (`name`), as a percentage of the baseline variant's control traffic.
+ */
 function extraControlPercent(measured: Measurements, name: string, baseline: string): Measurement {
   const plain = measured[`${baseline}: control`]?.value ?? Number.NaN
   const [mean, high] = [measured[`${name}: control`]?.value ?? Number.NaN, measured[`${name}: control`]?.high]

@@ -22,7 +22,7 @@ export interface StableRun {
   readonly overlapping?: { readonly messages: number; readonly hopsApart: number }
 }
 
-/** Time for the overlapping messages to finish spreading, in milliseconds. */
+/** How long to wait for the overlapping messages to finish spreading, in milliseconds. */
 const SETTLE_MS = 5000
 
 /**

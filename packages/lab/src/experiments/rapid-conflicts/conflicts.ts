@@ -9,7 +9,7 @@ export interface Watermarks {
   readonly low: number
 }
 
-/** A failure scenario. The experiment samples the order in which its alerts arrive. */
+/** A failure scenario. The experiment delivers the scenario's alerts in random orders. */
 export interface ConflictSetup {
   /** The number of failed processes (F in the Rapid paper). */
   readonly failures: number
@@ -25,7 +25,7 @@ export interface ConflictSetup {
  * occurs when the receiver first proposes to remove only some of the failed processes (Rapid paper, section 8.2).
  *
  * The receiver makes its proposal when two conditions hold: some failed process has `high` reports, and no failed
- * process has from `low` to `high` − 1 reports.
+ * process has a report count in the range [`low`, `high`).
  */
 export function countConflicts(setup: ConflictSetup, orders: number, random: () => number): number[] {
   const alerts = alertsOf(setup)
@@ -64,7 +64,8 @@ function alertsOf({ failures, observers }: ConflictSetup): Uint8Array {
 /** Rapid's cut detection at one process, for one pair of watermarks. */
 class CutDetector {
   /**
-   * Counts the alert orderings that caused a conflict: the first proposed membership change omitted a failed process.
+   * The number of alert orderings that caused a conflict. In a conflict, the first proposed membership change omits a
+   * failed process.
    */
   conflicts = 0
   readonly #high: number

@@ -43,13 +43,13 @@ const TABLE: readonly (readonly [string, number, number])[] = [
   ['9-3', 4, 0.03],
 ]
 
-/** Explains why one claim taken from the pilot run is not graded. */
+/** The reason for not grading one of the pilot run's claims. */
 const PILOT_NOTE =
   "the pilot sampled too few orders for this cell: the exact probability, which this experiment computes, is outside the pilot's band"
 
 /**
- * Measures how often Rapid's cut detection proposes to remove only some of the failed processes. Rapid's
- * "almost-everywhere agreement" requires this to be rare.
+ * Measures how often Rapid's cut detection makes an incomplete proposal, which omits some of the failed processes.
+ * Rapid's "almost-everywhere agreement" requires such proposals to be rare.
  */
 export const rapidConflicts: Experiment = {
   id: 'rapid-conflicts',
@@ -132,8 +132,8 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
 }
 
 /**
- * Returns the distance of each measured rate from the exact probability, in standard errors. Skips the cases in which
- * the exact value is expensive to compute.
+ * Returns how many standard errors separate each measured rate from its exact probability. Skips a case if its exact
+ * probability is expensive to compute.
  */
 function distances(measured: Readonly<Record<string, Measurement>>, orders: number): number[] {
   const all: number[] = []

@@ -3,15 +3,12 @@ import { CodedSet, ItemSet } from 'hearsay-extras/reconcile'
 import { CodedSymbols, DifferenceDecoder } from 'hearsay-extras/unstable'
 import { RandomItems } from './random-items.ts'
 
-/**
- * Coded symbols are processed in batches to save time. The batch size is the number of differing items divided by this
- * constant.
- */
+/** Coded symbols are processed in batches to save time. The batch size is `difference / STEPS`. */
 const STEPS = 2000
 
 /**
- * Adds coded symbols until the set difference can be decoded. Returns the number of symbols per differing item. Shared
- * items would cancel out, so they are not generated.
+ * Adds coded symbols until the set difference can be decoded. Returns the number of symbols per differing item. Only
+ * the differing items are generated, because items in both sets would cancel out.
  */
 export function codedOverhead(difference: number, seed: number): number {
   const set = new ItemSet()

@@ -11,9 +11,7 @@ const DIFFERENCE = 10_000
  * this many cells per symbol.
  */
 const THRESHOLDS: Readonly<Record<number, number>> = { 3: 1.222, 4: 1.295, 5: 1.425 }
-/**
- * Measurements are taken this far below and above the decoding threshold. The distance is a fraction of the threshold.
- */
+/** How far below and above the decoding threshold to measure, as a fraction of the threshold. */
 const MARGIN = 0.03
 const SMALL_DIFFERENCE = 10
 const SUCCESS_RATE = 0.99
@@ -90,7 +88,9 @@ async function measure(context: RunContext): Promise<Measurements> {
   return { ...measured, 'few-symbols': { value: cells }, 'rateless-symbols': { value: rateless / cells } }
 }
 
-/** Returns how many cells per symbol a table needs to decode a small set difference at `SUCCESS_RATE`. */
+/**
+ * Returns the number of table cells needed per symbol to decode a small set difference with probability `SUCCESS_RATE`.
+ */
 async function cellsForSmallDifference(runner: SeriesRunner): Promise<number> {
   for (let subtableCells = 1; subtableCells < MAX_SUBTABLE_CELLS; subtableCells++) {
     const { value } = await decodeRate(runner, 4000, { symbols: SMALL_DIFFERENCE, hashes: 3, subtableCells })

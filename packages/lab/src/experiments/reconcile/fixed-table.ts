@@ -5,8 +5,7 @@ export interface FixedTable {
   /** The number of symbols in the table. It equals the size of the set difference. */
   readonly symbols: number
   /**
-   * The number of cells in which each symbol is stored. The table has this many equal subtables, and a symbol has one
-   * cell in each.
+   * The number of subtables. All subtables have the same size, and each symbol is stored in one cell of every subtable.
    */
   readonly hashes: number
   readonly subtableCells: number

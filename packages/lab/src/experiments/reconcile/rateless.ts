@@ -12,8 +12,8 @@ interface Overhead {
   readonly runs: number
   readonly published: number
   /**
-   * The allowed deviation from `published`. It covers the sampling error of both this measurement and the published
-   * one.
+   * The allowed deviation from `published`. It covers the sampling error in both the measured value and the published
+   * value.
    */
   readonly tolerance: number
 }
@@ -38,8 +38,7 @@ const DIFFERENCE_RATIO = 100
 const KEY = Uint8Array.from({ length: 16 }, (_, i) => i)
 
 /**
- * Measures how many coded symbols each differing item needs. Also compares the traffic with that of repairing a Merkle
- * trie.
+ * Measures how many coded symbols are needed per differing item. Also compares the traffic with a Merkle trie repair.
  */
 export const rateless: Experiment = {
   id: 'reconcile-rateless',

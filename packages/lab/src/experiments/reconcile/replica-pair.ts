@@ -16,7 +16,7 @@ export class ReplicaPair {
     this.grow(keys)
   }
 
-  /** Adds keys to both replicas until each replica's key count reaches `keys`. */
+  /** Adds keys to both replicas until each replica holds `keys` of them. */
   grow(keys: number): void {
     for (const item of this.#source.take(keys - this.#items.length)) {
       this.#items.push(item)
@@ -25,10 +25,7 @@ export class ReplicaPair {
     }
   }
 
-  /**
-   * Calls `measure` while the remote replica has different values for some random keys. `keys` is the number of such
-   * keys.
-   */
+  /** Gives the remote replica different values for `keys` random keys, for the duration of a call to `measure`. */
   whileDiffering<T>(keys: number, measure: () => T): T {
     const before = this.#sample(keys)
     const after = before.map((item) => this.#source.rewritten(item))

@@ -2,8 +2,9 @@ import type { ItemSet } from 'hearsay-extras/reconcile'
 import { childBounds, childOf, CHILDREN, ID_BYTES, ROOT, type TreeNode } from 'hearsay-extras/unstable'
 
 /**
- * Returns how many bytes Ethereum's method would transfer to repair a replica. Each Patricia trie node that differs is
- * requested by its 32-byte hash. The response holds the node's child hashes or its single item.
+ * Returns how many bytes Ethereum's method would transfer to repair a replica. The replica requests each differing
+ * Patricia trie node by its 32-byte hash. The response holds the hashes of the node's children, or the item if the node
+ * is a leaf.
  */
 export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
   const pending: TreeNode[] = [ROOT]
@@ -20,8 +21,8 @@ export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
 interface Sides {
   readonly ours: ItemSet
   /**
-   * The ranges of the tree node's children in the local set. Child `i` spans from `ourBounds[i]` up to `ourBounds[i +
-   * 1]`.
+   * The boundaries that split the local set among this tree node's children. Child `i` spans from `ourBounds[i]` up to
+   * `ourBounds[i + 1]`.
    */
   readonly ourBounds: readonly number[]
   readonly theirs: ItemSet

@@ -29,8 +29,8 @@ function deviations(figures: string, runs = 100): Deviations {
 }
 
 /**
- * The standard deviations and run counts for each table row in Demers et al. A row needs more runs if its rumor reaches
- * almost every site.
+ * The standard deviations and the number of runs for each table row in Demers et al. A row needs more runs if its rumor
+ * reaches almost every site.
  */
 const DEVIATIONS: Readonly<Record<string, Deviations>> = {
   't1-k1': deviations('.0158 .0367 .152 1.27'),

@@ -12,7 +12,10 @@ const FEWER_RUNS = 100
  */
 const MEDIAN_COUNTER = 12.2
 
-/** Measures how few transmissions the production layer needs to reach every node, without any global knowledge. */
+/**
+ * Measures the fewest transmissions with which the production layer reaches every node. The layer has no global
+ * knowledge.
+ */
 export const fewestTransmissions: Experiment = {
   id: 'rumor-layer-fewest-transmissions',
   title: 'Reaching every node with fewer transmissions: push-pull with feedback and a counter',

@@ -17,8 +17,8 @@ import type { RumorRun } from './rumor-cluster.ts'
 const RUNS: Readonly<Record<number, number>> = { 10: 60, 12: 12 }
 const POWERS = [10, 12] as const
 /**
- * The standard deviation of the number of rounds per run, in the `population` model. If 20% of calls are lost,
- * `LOSSY_DEVIATION` applies instead.
+ * The standard deviation of the number of rounds per run, in the `population` model. Runs with 20% call loss use
+ * `LOSSY_DEVIATION` instead.
  */
 const DEVIATION = 0.53
 const LOSSY_DEVIATION = 0.79
@@ -26,11 +26,11 @@ const LOSS = 0.2
 const LOSSY_COUNTER = 3
 const LIMITED_NODES = 10_000
 const LIMITED_RUNS = 4
-/** The maximum age of a rumor. It is only a safeguard against nodes that never stop spreading. */
+/** The maximum age of a rumor. This limit is only a safeguard, in case a node never stops spreading the rumor. */
 const NO_CUT_OFF = 150 // in cycles
 /**
- * The number of runs used to look for endless spreading. In about one run in twelve, some node never stops spreading
- * the rumor.
+ * The number of runs that test for endless spreading. About one run in twelve has a node that never stops spreading the
+ * rumor.
  */
 const ENDLESS_RUNS = 60
 
@@ -124,7 +124,7 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return all
 }
 
-/** @param small - The results for 2^10 nodes. This function runs 2^12 nodes and compares the two. */
+/** @param small - The results for 2^10 nodes. They are compared with new runs with 2^12 nodes. */
 async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[]): Promise<Measurements> {
   const large = await repeater.run(seriesOf(12, 2))
   const silences = [...small.map((one) => one.silentAfter / 10), ...large.map((one) => one.silentAfter / 12)]

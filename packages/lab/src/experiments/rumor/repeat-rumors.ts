@@ -11,8 +11,8 @@ export interface RumorSeries {
   /** The number of consecutive rumors to spread in one cluster before creating a new one. Default: 50. */
   readonly perCluster?: number
   /**
-   * When a run ends. With `'silence'`, it ends when no node spreads the rumor. With `'all-know'`, it ends as soon as
-   * every node has the rumor. Default: `'silence'`.
+   * The condition that ends a run. With `'silence'`, the run ends when no node spreads the rumor. With `'all-know'`, it
+   * ends as soon as every node has the rumor. Default: `'silence'`.
    */
   readonly until?: 'silence' | 'all-know'
 }

@@ -14,7 +14,7 @@ import { UniformSampler } from '../../protocols/uniform-sampler.ts'
 import { rumorSize } from './rumor-size.ts'
 import { type ReceiveListener, WatchedRumor } from './watched-rumor.ts'
 
-/** Creates the sampler from which a node chooses the peers to call. */
+/** Creates the sampler that picks the peers for a node to call. */
 export type SamplerFactory = (env: Env, nodes: number) => Pick<PeerSampler, 'sample'>
 
 /** The configuration of a cluster of rumor layers with synchronized cycles. */
@@ -59,9 +59,7 @@ const MAX_LATENCY_MS = 20
  * cycle.
  */
 const LATENCY = { kind: 'uniform', minMs: 5, maxMs: MAX_LATENCY_MS } as const
-/**
- * The fraction of a cycle that passes before a new rumor starts. By then, all of that cycle's messages have arrived.
- */
+/** A new rumor starts after this fraction of a cycle. By then, all of that cycle's messages have arrived. */
 const START_PHASE = 0.9
 const MAX_CYCLES = 5000
 /** Stands in for a new rumor's id until `broadcast()` returns the real id. */
@@ -193,7 +191,7 @@ export class RumorCluster {
   }
 }
 
-/** Returns the sampler that production code uses. Its membership is fixed, and every node is live. */
+/** Returns the production sampler, backed by a fixed member list in which every node is live. */
 export function uniformSampler(env: Env, nodes: number): PeerSampler {
   return new UniformSampler({
     node: '',

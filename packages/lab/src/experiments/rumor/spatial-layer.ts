@@ -11,11 +11,14 @@ import type { ReceiveListener } from './watched-rumor.ts'
 
 const MAP = twoContinents()
 const SECOND = MAP.sites - MAP.first
-/** The expected calls per cycle across the long-distance link, with uniform peer selection: 2·n1·n2/(n − 1). */
+/**
+ * The expected number of calls that cross the long-distance link in one cycle, if peers are chosen uniformly:
+ * 2·n1·n2/(n − 1).
+ */
 const CROSSINGS = (2 * MAP.first * SECOND) / (MAP.sites - 1)
 /** The distance exponents in tables 4 and 5 of Demers et al. The value 0 stands for uniform peer selection. */
 const EXPONENTS = [0, 1.2, 1.4, 1.6, 1.8, 2]
-/** The number of runs, keyed by distance exponent. An exponent gets more runs if a claim depends on it. */
+/** The number of runs for each distance exponent. The exponents that claims depend on get more runs. */
 const RUNS: Readonly<Record<number, number>> = { 0: 150, 1.2: 10, 1.4: 10, 1.6: 10, 1.8: 10, 2: 80 }
 const LIMITS = { free: 1000, limited: 1 } as const
 type Limit = keyof typeof LIMITS
@@ -29,7 +32,7 @@ const LINE_LAWS = [
 ]
 const LINE_SIZES = [64, 128, 256, 512]
 const LINE_CYCLES = 60
-/** Runs with distance exponent 2 last this many times longer than other runs, because their traffic is noisy. */
+/** Multiplies the length of a run if the distance exponent is 2, because the traffic is then noisy. */
 const CYCLE_FACTOR_A2 = 12
 /**
  * The counter limit k for uniform peer selection. With this limit, only one rumor in several thousand fails to reach
@@ -234,8 +237,8 @@ async function measureLines(context: RunContext): Promise<Measurements> {
 }
 
 /**
- * Runs one cluster for each size in `LINE_SIZES`, with its sites on a line. Returns each cluster's mean calls per link
- * per cycle.
+ * Runs one cluster for each size in `LINE_SIZES`. The sites of a cluster are arranged in a line. For each cluster,
+ * returns the mean number of calls per link per cycle.
  */
 async function lineTraffic({ seed, scale, signal }: RunContext, a: number): Promise<number[]> {
   const traffic: number[] = []

@@ -5,8 +5,8 @@ import type { SamplerFactory } from './rumor-cluster.ts'
 import type { SiteMap } from './two-continents.ts'
 
 /**
- * Returns each site's weight for the peer selection of site `self`. Nearer sites weigh more, following the sorted-list
- * distribution of Demers et al. (section 3.1). The weight of `self` is 0.
+ * Returns the weight that site `self` gives each site when it picks a peer. Nearer sites weigh more, following the
+ * sorted-list distribution of Demers et al. (section 3.1). The weight of `self` is 0.
  */
 export function sortedListWeights(map: SiteMap, self: number, a: number): number[] {
   const distances = Array.from({ length: map.sites }, (_, other) => map.distance(self, other))
@@ -28,8 +28,7 @@ export function powerWeights(map: SiteMap, self: number, a: number): number[] {
 }
 
 /**
- * Returns a factory for the weighted sampler that is used in production. The sampler chooses among all nodes and has no
- * minimum weight.
+ * Returns a factory for the production `WeightedSampler`, configured to choose among all nodes with no minimum weight.
  */
 export function weightedBy(weightsOf: (self: number) => number[]): SamplerFactory {
   return (env: Env, nodes: number): PeerSampler => {

@@ -48,7 +48,7 @@ export function twoContinents(): TwoContinents {
   return { sites: points.length, first, crosses, distance }
 }
 
-/** Returns sites on a line, with a link between adjacent sites. */
+/** Returns a map in which the sites form a line. Adjacent sites are linked. */
 export function line(sites: number): SiteMap {
   return { sites, distance: (a, b) => Math.abs(a - b) }
 }

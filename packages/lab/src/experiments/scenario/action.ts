@@ -6,7 +6,7 @@ import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 interface ActionStart {
   readonly at: number
   readonly node: number
-  /** Repeats the action, until the run ends or it has happened `times` times. */
+  /** Repeats the action every `periodMs` until the run ends. `times` limits how many times the action runs in total. */
   readonly every?: { readonly periodMs: number; readonly times?: number }
 }
 
@@ -26,7 +26,8 @@ interface WriteAction extends ActionStart {
 
 /**
  * Restarts or replaces a node. `restart` kills the process, and starts a new process with the same name and disk.
- * `replace` cuts the machine's power, and starts a node with a new name and an empty disk at the same address.
+ * `replace` cuts the machine's power, and starts a new node at the same address. That node has a new name and an empty
+ * disk.
  */
 interface RestartAction extends ActionStart {
   readonly kind: 'restart' | 'replace'

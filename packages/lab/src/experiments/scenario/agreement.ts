@@ -11,7 +11,7 @@ export interface ObservedCluster {
 export interface AgreementOptions {
   /** Returns true if the node's membership view is known to be correct and need not be checked. */
   readonly canSkip?: (node: SimNode) => boolean
-  /** The names of replaced members, which no longer run on any machine. */
+  /** The names of the members that have been replaced. They no longer run on any machine. */
   readonly replaced?: readonly string[]
 }
 
@@ -23,8 +23,8 @@ export class AgreementChecker {
   readonly #cluster: ObservedCluster
   readonly #options: AgreementOptions
   /**
-   * The last mismatch that was found: a node, and a member that the node was wrong about. The next check starts with
-   * this pair, because the mismatch probably still exists.
+   * The last mismatch found: a node, and the member that it was wrong about. The next check starts with this pair,
+   * because the mismatch probably still exists.
    */
   #last: readonly [SimNode, Subject] | undefined
 

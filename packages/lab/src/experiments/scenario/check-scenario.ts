@@ -51,7 +51,8 @@ const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 /**
  * Validates a scenario and applies its defaults.
  *
- * @throws RangeError whose message starts with the field's path, or `ERR_BAD_OPTION`. See {@link isValidationError}.
+ * @throws RangeError or `ERR_BAD_OPTION`. A RangeError's message starts with the field's path. See {@link
+ *   isValidationError}.
  */
 export function checkScenario(value: unknown): Scenario {
   const input = object(value ?? {}, 'scenario')

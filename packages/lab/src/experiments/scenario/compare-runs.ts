@@ -3,7 +3,7 @@ import type { ScenarioRun } from './scenario-run.ts'
 
 /** The point at which two runs diverge. */
 export interface Difference {
-  /** The number of events that the runs have in common. */
+  /** The number of events before the runs diverge. */
   readonly event: number
   /** The first run's trace entries at the point where the two runs diverge. */
   readonly first: readonly TraceEntry[]

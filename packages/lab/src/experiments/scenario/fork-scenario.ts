@@ -35,10 +35,11 @@ export interface Forks {
 }
 
 /**
- * Runs a scenario several times. The runs are identical up to the fork point, and each continues with a different seed.
+ * Runs a scenario several times. The runs are identical up to the fork point. After that, each run uses a different
+ * seed.
  *
- * @throws ExperimentOptionError if a property is violated before the fork point. If the signal aborts, its reason is
- *   thrown.
+ * @throws ExperimentOptionError if a property is violated before the fork point. Also throws the signal's `reason` if
+ *   the signal aborts.
  */
 export async function forkScenario(scenario: Scenario, options: ForkScenarioOptions): Promise<Forks> {
   const counts = new Map<string, number>()
@@ -57,7 +58,7 @@ function failureRate(failures: number, tries: number): Share {
   return { failures, tries, share: failures / tries, ...wilsonInterval(failures, tries) }
 }
 
-/** Runs one fork, and returns the fingerprint of the property that it violated, if any. */
+/** Runs one fork. If the fork violates a property, returns that property's fingerprint. */
 async function continueOnce(
   scenario: Scenario,
   { moment, signal }: ForkScenarioOptions,

@@ -10,8 +10,9 @@ const BASE_BYTES = 100 * 2 ** 20
 const NODE_BYTES = 400_000
 const PAIR_BYTES = 1600
 /**
- * The memory needed by a node that runs only SWIM. It needs a fixed amount, plus an amount per probed member and per
- * member affected by a fault. Runs with 500 to 3,000 nodes used at most 70 % of this estimate.
+ * The memory needed by a node that runs only SWIM. The estimate has three parts: a fixed amount, an amount per probed
+ * member, and an amount per member that a fault affects. Runs with 500 to 3,000 nodes used at most 70 % of this
+ * estimate.
  */
 const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 700 }
 

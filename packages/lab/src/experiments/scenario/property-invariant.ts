@@ -3,7 +3,7 @@ import { eventually } from '../../sim/invariants.ts'
 import type { AgreementChecker } from './agreement.ts'
 import type { EventualAgreement, Incident, ScenarioProperty } from './property.ts'
 
-/** What has been observed in a run, as input for checking the scenario's properties. */
+/** The observations from a run. The scenario's properties are checked against them. */
 export interface Observations {
   readonly agreement: AgreementChecker
   /** Describes the first incident of a kind, or returns `undefined` if none has occurred. */

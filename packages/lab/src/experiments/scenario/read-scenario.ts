@@ -48,7 +48,10 @@ function fieldOf(error: Error): string[] {
   return field.split(/[.[\]]/).filter((part) => part !== '')
 }
 
-/** Returns a field's line number. If the field is not in the file, uses its closest ancestor that is. */
+/**
+ * Returns a field's line number. If the field is missing from the file, returns the line of its closest existing
+ * ancestor.
+ */
 function lineOf(document: Document, lines: LineCounter, field: readonly string[]): number {
   for (let depth = field.length; depth > 0; depth--) {
     const path = field.slice(0, depth).map((part) => (/^\d+$/.test(part) ? Number(part) : part))

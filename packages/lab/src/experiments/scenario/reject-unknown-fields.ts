@@ -1,6 +1,6 @@
 import { formatValue, nearest } from 'hearsay-common'
 
-/** The maximum number of characters of an unknown name that an error message shows. */
+/** Error messages truncate an unknown name to this many characters. */
 const MAX_SHOWN = 80
 
 /**

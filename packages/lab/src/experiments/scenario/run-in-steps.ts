@@ -4,9 +4,9 @@ import { yieldToEventLoop } from '../measure.ts'
 const STEP_EVENTS = 10_000
 
 /**
- * Runs about `max` simulation events, yielding to the event loop between steps.
+ * Runs the simulation for approximately `max` events, yielding to the event loop between steps.
  *
- * @param advance - Runs about the given number of events, and returns how many it ran.
+ * @param advance - Runs approximately the given number of events, and returns how many it ran.
  * @throws The signal's reason if it aborts.
  */
 export async function runInSteps(

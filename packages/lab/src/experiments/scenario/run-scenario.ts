@@ -9,7 +9,7 @@ export interface RunScenarioOptions {
   readonly trace?: TraceMode
   /** The maximum number of member events to record. Defaults to 100,000. */
   readonly maxMemberEvents?: number
-  /** Stops the run early. Properties that are checked at the end of a run are then skipped. */
+  /** The point at which to stop the run early. If the run stops early, the end-of-run checks are skipped. */
   readonly until?: Moment | undefined
   readonly signal: AbortSignal
   /** Receives the completed fraction, from 0 to 1. */

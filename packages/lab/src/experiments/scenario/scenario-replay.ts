@@ -12,7 +12,8 @@ export interface ScenarioEnd {
 }
 
 /**
- * Creates the replay file for a run. It spells out every setting, so that changed defaults do not affect the replay.
+ * Creates the replay file for a run. The file lists every setting, so that later changes to the defaults do not affect
+ * the replay.
  */
 export function createScenarioReplay(scenario: Scenario, end: ScenarioEnd, commit: string): ReplayFile {
   const { seed, faults, ...rest } = scenario
@@ -29,7 +30,8 @@ export function createScenarioReplay(scenario: Scenario, end: ScenarioEnd, commi
  * Parses a replay file and reconstructs its scenario.
  *
  * @param path - The file name, for error messages.
- * @throws ExperimentOptionError whose message gives the file, the field path and the allowed values.
+ * @throws ExperimentOptionError if the file is invalid. The message gives the file, the field path and the allowed
+ *   values.
  */
 export function readScenarioReplay(text: string, path: string): { replayFile: ReplayFile; scenario: Scenario } {
   try {
@@ -43,8 +45,8 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
 }
 
 /**
- * The scenario fields that may be missing from `options` in a replay file. They are either optional or stored elsewhere
- * in the file.
+ * The scenario fields that a replay file can omit from `options`. Each is either optional or stored elsewhere in the
+ * file.
  */
 const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set([
   'seed',
@@ -70,7 +72,7 @@ function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
 
 /**
  * Rewrites the field path in an error message to match a replay file. In a replay file, the faults are under
- * `schedule`. All other fields are under `options`, except the seed.
+ * `schedule`. Apart from the seed, all other fields are under `options`.
  */
 function toReplayFilePath(message: string): string {
   if (message.startsWith('faults')) return `schedule${message.slice('faults'.length)}`

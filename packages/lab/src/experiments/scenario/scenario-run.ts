@@ -34,10 +34,13 @@ export interface ScenarioOutcome {
   readonly sim: Simulation
   /** The member events in chronological order, up to the recording limit. */
   readonly memberEvents: readonly ScenarioMemberEvent[]
-  /** The number of member events of each type. Events beyond the recording limit are also counted. */
+  /** The number of member events of each type. The counts include events that exceeded the recording limit. */
   readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
-  /** How long the other nodes took to declare a member dead after its process ended. Graceful leaves do not count. */
+  /**
+   * The time from the end of a member's process until the other nodes declared the member dead. Excludes graceful
+   * leaves.
+   */
   readonly detection: Delays
   /** The delivery statistics, with one entry per topic and per store. */
   readonly deliveries: readonly Deliveries[]
@@ -54,18 +57,20 @@ export interface ScenarioOutcome {
 }
 
 /**
- * The default limit on recorded member events, about 10 MB. A limit is needed because n members emit n² join events.
+ * The default limit on recorded member events. This many events take about 10 MB. A limit is needed because n members
+ * emit n² join events.
  */
 const MAX_MEMBER_EVENTS = 100_000
 
 /**
- * The cluster operations that a scenario needs. Default nodes and SWIM-only nodes each have their own implementation.
+ * The cluster operations that a scenario needs. There is one implementation for default nodes and one for SWIM-only
+ * nodes.
  */
 interface ScenarioCluster extends ObservedCluster {
   /** The workload that runs the scenario's actions. Absent if the nodes run only SWIM. */
   readonly workload?: Workload
   start(onFault: (fault: Fault) => void): Promise<void> | void
-  /** Runs the simulation until at least `events` events have run, or until virtual time reaches `untilMs`. */
+  /** Runs the simulation until it has processed at least `events` events, or until virtual time reaches `untilMs`. */
   advance(events: number, untilMs: number): Promise<void> | void
 }
 
@@ -116,14 +121,15 @@ export class ScenarioRun {
     for (const property of scenario.properties) this.sim.addInvariant(toInvariant(property, observations))
   }
 
-  /** Whether no property has been violated. The run does not advance after a violation. */
+  /** True until a property is violated. The run does not advance after a violation. */
   get isPassing(): boolean {
     return this.#violation === undefined
   }
 
   /**
-   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. A cluster of default nodes
-   * never stops in the middle of a virtual millisecond, because that would reorder promise callbacks.
+   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. If the cluster uses default
+   * nodes, the simulation always finishes the current virtual millisecond. Stopping sooner would reorder promise
+   * callbacks.
    *
    * @returns The number of events run.
    */

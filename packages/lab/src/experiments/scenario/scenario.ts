@@ -21,7 +21,7 @@ export interface Scenario {
   readonly options: SharedNodeOptions
   /** Overrides of the SWIM profile. */
   readonly swim: Partial<SwimOptions>
-  /** Enables heartbeats in addition to probes, with these overrides. Disabled if absent. */
+  /** If set, members use heartbeats as well as probes. The value overrides the default heartbeat options. */
   readonly accrual?: Partial<AccrualOptions>
   readonly network: NetworkOptions
   /** The faults to inject. Their times are relative to the start of the run. */

@@ -18,7 +18,7 @@ export interface ShrunkScenario {
 const MIN_NODES = 3
 
 /**
- * Minimizes a failing scenario: fewer faults, fewer nodes and shorter faults.
+ * Shrinks a failing scenario by removing faults, removing nodes and shortening faults.
  *
  * @param onRun - Called before each run with the number of runs so far.
  * @throws Error if the scenario does not violate the given property.

@@ -42,7 +42,10 @@ class Destination<Handle> {
   }
 }
 
-/** The application on the nodes of a scenario. It performs the events and actions, and measures their delivery. */
+/**
+ * Simulates the application that runs on a scenario's nodes. It performs the events and actions, and measures their
+ * delivery.
+ */
 export class Workload {
   readonly events: EventSpread[] = []
   /** The names of the nodes that were replaced. */

@@ -33,7 +33,7 @@ export interface Staleness {
 export class LoadedCluster extends LayerCluster<Scuttlebutt> {
   readonly #options: LoadedOptions
   readonly #keys: readonly string[]
-  /** The time of each update, indexed by participant. Each list starts at version 1. */
+  /** The time of each update, with one list per participant. The first entry in a list is for version 1. */
   readonly #updateTimes: number[][]
   readonly #latestVersions: Map<string, number>[]
   #perSecond = 0

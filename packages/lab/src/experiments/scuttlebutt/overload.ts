@@ -15,14 +15,15 @@ export const MTU_BYTES = 1398
 /** The number of updates that fit into MTU_BYTES without any overhead. */
 export const MTU_UPDATES: number = Math.floor(MTU_BYTES / 22)
 /**
- * The timeline of a run, in virtual seconds. The warm-up lasts for `settle`. The other times are measured from the end
- * of the warm-up: the overload starts at `begin` and stops at `end`, and the run stops at `over`.
+ * The timeline of a run, in virtual seconds. `settle` is the length of the warm-up. The other times are measured from
+ * the end of the warm-up: the overload starts at `begin` and stops at `end`, and the run stops at `over`.
  */
 export const TIMES = { settle: 15, begin: 15, end: 75, over: 120 } as const
 /** The update rate before and during the overload. A value of 1 is the highest rate that the MTU allows. */
 export const OFFERED = { before: 0.25, during: 2 } as const
 /**
- * The range of initial update rates, per second. Rates start out different so that flow control has to equalize them.
+ * The range of initial update rates, in updates per second. The initial rates differ, to give flow control something to
+ * equalize.
  */
 export const INITIAL_RATES = { min: 0.2, max: 1.8 } as const
 
@@ -42,7 +43,7 @@ export interface OverloadRun {
   readonly participants: number
   readonly ordering: ScuttlebuttOptions['ordering']
   readonly flowControl: boolean
-  /** Whether the MTU counts updates, as in the paper, rather than bytes. */
+  /** Whether the MTU is measured in updates (as in the paper) instead of bytes. */
   readonly countsUpdates?: boolean
   readonly signal: AbortSignal
 }

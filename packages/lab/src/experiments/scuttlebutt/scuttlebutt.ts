@@ -22,12 +22,12 @@ const PARTICIPANTS = 128
 const SCHEDULES = 10_000
 /** Flow control gets this many seconds to equalize the rates. */
 const EQUAL_AFTER = 20
-/** The seconds from the start of the overload until the backlog becomes measurable. */
+/** How many seconds of overload it takes to build a measurable backlog. */
 const GROWS_AFTER = 10
 
 /**
- * Checks Scuttlebutt's invariants, and measures overload with and without flow control. Also compares the two orderings
- * in which Scuttlebutt can send updates.
+ * Checks Scuttlebutt's invariants, and measures its behavior under overload, with and without flow control. Also
+ * compares the two orderings in which Scuttlebutt can send updates.
  */
 export const scuttlebutt: Experiment = {
   id: 'scuttlebutt',

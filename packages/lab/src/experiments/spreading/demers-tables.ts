@@ -25,7 +25,7 @@ export interface DemersTable {
   readonly mode: SpreadMode
   readonly kind: Extract<StopRule, { k: number }>['kind']
   readonly rows: readonly DemersRow[]
-  /** The minimum tolerance for t_last, in cycles. The paper's rounding error is added to it. */
+  /** The minimum tolerance for t_last, in cycles. */
   readonly tLastBand: number
 }
 
@@ -35,7 +35,7 @@ function row(figures: string, runs = 2000): DemersRow {
   return { k: Number(k), residue, traffic, tAve, tLast, runs }
 }
 
-/** Tables 1 to 3 of Demers et al. Noisier rows get more runs. */
+/** Tables 1 to 3 of Demers et al. Rows with a higher variance are run more often. */
 export const DEMERS_TABLES: readonly DemersTable[] = [
   {
     ...{ id: 't1', name: 'push, feedback, counter', mode: 'push', kind: 'feedback-counter', tLastBand: 0.3 },
@@ -63,7 +63,7 @@ export const DEMERS_TABLES: readonly DemersTable[] = [
   },
 ]
 
-/** Two stopping rules that the paper mentions, but has no table for. */
+/** Two stopping rules that the paper mentions without giving a table of results. */
 export const DEMERS_MIXED = [
   { id: 'push-feedback-coin', kind: 'feedback-coin' },
   { id: 'push-blind-counter', kind: 'blind-counter' },
@@ -72,8 +72,8 @@ export const DEMERS_MIXED = [
 export const DEMERS_MIXED_K = 2
 
 /**
- * Tolerances for an experiment with few runs. Each equals four standard errors. The default tolerance applies instead
- * if it is larger.
+ * Tolerances for an experiment with few runs. Each is four standard errors. If the default tolerance is larger, the
+ * default is used.
  */
 export interface DemersErrors {
   readonly residue: number
@@ -133,7 +133,10 @@ function meanCaveat({ mode }: DemersTable): { informative?: string } {
   }
 }
 
-/** A figure as printed in the paper, with a tolerance. The tolerance is added to the figure's rounding error. */
+/**
+ * A number as printed in the paper, and its tolerance. A result is allowed to differ by the tolerance plus the number's
+ * rounding error.
+ */
 interface PrintedFigure {
   readonly id: string
   readonly text: string

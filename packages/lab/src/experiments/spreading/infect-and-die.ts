@@ -11,7 +11,7 @@ import {
 } from './infect-figures.ts'
 import { meanOver, SpreadRepeater } from './repeat-spread.ts'
 
-/** Infect-and-die: each node sends the update to f peers once, when it first receives it. */
+/** Infect-and-die: when a node first receives the update, it forwards the update to f peers and then stops. */
 export const infectAndDie: Experiment = {
   id: 'infect-and-die',
   title: 'Infect-and-die: coverage by fan-out',

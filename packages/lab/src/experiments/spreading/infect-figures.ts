@@ -15,8 +15,8 @@ export const LOSSY_INFECT = { fanout: 5, loss: 0.2 }
 export const INFECT_FANOUTS: readonly number[] = [...new Set([...COVERAGE_FANOUTS, ...REACH_FANOUTS])]
 
 /**
- * Tolerances for an experiment with few runs. Each tolerance is four standard errors. The default tolerance applies if
- * it is larger.
+ * Tolerances for an experiment with few runs. Each tolerance is four standard errors. A claim uses this tolerance or
+ * its default tolerance, whichever is larger.
  */
 export interface InfectErrors {
   coverage(fanout: number): number
@@ -62,7 +62,9 @@ function formulaClaim(id: string, text: string, value: number, tolerance: number
   return { id, text, measure: id, published: value, provenance: 'formula', band }
 }
 
-/** @param tolerance - Allows for the sampling error and rounding in `hop`, which comes from a pilot run. */
+/**
+ * @param tolerance - The margin for sampling error and rounding in `hop`. The value of `hop` comes from a pilot run.
+ */
 function lastHopClaim(fanout: string, hop: number, tolerance: number): Claim {
   const id = `last-hop-f${fanout}`
   const band = { min: hop - tolerance, max: hop + tolerance }

@@ -15,7 +15,7 @@ export const SILENT_WITHIN = 3
 /**
  * Returns the claim about the number of transmissions per node at a given `ctrMax`.
  *
- * @param error - Four standard errors of the mean. It replaces the default tolerance if it is larger.
+ * @param error - Four standard errors of the mean. The claim's tolerance is at least this value.
  */
 export function sentClaim(ctrMax: number, error = 0): Claim {
   const tolerance = Math.max(0.3, error)

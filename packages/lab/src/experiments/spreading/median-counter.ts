@@ -19,7 +19,10 @@ import { meanOver, sentPerNode, SpreadRepeater, type SpreadSeries } from './repe
  */
 const RUNS: Readonly<Record<number, number>> = { 10: 1000, 12: 300, 14: 150, 16: 100, 18: 40 }
 const LIMITED_NODES = 10_000
-/** The counter limit for runs that lose calls. The paper's formula, log2 ln n, gives this value for 2^10 nodes. */
+/**
+ * The counter limit for runs in which some calls are lost. The paper's formula, log2 ln n, gives this value for 2^10
+ * nodes.
+ */
 const LOSSY_COUNTER = 3
 
 /** Measures the median-counter rule of Karp et al., which lets push-pull terminate without coordination. */

@@ -7,14 +7,14 @@ import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 const N = 1000
 const RUNS = 2000
 /**
- * The number of cycles in a run that starts with half of the sites informed. Push usually informs all sites in that
- * time.
+ * The number of cycles in a run that starts with half of the sites informed. This is usually enough for push to inform
+ * all sites.
  */
 const CYCLES = 10
 const HALF = 500
 /** The number of uninformed sites at the start of the final phase. */
 const TAIL = 100
-/** The expected uninformed share after one push cycle: p(1 − 1/n)^(n(1 − p)), where p is `TAIL / N`. */
+/** The expected share of nodes still uninformed after one push cycle: p(1 − 1/n)^(n(1 − p)), where p is `TAIL / N`. */
 const TAIL_AFTER_PUSH = (TAIL / N) * exp((N - TAIL) * ln(1 - 1 / N))
 
 /**
@@ -90,10 +90,7 @@ function curve(): Figure {
   }
 }
 
-/**
- * Returns the share of uninformed nodes that theory predicts after each cycle. Omits shares that are too small to
- * measure.
- */
+/** Returns the predicted share of uninformed nodes after each cycle. Omits shares that are too small to measure. */
 function squares(cycles: readonly number[]): { x: number; value: number }[] {
   let share = 1 - HALF / N
   const points = cycles.map((x) => {

@@ -11,7 +11,7 @@ export interface SpreadSeries {
   readonly engine?: SpreadEngine
 }
 
-/** Runs series of rumor spreads in the population model, and reports progress. */
+/** Repeats a rumor spread in the population model, and reports progress. */
 export class SpreadRepeater {
   readonly #runner: SeriesRunner
 

@@ -12,14 +12,14 @@ export const GROUPS = [8, 16, 32, 56, 128, 1000] as const
  */
 export const CRASHES = 8000
 /**
- * The virtual milliseconds between simulated crashes. It must not be a multiple of the probe period, or every crash
- * would occur at the same point in the period.
+ * The time between simulated crashes, in virtual milliseconds. It must not be a multiple of the probe period, or every
+ * crash would occur at the same point in the period.
  */
 const EVERY_MS = 3137
 
 /**
- * Measures the time from a member's crash to its first probe, and to its first detection. Runs for each group size
- * (SWIM paper, section 3.1).
+ * Measures two delays after a member crashes: until it is first probed, and until the crash is first detected. Repeats
+ * the measurement for each group size (SWIM paper, section 3.1).
  */
 export async function measureDetection(
   seed: number,

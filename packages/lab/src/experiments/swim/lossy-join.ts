@@ -18,8 +18,7 @@ export interface LossyJoin {
  * Runs the scenario of section 5.3 of the paper: processes join one at a time while 10% of datagrams are lost. The run
  * lasts 175 s.
  *
- * @returns The number of members that one process sees at the end, including itself. The first process that was not
- *   expelled is used.
+ * @returns The final member count of the first process that was not expelled. The count includes that process.
  */
 export function membersSeen({ seed, swim, variant }: LossyJoin): number {
   const processes: SelfTerminatingProcess[] = []

@@ -8,8 +8,8 @@ interface Snapshot {
 }
 
 /**
- * Records every probe in a healthy SWIM cluster, to compute how soon a crash would have been detected. No member has to
- * crash, because the probe targets stay the same until a crash is detected.
+ * Records every probe in a healthy SWIM cluster, to compute how soon a crash would have been detected. No actual crash
+ * is needed, because a crash does not change the probe targets until it is detected.
  */
 export class ProbeLog {
   readonly members: number
@@ -44,8 +44,8 @@ export class ProbeLog {
   }
 
   /**
-   * Counts the probes that `member` starts after the snapshot, up to its first probe of `victim`. Returns undefined if
-   * it never probes `victim`.
+   * Counts the probes that `member` starts after the snapshot, up to and including its first probe of `victim`. Returns
+   * undefined if `member` never probes `victim`.
    */
   periodsUntil(snapshot: number, member: number, victim: number): number | undefined {
     const started = this.#snapshots[snapshot]?.started[member] ?? 0
@@ -54,15 +54,15 @@ export class ProbeLog {
   }
 
   /**
-   * Returns the SWIM paper's detection time: the number of periods up to and including the first probe of the victim.
+   * Returns the detection time, as the SWIM paper defines it: the number of periods until the victim is first probed,
+   * including the period of that probe.
    */
   firstDetection(snapshot: number, victim: number): number {
     return this.#minOverPeers(victim, (member) => this.periodsUntil(snapshot, member, victim))
   }
 
   /**
-   * Returns the time from the victim's crash until a member first starts to probe it. The unit is probe periods, not
-   * rounded.
+   * Returns the time from the victim's crash until the first probe of the victim starts, in fractional probe periods.
    */
   firstProbe(snapshot: number, victim: number): number {
     const { at, started } = this.#snapshots[snapshot] as Snapshot

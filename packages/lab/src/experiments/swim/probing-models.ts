@@ -1,8 +1,8 @@
 import { randomInt } from 'hearsay-common'
 
 /**
- * Samples the number of periods until some member probes a crashed member. Each member probes one random peer per
- * period (SWIM paper, section 3.1).
+ * Simulates how many periods pass until a crashed member is first probed. Each member probes one random peer per period
+ * (SWIM paper, section 3.1).
  */
 export function randomFirstDetection(members: number, random: () => number): number {
   for (let period = 1; ; period++) {
@@ -10,7 +10,9 @@ export function randomFirstDetection(members: number, random: () => number): num
   }
 }
 
-/** Samples how many periods pass before a member probes a given peer, if probe targets are picked at random. */
+/**
+ * Samples the number of periods until a member probes a given peer. Assumes that probe targets are picked at random.
+ */
 export function randomWait(members: number, random: () => number): number {
   for (let period = 1; ; period++) if (randomInt(random, members - 1) === 0) return period
 }

@@ -4,14 +4,14 @@ import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { PAPER_SWIM } from './load.ts'
 
 /**
- * Returns the SWIM paper's suspicion timeout, in probe periods. The paper uses the same number as the piggyback count
- * for each update.
+ * Returns the SWIM paper's suspicion timeout, in probe periods. In the paper, this number is also how many times each
+ * update is piggybacked.
  */
 export function paperPeriods(members: number): number {
   return 3 * Math.ceil(ln(members + 1))
 }
 
-/** Returns options that reproduce the SWIM paper's suspicion timeout for a cluster of size `members`. */
+/** Returns options that reproduce the SWIM paper's suspicion timeout for the given cluster size. */
 export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
   const scale = Math.floor(Math.max(1, log10(members)) * 1000) / 1000
   return { ...PAPER_SWIM, suspicionMult: paperPeriods(members) / scale }
@@ -19,15 +19,15 @@ export function paperSuspicionOptions(members: number): Partial<SwimOptions> {
 
 /** How the suspicion of one crashed member spread, and how long it lasted. */
 export interface CrashOutcome {
-  /** How many periods the first suspicion lasted before the crashed member was declared dead. */
+  /** The number of periods from the first suspicion until the crashed member was declared dead. */
   readonly suspectedFor: number
-  /** The number of periods from the first suspicion until half of the other members have heard of it. */
+  /** The number of protocol periods that the first suspicion takes to reach half of the other members. */
   readonly medianInfection: number
 }
 
 /**
- * Crashes one member. Runs until half of the other members have heard the suspicion, and the first accuser has declared
- * the member dead.
+ * Crashes one member. The run ends when two things have happened: half of the other members know of the suspicion, and
+ * the first accuser has declared the member dead.
  */
 export function crashOne(seed: number, members: number, swim: Partial<SwimOptions>): CrashOutcome {
   const cluster = new SwimCluster({ seed, size: members, swim })

@@ -80,7 +80,7 @@ export function isWorkload(name: string): name is WorkloadName {
   return Object.hasOwn(WORKLOADS, name)
 }
 
-/** The Maelstrom workloads that gossip alone cannot pass, each with the reason. */
+/** The Maelstrom workloads that gossip alone cannot pass. Each value gives the reason. */
 export const UNSUPPORTED_WORKLOADS: Readonly<Record<string, string>> = {
   'lin-kv':
     'its registers must be linearizable: a read must see every earlier write, and only one of two concurrent compare-and-sets may succeed. That requires consensus, which nodes that respond from local state do not have',

@@ -33,8 +33,8 @@ interface Register extends Timestamp {
  * state, and its writes are broadcast as one update. The write with the later timestamp wins (Lamport, "Time, Clocks,
  * and the Ordering of Events", CACM 21(7), 1978).
  *
- * The isolation level is read committed (Adya's PL-2). A transaction's writes become visible together. Their timestamp
- * is later than that of any value the transaction read. Lost updates are possible.
+ * The isolation level is read committed (Adya's PL-2). A transaction's writes become visible together. They get a later
+ * timestamp than any value that the transaction has read. Lost updates are possible.
  */
 export class TxnRwRegister implements Workload {
   readonly #context: WorkloadContext

@@ -5,10 +5,10 @@ import { BytesReader, compactSizeBytes, writeCompactSize } from './compact-size.
 /** The size of a block header. */
 const HEADER_BYTES = 80
 const SHORT_ID_BYTES = 6
-/** The maximum number of transactions in a block, because indexes have 16 bits. */
+/** The maximum number of transactions in a block. The limit exists because transaction indexes have 16 bits. */
 const MAX_ITEMS = 65_536
 
-/** Returns the encoded size of a BIP152 `cmpctblock`. The header may have any size. */
+/** Returns the encoded size of a BIP152 `cmpctblock`. A header of any size is accepted. */
 export function compactBlockBytes({ header, shortIds, prefilled }: CompactForm): number {
   const count = shortIds.length / SHORT_ID_BYTES
   const items = prefilled.reduce((sum, { item }) => sum + item.length, 0)

@@ -31,7 +31,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   #pending: PendingShuffle | undefined
 
   /**
-   * @param view - A previous view to resume from instead of joining.
+   * @param view - A saved view. If it is given, the node resumes with this view and does not join again.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -96,7 +96,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   }
 
   /**
-   * Drops a peer as soon as it is reported gone. Cyclon alone would keep it until it became the oldest peer in the
+   * Drops a peer as soon as it is reported gone. Standard Cyclon would keep the peer until it became the oldest in the
    * view.
    */
   onEvent(event: LayerEvent): void {

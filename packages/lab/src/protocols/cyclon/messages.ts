@@ -28,10 +28,7 @@ export interface CyclonWalk extends Message {
   readonly hops: number
 }
 
-/**
- * Sent to a new node after it has replaced a peer in the sender's view. The new node adds the replaced peer to its own
- * view.
- */
+/** Tells a new node which peer it has replaced in the sender's view. The new node adds that peer to its own view. */
 export interface CyclonPlace extends Message {
   readonly tag: typeof CYCLON_TAGS.place
   readonly peers: readonly AgedPeer[]

@@ -1,11 +1,11 @@
 import { choices, COUNT, DELAY, integers, resolveOptions } from 'hearsay-common'
 import type { Channel } from 'hearsay/core'
 
-/** Options for eager push. By default, it floods over datagrams. The defaults are not from a paper. */
+/** Options for eager push. By default, messages are flooded as datagrams. The defaults are not from a paper. */
 export interface EagerPushOptions {
   /**
-   * How many peers a message is forwarded to, not counting the peer that sent it. Default: 1000, which in practice
-   * means all neighbors.
+   * How many peers each message is forwarded to. The peer that sent the message is not counted. Default: 1000, which in
+   * practice means all neighbors.
    */
   readonly fanout: number
   /**

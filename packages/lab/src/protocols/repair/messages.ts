@@ -15,7 +15,7 @@ export interface LogState {
   /** The highest sequence number received. */
   readonly highest: number
   /**
-   * The sequence number of the publisher's oldest message within the retention period. When a node discovers the
+   * The sequence number of the oldest message that was published within the retention period. When a node discovers the
    * publisher, it requests messages starting at this number.
    */
   readonly floor: number

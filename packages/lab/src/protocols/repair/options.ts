@@ -1,18 +1,18 @@
 import { COUNT, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 
 /**
- * Options for message repair, the anti-entropy protocol that recovers messages missed by a broadcast (Demers et al.
- * 1987, section 1.5). The defaults are not from the paper.
+ * Options for message repair, the anti-entropy protocol that recovers the messages that a broadcast failed to deliver
+ * (Demers et al. 1987, section 1.5). The defaults are not from the paper.
  */
 export interface RepairOptions {
-  /** Average interval between digests sent to a random peer, in milliseconds. Default: 1000. */
+  /** The average interval between digests, in milliseconds. Each digest goes to a random peer. Default: 1000. */
   readonly exchangeIntervalMs: number
   /**
    * How long to wait before requesting a missing message, in milliseconds. The request goes to the peer that told this
    * node about the message. Default: 200.
    */
   readonly requestDelayMs: number
-  /** Minimum interval between two requests for missing messages, per publisher, in milliseconds. Default: 500. */
+  /** The minimum interval between requests for one publisher's missing messages, in milliseconds. Default: 500. */
   readonly requestRetryMs: number
   /** How long a message may stay missing before it is reported as a gap, in milliseconds. Default: 60000. */
   readonly gapTimeoutMs: number

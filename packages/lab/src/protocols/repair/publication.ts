@@ -7,8 +7,8 @@ export interface Publication {
   /** Starts at 1. */
   readonly sequence: number
   /**
-   * The sequence number of the publisher's oldest message within the retention period. When a node discovers the
-   * publisher, it requests messages starting at this number.
+   * The sequence number of the publisher's oldest message that has not expired. When a node discovers the publisher, it
+   * requests messages starting at this number.
    */
   readonly floor: number
   readonly body: Uint8Array

@@ -7,7 +7,9 @@ export interface Range {
   readonly last: number
 }
 
-/** A missing publication is declared lost once it is more than this many sequence numbers behind the newest one. */
+/**
+ * A missing publication is declared lost once it is more than this many sequence numbers behind the newest publication.
+ */
 export const MAX_AHEAD = 4096
 
 /** Tracks the publications received from one publisher. */
@@ -19,20 +21,20 @@ export class PublisherLog {
   floor = 1
   /** When the log last received a new publication, in milliseconds. */
   activeAt: number
-  /** The peer that revealed the missing publications, through a message or a digest. */
+  /** The peer whose message or digest showed that publications are missing. */
   reportedBy: PeerId | undefined
   /** When publications were last requested, in milliseconds. */
   requestedAt: number = Number.NEGATIVE_INFINITY
   readonly #ahead = new Set<number>()
-  /** The log starts after this sequence number. It does not expect earlier publications. */
+  /** The log starts after this sequence number. Earlier publications are not expected. */
   readonly #begin: number
-  /** Sequence numbers at or below `#begin` that have been received. */
+  /** The received sequence numbers that are at or below `#begin`. */
   readonly #early = new Set<number>()
   #through: number
   #known: number
   #holeSince = 0
 
-  /** @param through - The log expects only sequence numbers above this one. */
+  /** @param through - The log starts after this sequence number. */
   constructor(id: number, origin: number, through: number, now: number) {
     this.id = id
     this.origin = origin
@@ -51,7 +53,7 @@ export class PublisherLog {
     return this.#through < this.#known
   }
 
-  /** When the log began to wait for its first missing range, in milliseconds. */
+  /** The time at which the log began to wait for its first missing range, in milliseconds. */
   get holeSince(): number {
     return this.#holeSince
   }
@@ -61,8 +63,8 @@ export class PublisherLog {
   }
 
   /**
-   * Accepts a publication from before the start of the log, and returns whether it is new. This happens when a digest
-   * opens the log while the publication is still in flight.
+   * Accepts a publication that precedes the start of the log, and returns whether it is new. Such a publication arrives
+   * if it was still in flight when a digest caused the log to be created.
    */
   acceptEarly(sequence: number): boolean {
     if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
@@ -103,8 +105,8 @@ export class PublisherLog {
   }
 
   /**
-   * Gives up on the missing publications below `before`, and returns their ranges. Without `before`, only the first
-   * missing range is skipped.
+   * Gives up on the missing publications whose sequence numbers are less than `before`, and returns their ranges. By
+   * default, gives up only on the first missing range.
    */
   skipHoles(now: number, before: number = this.#firstAhead()): Range[] {
     const lost = this.holes(Number.POSITIVE_INFINITY).filter(({ first }) => first < before)
@@ -116,8 +118,8 @@ export class PublisherLog {
   }
 
   /**
-   * Returns the sequence number to skip to when a missing publication is more than {@link MAX_AHEAD} behind the newest
-   * one. Returns undefined if no skip is needed.
+   * The sequence number to skip ahead to, or undefined if no skip is needed. The log skips when a missing publication
+   * is more than {@link MAX_AHEAD} behind the newest one.
    */
   get tooFarBehind(): number | undefined {
     const lowest = this.#known - MAX_AHEAD

@@ -24,7 +24,7 @@ import { decodePublication, encodePublication, type Publication } from './public
 import { PublisherLog } from './publisher-log.ts'
 import { RetransmitBuffer } from './retransmit-buffer.ts'
 
-/** Resolution of the publication times that are recorded, in milliseconds. */
+/** The resolution of recorded publication times, in milliseconds. */
 const STEP_MS = 1000
 
 /**
@@ -151,7 +151,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     else if (layerEvent.type === 'neighbor' && layerEvent.isUp) this.#sendDigest(layerEvent.peer, this.#recent(), true) // the neighbor sends its own
   }
 
-  /** @param through - The log expects only sequence numbers above this one. */
+  /** @param through - The log starts after this sequence number. */
   #openLog(origin: number, through: number): PublisherLog {
     if (this.#logs.size >= this.#options.maxPublishers) {
       const oldest = this.#logs.values().next().value as PublisherLog
@@ -359,14 +359,14 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 }
 
-/** Maximum log states per digest message. Each takes about 12 bytes. */
+/** The maximum number of log states per digest message. Each state takes about 12 bytes. */
 const MAX_STATES = 256
 /** Maximum ranges per request. */
 const MAX_RANGES = 64
-/** The maximum number of publications in one retransmission. `MESSAGE_BYTES` also limits its size. */
+/** The maximum number of publications in one retransmission. A retransmission is also limited to `MESSAGE_BYTES`. */
 const MAX_BATCH = 256
 const MESSAGE_BYTES = 16_384
-/** The maximum size of the response to one request. The peer must request the rest again. */
+/** The maximum size of the response to one request. If some messages do not fit, the peer must request them again. */
 const MAX_RESPONSE_BYTES = 1 << 20
 
 function totalBytes(publications: readonly Uint8Array[]): number {

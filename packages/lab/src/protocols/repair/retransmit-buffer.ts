@@ -5,7 +5,10 @@ interface Entry {
   readonly publication: Uint8Array
 }
 
-/** Retains encoded publications for retransmission, up to a time limit and a byte limit. The oldest are evicted first. */
+/**
+ * Retains encoded publications for retransmission, up to a time limit and a byte limit. The oldest publications are
+ * evicted first.
+ */
 export class RetransmitBuffer {
   readonly #retentionMs: number
   readonly #maxBytes: number
@@ -32,7 +35,7 @@ export class RetransmitBuffer {
     if (this.#bytes > this.#maxBytes) this.expire(now)
   }
 
-  /** Returns an origin's retained publications from `first` to `last`, in order. */
+  /** Returns the retained publications of one origin, in order from `first` to `last`. */
   between(origin: number, first: number, last: number): Uint8Array[] {
     return [...(this.#byOrigin.get(origin) ?? [])]
       .filter(({ sequence }) => sequence >= first && sequence <= last)
@@ -40,7 +43,7 @@ export class RetransmitBuffer {
       .map(({ publication }) => publication)
   }
 
-  /** Evicts publications that are over the time limit or the byte limit. */
+  /** Evicts publications that are too old or that exceed the byte limit. */
   expire(now: number): void {
     for (const entry of this.#entries) {
       if (this.#bytes <= this.#maxBytes && now - entry.at < this.#retentionMs) return

@@ -1,6 +1,6 @@
 import type { LayerEvent, PeerId } from 'hearsay/core'
 
-/** Emitted when a key of any participant, including this node, has a new value. Intermediate values may be skipped. */
+/** Emitted when a key gets a new value on any participant, including this node. Intermediate values can be skipped. */
 export interface KeyChangedEvent extends LayerEvent {
   readonly type: 'key-changed'
   readonly peer: PeerId
@@ -8,7 +8,10 @@ export interface KeyChangedEvent extends LayerEvent {
   readonly value: Uint8Array
 }
 
-/** Emitted when a participant is first seen or has restarted. After a restart, its old keys are discarded. */
+/**
+ * Emitted when this node first sees a participant, or when a participant restarts. A restarted participant's old keys
+ * are discarded.
+ */
 export interface InstanceStartedEvent extends LayerEvent {
   readonly type: 'instance-started'
   readonly peer: PeerId

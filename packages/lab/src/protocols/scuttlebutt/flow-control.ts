@@ -26,7 +26,7 @@ export class ScuttlebuttFlowControl {
     return { rate: this.#rate, desiredRate: this.#desiredRate }
   }
 
-  /** Records that the application attempted an update, whether or not it is allowed. */
+  /** Counts an update that the application attempted, even if the update is not allowed. */
   offer(): void {
     this.#offered++
   }
@@ -68,7 +68,7 @@ export class ScuttlebuttFlowControl {
     return ours.rate - this.#rate
   }
 
-  /** Adds `amount` to this node's rate, after a peer has redistributed their combined rate. */
+  /** Adds `amount` to this node's rate. Called when a peer has redistributed the combined rate of the two nodes. */
   gain(amount: number, now: number): void {
     if (Number.isFinite(amount)) this.#setRate(this.#rate + amount, now)
   }

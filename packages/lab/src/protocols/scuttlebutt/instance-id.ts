@@ -5,7 +5,10 @@ import { randomInt } from 'hearsay-common'
  * the same id.
  */
 const PER_GENERATION = 0x100000
-/** Received instance ids must be below this limit. The limit leaves room for a new id above every accepted id. */
+/**
+ * The exclusive upper limit for received instance ids. It ensures that a node can always pick an id higher than any
+ * that it has accepted.
+ */
 const ID_LIMIT = 0x10000000000000
 
 /** The largest valid generation. */

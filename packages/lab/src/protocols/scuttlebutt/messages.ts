@@ -27,7 +27,7 @@ export interface DigestEntry {
   readonly checksum: number
 }
 
-/** Consecutive updates of one participant, in version order, starting right after version `base`. */
+/** Consecutive updates of one participant, in version order. The first update directly follows the version `base`. */
 export interface DeltaGroup {
   readonly peer: PeerId
   readonly instance: number
@@ -61,8 +61,8 @@ export interface ScuttlebuttDeltas extends Message {
   readonly tag: typeof SCUTTLEBUTT_TAGS.deltas
   readonly groups: readonly DeltaGroup[]
   /**
-   * The amount that the receiver adds to its rate, in updates per second. The sender subtracts the same amount from its
-   * own rate. The amount may be negative.
+   * A rate adjustment, in updates per second. The receiver adds it to its rate, and the sender subtracts it from its
+   * own. It can be negative.
    */
   readonly gain: number
 }

@@ -2,21 +2,21 @@ import { choices, COUNT, DURATION, invalidOption, numbers, resolveOptions } from
 
 /**
  * The order of updates when they do not all fit in one message. `breadth` takes one update from each participant in
- * turn. `depth` takes all updates of one participant before the next.
+ * turn. `depth` takes all updates of one participant before it moves to the next participant.
  */
 export type DeltaOrdering = 'breadth' | 'depth'
 
 /** Flow control options. The paper does not specify defaults. */
 export interface FlowOptions {
-  /** The initial rate in updates per second, which then adapts to the cluster's capacity. Default: 10. */
+  /** The initial rate, in updates per second. The rate then adapts to the cluster's capacity. Default: 10. */
   readonly rate: number
   /** The minimum rate, so that no node is starved. Default: 0.01. */
   readonly minRate: number
   /** The maximum rate. Default: 10,000. */
   readonly maxRate: number
   /**
-   * The rate increase after an exchange that had room for all updates, in updates per second. The increase is divided
-   * by the number of participants, so that large clusters do not overshoot. Default: 1.25.
+   * How much the rate increases, in updates per second, after an exchange that had room for all updates. The increase
+   * is divided by the number of participants, so that large clusters do not overshoot. Default: 1.25.
    */
   readonly increase: number
   /** The factor applied to the rate after a truncated exchange. Default: 0.95. */
@@ -30,8 +30,8 @@ export interface ScuttlebuttOptions extends FlowOptions {
   /** Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, as in the paper. */
   readonly periodMs: number
   /**
-   * Maximum bytes of updates that one side sends per exchange. The packet size also limits an exchange. Default:
-   * 65,535.
+   * The maximum total size of the updates that one side sends per exchange, in bytes. An exchange is also limited by
+   * the packet size. Default: 65,535.
    */
   readonly exchangeBytes: number
   /** Maximum number of participants, including this node. Default: 4096. */
@@ -45,11 +45,14 @@ export interface ScuttlebuttOptions extends FlowOptions {
   /** Maximum total size of all participants' keys and values, in bytes. Default: 64 MiB. */
   readonly maxBytes: number
   /**
-   * How long a departed participant's keys are kept, in milliseconds. Its digest entry is kept twice as long. Default:
-   * one hour.
+   * How long a departed participant's keys are kept, in milliseconds. The participant's digest entry is kept twice as
+   * long. Default: one hour.
    */
   readonly forgetAfterMs: number
-  /** Which updates to send first if not all fit. Default: `'depth'`, which performs better in the paper. */
+  /**
+   * Which updates to send first when there is no room for all of them. Default: `'depth'`, the ordering that performs
+   * better in the paper.
+   */
   readonly ordering: DeltaOrdering
   /**
    * Whether updates above the allowed rate are queued. If false, every update is applied immediately. Default: true.

@@ -52,7 +52,7 @@ function packDepth(packing: Packing, backlogs: readonly Backlog[]): boolean {
   )
 }
 
-/** Packs the backlogs in order, and finishes one before it starts the next. Returns whether everything fit. */
+/** Packs the backlogs in order, each one completely before the next. Returns whether everything fit. */
 function packInTurn(packing: Packing, backlogs: readonly Backlog[]): boolean {
   return backlogs.every((backlog) =>
     backlog.updates.length === 0
@@ -95,9 +95,9 @@ function findBacklogs(
 }
 
 /**
- * Finds participants whose map has the same version on this node and on the peer, but a different checksum. This
- * happens if a node skips an update that was overwritten, and the participant dies before the overwriting update
- * spreads.
+ * Finds participants whose map has the same version on this node and on the peer, but a different checksum. This can
+ * happen when a node skips an update that a newer one has overwritten. The mismatch remains if the participant dies
+ * before the newer update spreads.
  *
  * Returns the updates to resend for each such participant: either its whole map or a random suffix of it. The
  * participants are shuffled, because some mismatches never resolve and would otherwise fill every message.

@@ -1,12 +1,15 @@
 import { utf8Length } from 'hearsay-common'
 import type { Update } from './messages.ts'
 
-/** The local replica of one participant's map. It holds all updates of one instance up to `version`. */
+/**
+ * The local replica of one participant's map. It holds all updates up to `version` from one instance of that
+ * participant.
+ */
 export class ParticipantMap {
   #instance: number
   #version = 0
   readonly #byKey = new Map<string, Update>()
-  /** The updates, in version order. Overwritten updates are removed once they make up half of the log. */
+  /** The updates, in version order. Overwritten updates are removed once they fill half of the log. */
   #log: Update[] = []
   #bytes = 0
   #checksum = 0
@@ -73,12 +76,15 @@ export class ParticipantMap {
     if (this.#log.length > 2 * this.#byKey.size + SLACK) this.#log = this.#log.filter((one) => this.#isCurrent(one))
   }
 
-  /** Returns whether the map has skipped an update: the map has reached the update's version, but lacks the update. */
+  /**
+   * Returns whether the map skipped an update. That is the case if the map has reached the update's version but does
+   * not contain the update.
+   */
   lacks({ key, version }: Update): boolean {
     return version <= this.#version && (this.#byKey.get(key)?.version ?? 0) < version
   }
 
-  /** Inserts a missing update. Requires that {@link lacks} is true for the update. */
+  /** Inserts a missing update. {@link lacks} must return true for the update. */
   fill(update: Update): void {
     this.#hold(update)
     this.#log.splice(this.#firstAfter(update.version), 0, update)
@@ -131,5 +137,5 @@ function hashVersion(version: number): number {
   return z ^ (z >>> 15)
 }
 
-/** The log is compacted when it holds over `SLACK` more overwritten updates than current ones. */
+/** The log is compacted when its length exceeds `2 × number of keys + SLACK`. */
 const SLACK = 16

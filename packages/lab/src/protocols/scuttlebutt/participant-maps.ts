@@ -22,7 +22,7 @@ export interface ApplyResult {
 export interface RejectionCounts {
   /** The number of delta groups that were rejected because earlier updates were missing. */
   gaps: number
-  /** The number of delta groups and single updates that were rejected because a limit was reached. */
+  /** How many rejections were caused by a limit. A rejection applies to a delta group or to a single update. */
   overLimit: number
 }
 
@@ -116,13 +116,16 @@ export class ParticipantMaps {
     if (this.#all.has(peer) && peer !== this.#self && !this.#goneAt.has(peer)) this.#goneAt.set(peer, now)
   }
 
-  /** Marks a departed participant as present again. If its map was forgotten, peers will resend the map. */
+  /**
+   * Marks a departed participant as present again. If this node has forgotten the participant's map, peers will resend
+   * it.
+   */
   rejoin(peer: PeerId): void {
     this.#goneAt.delete(peer)
     if (this.#forgotten.has(peer)) this.#remove(peer)
   }
 
-  /** Drops the keys of participants that left long ago. Their digest entries are dropped after a further delay. */
+  /** Drops the keys of participants that left long ago. The participants' digest entries are dropped later. */
   sweep(now: number): void {
     const { forgetAfterMs } = this.#limits
     for (const [peer, goneAt] of this.#goneAt) {

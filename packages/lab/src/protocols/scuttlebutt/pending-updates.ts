@@ -16,7 +16,7 @@ export class PendingUpdates {
     return this.#byKey.size
   }
 
-  /** The number of queued keys that do not exist yet. */
+  /** The number of queued updates that will create a new key. */
   get newKeys(): number {
     return this.#newKeys
   }

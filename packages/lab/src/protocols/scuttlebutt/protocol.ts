@@ -2,7 +2,7 @@ import { BYTES, FLOAT, list, PEER, type Protocol, record, TEXT, UINT } from 'hea
 import type { ScuttlebuttEvent } from './events.ts'
 import { SCUTTLEBUTT_TAGS, type ScuttlebuttMessage } from './messages.ts'
 
-/** Limits both the participants per message and the updates per participant. */
+/** The maximum number of participants per message, and also of updates per participant. */
 const MAX_ITEMS = 65_536
 const DIGEST = record({
   lines: list(record({ peer: PEER, instance: UINT, version: UINT, checksum: UINT }), MAX_ITEMS),

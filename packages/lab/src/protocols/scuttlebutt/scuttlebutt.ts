@@ -33,7 +33,7 @@ export interface ScuttlebuttCounters {
 }
 
 /**
- * Scuttlebutt anti-entropy. Each participant owns a map and is its only writer. It gives each update a version number.
+ * Scuttlebutt anti-entropy. Each participant is the only writer of its own map, and gives each update a version number.
  * Once per period, a node exchanges version digests with a random peer. Each side then sends as many missing updates as
  * fit, oldest first and without gaps. If a participant writes faster than the sustainable rate, it queues the excess.
  * See README.md for deviations from the paper.
@@ -54,8 +54,9 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   #reportedRate: number
 
   /**
-   * @param generation - The number of times this node has started. The instance with the larger generation wins. If the
-   *   number is unknown, pass 0: the node learns of its earlier instance from peers and supersedes it.
+   * @param generation - The number of times this node has started. Of two instances of a node, the one with the larger
+   *   generation wins. If the number is unknown, pass 0. The node then learns of its earlier instance from peers and
+   *   supersedes it.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    * @throws {RangeError} If the generation is out of range.
    */
@@ -172,8 +173,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Sends a peer the updates that it lacks. If the peer sent its update rates, the two nodes' combined rate is also
-   * redistributed between them.
+   * Sends a peer the updates that it lacks. If the peer sent its update rates, this method also redistributes the
+   * combined rate between the two nodes.
    */
   #sendDeltas(peer: PeerId, lines: readonly DigestEntry[], theirs?: Rates): void {
     const digest = this.#read(lines)
@@ -209,8 +210,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Raises this node's instance id if a peer still has state from this node's previous run, and that state would
-   * override the current one.
+   * Raises this node's instance id if a peer has state from this node's previous run that would override the current
+   * state.
    */
   #supersede({ instance, version }: DigestEntry): void {
     const { own } = this.#replicas
@@ -277,7 +278,7 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 }
 
-/** The minimum timer delay, because a shorter one might round down to zero. */
+/** The minimum timer delay. A shorter delay might round down to zero. */
 const SHORTEST_WAIT_MS = 1
 /** The minimum relative change of the rate that triggers an event. */
 const RATE_EVENT_THRESHOLD = 0.1

@@ -2,7 +2,7 @@ import { DURATION, resolveOptions } from 'hearsay-common'
 
 /** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {
-  /** How long a node waits for its hub to answer a message before it pings the hub, in milliseconds. Default 1000. */
+  /** If the hub does not answer a message within this many milliseconds, the node pings the hub. Default: 1000. */
   readonly silentMs: number
   /**
    * The timeout for the hub's response, in milliseconds. On a timeout, the node abandons the hub. Allow several round

@@ -11,7 +11,8 @@ export const STAR_TAGS = {
 export interface StarRequest extends Message {
   readonly tag: typeof STAR_TAGS.request
   /**
-   * Whether the receiver is the sender's hub. If so, the receiver adds the sender as a neighbor or renews its lease.
+   * Whether the receiver is the sender's hub. If so, the receiver adds the sender as a neighbor or renews the sender's
+   * lease.
    */
   readonly isHub: boolean
 }

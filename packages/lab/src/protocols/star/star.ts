@@ -5,7 +5,7 @@ import { type StarOptions, starOptions } from './options.ts'
 
 /** The interval between timeout checks, in milliseconds. */
 const TICK_MS = 100
-/** A search for a hub pings this many of the highest-ranked nodes. */
+/** The number of highest-ranked nodes to ping when searching for a hub. */
 const MAX_CANDIDATES = 64
 
 /**
@@ -27,9 +27,9 @@ export class Star implements Layer<StarMessage>, PeerSampler {
   readonly #leaves = new Map<PeerId, number>()
   #hub: PeerId
   #neighbors: readonly PeerId[] = []
-  /** When this node sent the oldest message that the hub has not answered. */
+  /** The send time of the oldest message that the hub has not answered. */
   #unansweredSince: number | undefined
-  /** When this node pinged the hub. Reset to undefined when any message arrives from the hub. */
+  /** The time of this node's ping to the hub. Any message from the hub resets it to undefined. */
   #pingedAt: number | undefined
   #renewedAt: number
   #searchedAt = Number.NEGATIVE_INFINITY

@@ -14,7 +14,7 @@ export interface BitcoinRelayOptions {
   readonly clock: { readonly now: number }
 }
 
-/** The threshold for a low fee, in satoshis per byte. */
+/** A fee below this many satoshis per byte counts as low. */
 const LOW_FEE = 2
 
 /**

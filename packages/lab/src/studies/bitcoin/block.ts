@@ -6,7 +6,7 @@ const MAX_BLOCK_BYTES = 4_000_000
 /** The first bytes of the witness commitment, which is an output of the coinbase (BIP141). */
 const COMMITMENT_PREFIX = Buffer.from('6a24aa21a9ed', 'hex')
 
-/** A block as it is relayed: its header and its serialized transactions, of which the first is the coinbase. */
+/** A block in its relayed form: a header and serialized transactions. The first transaction is the coinbase. */
 export interface Block {
   readonly header: Uint8Array
   readonly transactions: readonly Uint8Array[]
@@ -63,15 +63,15 @@ export function transactionRoot(transactions: readonly Uint8Array[]): Buffer {
 }
 
 /**
- * Returns the witness commitment, an output script in the coinbase transaction. It covers the witnesses of all other
- * transactions in the block.
+ * Returns the witness commitment, which is an output script in the coinbase transaction. The commitment covers the
+ * witnesses of the block's other transactions.
  */
 export function witnessCommitment(transactions: readonly Uint8Array[], reserved: Uint8Array): Buffer {
   const root = merkleRoot([Buffer.alloc(32), ...transactions.map((bytes) => hash256(bytes))])
   return Buffer.concat([COMMITMENT_PREFIX, hash256(root, reserved)])
 }
 
-/** Returns whether a header declares the difficulty `bits`, and its hash meets that difficulty. */
+/** Returns whether a header declares `bits` as its difficulty and has a hash that meets this difficulty. */
 export function hasProofOfWork(header: Uint8Array, bits: number): boolean {
   if (header.length !== HEADER_BYTES || Buffer.from(header).readUInt32LE(72) !== bits) return false
   const target = BigInt(bits & 0x7fffff) << BigInt(8 * ((bits >>> 24) - 3))

@@ -17,7 +17,10 @@ import { mempool } from './workload.ts'
 
 const TIMEOUTS = { requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS }
 
-/** The cost of relaying data (a block or transactions) to all nodes. It is measured with Bitcoin's message sizes. */
+/**
+ * The cost of relaying data (a block or transactions) to all nodes. The cost is calculated from Bitcoin's message
+ * sizes.
+ */
 export interface Spread {
   readonly bytesPerNode: number
   /** The time until 90% of the nodes have the relayed data, in seconds. */
@@ -28,8 +31,8 @@ export interface Spread {
 }
 
 /**
- * Relays payloads with `inv` and `getdata` messages. Bitcoin uses this method for transactions. Before BIP152, it also
- * used it for blocks.
+ * Relays payloads with `inv` and `getdata` messages. Bitcoin relays transactions this way. Before BIP152, it also
+ * relayed blocks this way.
  */
 export function announce(context: Context, payloads: readonly Uint8Array[], trickleMs: number): Spread {
   const [hash, options] = [

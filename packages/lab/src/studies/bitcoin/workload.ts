@@ -43,8 +43,8 @@ export function payment(random: Random, feeSatoshis: number): Uint8Array {
 }
 
 /**
- * Returns the transactions of a block that a node already has. The result includes each transaction with probability
- * `overlap`, but never the coinbase.
+ * Returns a node's mempool: a random subset of the block's transactions. Each one is included with probability
+ * `overlap`. The coinbase is never included.
  */
 export function mempool({ transactions }: Block, overlap: number, random: Random): Uint8Array[] {
   return transactions.filter((_, i) => i > 0 && random.bool(overlap))

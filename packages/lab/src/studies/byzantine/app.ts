@@ -30,9 +30,7 @@ export interface PaymentsOptions {
   readonly onPayment: (payment: Payment) => void
 }
 
-/**
- * Publishes and receives signed payments. hearsay itself penalizes members that send invalid or conflicting payments.
- */
+/** Publishes and receives signed payments. If a member sends invalid or conflicting payments, hearsay penalizes it. */
 export class Payments {
   readonly #node: HearsayNode<[typeof signing]>
   readonly #zones: readonly string[]
@@ -66,8 +64,8 @@ export class Payments {
   }
 
   /**
-   * Validates a payment. A rejection penalizes the publisher, so reject only payments that an honest member would never
-   * publish.
+   * Validates a payment. A rejection penalizes the publisher, so a payment is rejected only if no honest member would
+   * publish it.
    */
   #validate(text: string): 'accept' | 'reject' | 'ignore' {
     const payment = parsePayment(text)

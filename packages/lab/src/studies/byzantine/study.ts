@@ -15,8 +15,8 @@ import { type Payment, Payments, signing } from './app.ts'
 const ZONES = ['east', 'west'] as const
 
 /**
- * The payee name that marks each kind of false payment. Only the study uses these names to detect false payments; the
- * members do not.
+ * The payee name for each kind of false payment. The study recognizes false payments by these names. The members do not
+ * use the names for detection.
  */
 const FALSE_PAYEES = { conflict: 'accomplice', forgery: 'thief' } as const
 
@@ -55,7 +55,7 @@ const silentAuditor: Plugin = {
 type Parameter = 'attackerShare' | 'lieRate' | 'payments' | 'intervalMs'
 type Context = StudyContext<Parameter>
 
-/** An honest member pays once in this many rounds. An attacker pays in every round. */
+/** The number of rounds between an honest member's payments. An attacker pays in every round. */
 const HONEST_INTERVALS = 30
 const SETTLE_TIMEOUT_MS = 60_000
 /** The penalty points for a conflicting payment and for a forged payment, as in the research notes. */
@@ -241,8 +241,8 @@ async function runAttack(context: Context, net: StudyNetwork, attack: Attack, li
 }
 
 /**
- * Returns the time at which each attacker would be quarantined under the point system from the research notes. It
- * assumes that all members detect each lie immediately, so one list of times applies to all members.
+ * Returns the time at which each attacker would be quarantined under the point system from the research notes. Assumes
+ * that all members detect each lie immediately, so the times are the same for all members.
  */
 function applyPoints({ attack, histories }: Observations): Observations['quarantinedAt'] {
   const quarantinedAt = (history: History): number | undefined => {
@@ -279,8 +279,8 @@ function percent(share: number): string {
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes the lie rates at which the point system matches or beats hearsay. The better system is the one that
- * quarantines more attackers. Speed breaks a tie.
+ * Describes at which lie rates the point system is at least as good as hearsay. The better system quarantines more
+ * attackers. In a tie, the faster system is better.
  */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)

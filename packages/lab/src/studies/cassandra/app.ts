@@ -116,8 +116,8 @@ export class Database extends EventEmitter<{ down: [member: string] }> {
 }
 
 /**
- * Creates Cassandra's failure detector, which initially expects a heartbeat every `gossipMs`. This models a
- * long-running Cassandra node. A newly started node would expect a heartbeat half as often.
+ * Creates Cassandra's failure detector, which initially expects a heartbeat every `gossipMs`. That interval models a
+ * long-running Cassandra node. A newly started node would expect twice the interval.
  */
 export function createDetector(threshold: number, gossipMs: number): CassandraPhiAccrual {
   return new CassandraPhiAccrual({ threshold, firstIntervalMs: gossipMs, maxIntervalMs: 2 * gossipMs })

@@ -11,8 +11,8 @@ const WARM_UP_ROUNDS = 16
 const HEALTHY_ROUNDS = 14
 const MAX_ROUNDS = 200
 /**
- * The research notes describe a partition detector. It counts the peers that a node has heard from within this time
- * window.
+ * The time window of the partition detector in the research notes. The detector counts the peers that a node has heard
+ * from within this window.
  */
 const SKETCH_WINDOW_MS = 10_000
 const NO_DETECTOR = { heartbeat() {}, isAvailable: () => true, resume() {} }
@@ -28,7 +28,7 @@ export interface LayerSetup {
 /** The failure reports (convictions) at one phi threshold. */
 export interface Convictions {
   readonly phi: number
-  /** The time to report a crash, in seconds. There is one entry per pair of crashed node and survivor. */
+  /** How long each survivor took to report each crash, in seconds. */
   readonly seconds: number[]
   ofLiveNodes: number
 }
@@ -41,15 +41,15 @@ export interface Detection {
   /** The number of missed crashes at the highest phi threshold, summed over all survivors. */
   readonly undetected: number
   /**
-   * The share of nodes that would wrongly become read-only in a healthy cluster, with the partition detector from the
+   * The fraction of nodes that would wrongly become read-only if a healthy cluster used the partition detector from the
    * research notes.
    */
   readonly readOnlyShare: number
 }
 
 /**
- * Measures how long it takes to detect a crash. Only the first `watched` nodes are watched. Their heartbeats are
- * gossiped through the whole cluster, and then half of them crash.
+ * Measures how long it takes to detect a crash. The cluster monitors only its first `watched` nodes. Half of those
+ * nodes crash after their heartbeats have spread through the cluster.
  *
  * To save memory, nodes store only the state of the watched nodes. One run measures all phi thresholds, because the
  * threshold does not affect gossip.

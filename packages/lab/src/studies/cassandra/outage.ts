@@ -80,8 +80,8 @@ export async function runOutage(
   const writes: Write[] = []
   const pending: Promise<void>[] = []
   /**
-   * Writes one row for each pair of consistency level and region, through a random coordinator. Skips regions that have
-   * a power outage.
+   * Writes one row per consistency level in each region, through a random coordinator. Skips regions that have a power
+   * outage.
    */
   const writeRows = (): void => {
     for (const [region, local] of byRegion.entries()) {
@@ -135,7 +135,7 @@ export async function runOutage(
   return { writes, lost: writes.filter(isLost), detectionSeconds, repairSeconds, timeouts }
 }
 
-/** Returns whether a write came from the failing region and used the level `two-regions`. */
+/** Returns whether a write came from the failing region and used the `two-regions` consistency level. */
 export function isProtected({ level, region }: Write): boolean {
   return region === 2 && level === 'two-regions'
 }

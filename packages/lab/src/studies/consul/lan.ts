@@ -12,7 +12,7 @@ export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRe
   readonly observations: Observations
   readonly bytesPerSecond: number
   /**
-   * The results for the design that the research notes propose. Each value is a number of members. `stale` counts the
+   * The results for the design proposed in the research notes. Each value is a number of members. `stale` counts the
    * members that still listed an instance after its host had failed.
    */
   readonly sketch: Record<'seen' | 'missed' | 'stale', number>
@@ -82,8 +82,9 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Starts the design proposed in the research notes. It sends each service registration once to a few members. The
- * receivers never forward or expire the registration. This study assumes that they list the instance as healthy.
+ * Starts the design proposed in the research notes. In that design, each service registration is sent once, to a few
+ * members. The registration is never forwarded and never expires. This study assumes that the receivers treat the
+ * instance as healthy.
  */
 function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: DiscoveryNode[]) => DiscoveryNode[]) {
   const listed = new Map(nodes.map((node) => [node, new Set<string>()]))

@@ -6,7 +6,7 @@ import { Observations } from './observe.ts'
 /** The parameters of the scenario with several datacenters. */
 export type WanParameter = 'datacenters' | 'gateways' | 'datacenterServices' | 'failedShare' | 'expireAfterMs'
 
-/** The results for several datacenters. The propagation and failover times are in seconds. */
+/** The results of a run with several datacenters. The propagation and failover times are in seconds. */
 export interface WanResult extends Record<'replicated' | 'onDemand' | 'duringOutage' | 'failover', number> {
   readonly observations: Observations
   /** The duration of the first lookup in each remote datacenter, in milliseconds. */
@@ -28,7 +28,7 @@ interface Datacenter {
 
 const HEALTHY = { check() {} }
 
-/** Simulates federated datacenters. Nodes change and look up services, and then some datacenters lose power. */
+/** Simulates federated datacenters. Nodes update services and look them up. Then some datacenters lose power. */
 export async function runWan(
   context: StudyContext<WanParameter>,
   net: StudyNetwork,

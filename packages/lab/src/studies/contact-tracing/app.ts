@@ -14,8 +14,8 @@ const SIGNED_BYTES = 21
 const ID_BYTES = 32
 const RETENTION = 14 * ROLLING_PERIOD
 /**
- * How much earlier or later than expected an identifier may be heard, in 10-minute intervals. Outside this range, it
- * counts as a replay.
+ * The allowed difference between when an identifier is heard and when it is expected, in 10-minute intervals. A larger
+ * difference counts as a replay.
  */
 const TOLERANCE = 12
 /**
@@ -44,7 +44,7 @@ export class Phone {
   readonly #ownKeys = new Map<number, { readonly key: Uint8Array; readonly identifiers: readonly string[] }>()
   /** The identifiers that this phone has heard. They are never sent to anyone. */
   readonly #sightings = new Map<string, { readonly interval: number; seconds: number }>()
-  /** The diagnosis keys by id. Each entry includes the time that this phone spent near the key's owner. */
+  /** The diagnosis keys, by id. Each entry includes how long this phone was near the key's owner. */
   readonly #diagnoses = new Map<string, { readonly record: Buffer; readonly seconds: number }>()
   readonly #ids = new CodedSet(new ItemSet(), RECONCILE_KEY, { changeLogSize: 256 })
   readonly #responder = new AnyResponder(this.#ids)
@@ -83,7 +83,10 @@ export class Phone {
     this.#sightings.set(identifier, sighting)
   }
 
-  /** Returns this phone's keys for {@link certify}, and stops using them. Call it after a positive test. */
+  /**
+   * Returns this phone's keys, to be passed to {@link certify}. The phone stops using these keys. Call this method
+   * after a positive test.
+   */
   releaseKeys(): Buffer[] {
     this.#expire()
     const interval = intervalOf(this.#options.now())
@@ -175,7 +178,9 @@ export function identifiersIn(record: Buffer): string[] {
   return identifiersOf(record.subarray(0, BLOCK_BYTES), start, count)
 }
 
-/** Copies `bytes` into chunks of `size` bytes. @throws RangeError if bytes are left over */
+/**
+ * Splits `bytes` into copied chunks of `size` bytes each. @throws RangeError if the length is not a multiple of `size`
+ */
 export function split(bytes: Uint8Array, size: number): Buffer[] {
   if (bytes.length % size !== 0) throw new RangeError(`expected a multiple of ${size} bytes, got ${bytes.length}`)
   return Array.from({ length: bytes.length / size }, (_, i) => Buffer.from(bytes.subarray(i * size, (i + 1) * size)))

@@ -8,7 +8,7 @@ export const ROLLING_PERIOD = 144
 /** The size of keys and identifiers. */
 export const BLOCK_BYTES = 16
 
-/** Returns the number of the interval that contains a Unix time. */
+/** Converts a Unix time to its interval number. */
 export function intervalOf(unixSeconds: number): number {
   return Math.floor(unixSeconds / INTERVAL_S)
 }

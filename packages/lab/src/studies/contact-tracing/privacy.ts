@@ -24,9 +24,9 @@ export function guessSketchIdentifiers(people: number, beacons: readonly Beacon[
 }
 
 /**
- * Simulates an eavesdropper who links beacons into tracks. Two beacons are linked if their identifiers are equal or
- * belong to the same group. Returns the beacons whose track is longer than 15 minutes. Also returns the duration of the
- * longest track.
+ * Simulates an eavesdropper who links beacons into tracks. Two beacons are linked if they have the same identifier, or
+ * if their identifiers are in the same group. Returns the beacons in tracks longer than 15 minutes, and the duration of
+ * the longest track.
  */
 export function link(beacons: readonly Beacon[], groups: readonly string[][]): { linked: Beacon[]; longestS: number } {
   const owners = new Map(groups.flatMap((group, owner) => group.map((identifier) => [identifier, owner] as const)))

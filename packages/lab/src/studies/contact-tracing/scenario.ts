@@ -9,8 +9,8 @@ const EPOCH_S = Date.UTC(2020, 3, 6) / 1000
 const KEY_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /**
- * A diagnosis at time `atS`: the patient starts to isolate, and the health worker's phone receives the patient's signed
- * keys.
+ * A diagnosis at time `atS`. The patient goes into isolation, and the health worker's phone receives the patient's
+ * signed keys.
  */
 export type Diagnosis = Readonly<Record<'atS' | 'patient' | 'worker', number>>
 
@@ -26,13 +26,10 @@ export interface Outbreak {
  */
 export type Alerts = Map<number, number>
 
-/**
- * An identifier that a phone has broadcast. `person` is the sender. The scenario knows the sender, but other phones do
- * not.
- */
+/** An identifier that a phone has broadcast. `person` is the sender, which the receiving phones do not know. */
 export type Beacon = Readonly<{ person: number; atS: number; identifier: string }>
 
-/** The outcome of replaying an outbreak. `records` holds every diagnosis key. */
+/** The result of an outbreak replay. The `records` buffer holds every diagnosis key. */
 export interface Replay {
   readonly alerts: Alerts
   readonly beacons: readonly Beacon[]
@@ -40,7 +37,10 @@ export interface Replay {
   readonly traffic: Readonly<Record<'bytes' | 'nodeExchanges' | 'nodeKeys', number>>
 }
 
-/** Replays an outbreak on phones. The first `nodes` phones run full hearsay nodes. At the end, all phones go online. */
+/**
+ * Replays an outbreak on simulated phones. Only some phones run a full hearsay node: the `nodes` parameter sets how
+ * many. At the end, all phones go online.
+ */
 export function replay(context: StudyContext<never>, { people, contacts, diagnoses }: Outbreak): Promise<Replay> {
   return context.withNetwork({}, async (net) => {
     const random = context.random('keys')

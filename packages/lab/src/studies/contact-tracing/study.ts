@@ -128,7 +128,10 @@ export const study: Study<Parameter> = {
   },
 }
 
-/** Picks random people to be diagnosed halfway through the trace, and removes their later contacts. */
+/**
+ * Picks random people who will be diagnosed halfway through the trace. Removes the contacts that they have after the
+ * diagnosis.
+ */
 function createOutbreak({ parameters, data, random: randomFor }: StudyContext<Parameter>): Outbreak {
   const { nodes, cases, conference, people: maxPeople } = parameters
   const random = randomFor('outbreak')

@@ -10,8 +10,8 @@ const OFFICE = { file: 'contacts-office.csv', people: 217, contacts: 33_751, pai
 const CONFERENCE = { file: 'contacts-conference.csv', people: 403, contacts: 26_040, pairs: 9565, days: 2 }
 
 /**
- * Returns the contacts between the most active people, sorted by time. `people` is how many to include, or 0 for all.
- * Person 0 is the most active.
+ * Returns the contacts between the most active people, sorted by time. `people` is the number of people to include, or
+ * 0 for all. Person 0 is the most active.
  */
 export function loadTrace(data: DataFolder, isConference: boolean, people: number, random: Random): Contact[] {
   const trace = isConference ? CONFERENCE : OFFICE

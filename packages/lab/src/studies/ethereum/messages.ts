@@ -27,8 +27,8 @@ export function pack(parts: readonly Uint8Array[]): Buffer {
 }
 
 /**
- * Reverses {@link pack}. It does not throw for truncated input. Instead, the last part comes out too short and later
- * fails verification.
+ * Reverses {@link pack}. Truncated input does not cause an error here: the last part is just too short, and fails
+ * verification later.
  */
 export function unpack(packed: Uint8Array): Buffer[] {
   const [bytes, parts] = [Buffer.from(packed.buffer, packed.byteOffset, packed.length), [] as Buffer[]]

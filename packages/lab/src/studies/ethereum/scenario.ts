@@ -10,7 +10,7 @@ export type Parameter = 'slots' | 'slotMs' | 'blockKiB' | 'uploadMbps' | 'subnet
 export type Setting = StudyContext<Parameter> & { readonly net: StudyNetwork; readonly regions: readonly string[] }
 /**
  * The results of block propagation. `delays[i]` lists how long each honest node took to receive and execute block i, in
- * milliseconds. `bytes` is the traffic per node and block.
+ * milliseconds. `bytes` is the traffic per node per block.
  */
 export type Propagation = { readonly delays: number[][]; readonly bytes: number }
 
@@ -56,8 +56,8 @@ export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub
 }
 
 /**
- * Measures block propagation before and during an attack. Then simulates voting, including a double vote. Finally, adds
- * a node that joins late.
+ * Measures block propagation before and during an attack. Then it simulates voting, including a double vote. Finally,
+ * it adds a node that joins late.
  */
 export async function runChain(setting: Setting): Promise<ChainOutcome> {
   const { net, parameters, isReal } = setting

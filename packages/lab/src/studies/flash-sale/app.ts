@@ -19,7 +19,9 @@ const PURCHASE_TIMEOUT_MS = 2000
 export class Shop {
   readonly node: ShopNode
   readonly #stock: ReplicatedValue<Stock>
-  /** The sale's replicated plan: the start time, and the id of each shop's stock replica. */
+  /**
+   * The sale's replicated plan. It holds the start time and, for each shop, the id of the replica that holds its stock.
+   */
   readonly #plan: ReplicatedValue<LwwMap>
   #isOpen = false
 
@@ -31,8 +33,8 @@ export class Shop {
   }
 
   /**
-   * Creates the stock and distributes it among the shops. Call it once, on one shop. A wrong forecast or a crash cannot
-   * cause overselling, because distribution only moves existing units.
+   * Creates the stock and distributes it among the shops. Call it once, on one shop. Distribution only moves existing
+   * units, so neither a wrong forecast nor a crash can cause overselling.
    *
    * @param forecast - The expected demand by member name, in any unit.
    */

@@ -75,10 +75,10 @@ export interface Workload {
 /** The outcome of one sale in which each shop runs a full hearsay node. */
 export interface Sale {
   readonly purchases: readonly { readonly result: Purchase; readonly waitMs: number }[]
-  /** For each surviving shop, the delay between the announced start time and the shop's opening. */
+  /** How long after the announced start time each surviving shop opened. */
   readonly startsMs: readonly number[]
   readonly sketchStartsMs: readonly number[]
-  /** The number of shops that missed the announced opening time by more than the clock error bounds allow. */
+  /** The number of shops that opened too early or too late, even allowing for the clock error bounds. */
   readonly outsideBound: number
 }
 
@@ -110,8 +110,8 @@ function route({ atMs, shop, fallback }: Customer, failing: readonly number[], f
 }
 
 /**
- * Simulates the sale with the fixed quotas from the research notes. Fixed quotas need no messages. Returns the number
- * of units sold, and the number of units left in failed shops.
+ * Simulates the sale with the fixed quotas from the research notes. In this design, the shops exchange no messages.
+ * Returns how many units were sold and how many remain in failed shops.
  */
 export function runSketch(context: Context, { ratios, failing, customers }: Workload): { sold: number; lost: number } {
   const { units, failAtS } = context.parameters

@@ -65,8 +65,8 @@ const claims: readonly StudyClaim[] = [
 ]
 
 /**
- * A study of a flash sale that uses escrowed stock and a common start time. It compares this design with the one in the
- * research notes, which uses fixed quotas and a countdown.
+ * A study of a flash sale. It compares two designs: escrowed stock with a common start time, and fixed quotas with a
+ * countdown. The second design is from the research notes.
  */
 export const study: Study<Parameter> = {
   name: 'flash-sale',

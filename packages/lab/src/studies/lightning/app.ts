@@ -20,7 +20,7 @@ export class ChannelGossip {
   readonly plugin: ReturnType<typeof relay>
   /** The number of signatures in the accepted messages. `node.stats().relay` counts the rejected messages. */
   verifiedSignatures = 0
-  /** Maps each channel update that arrived before its channel's announcement to the channel id. Oldest first. */
+  /** The updates that arrived before their channel was announced, oldest first. Maps each update to its channel id. */
   readonly #orphans = new Map<Uint8Array, string>()
   #relay: Relay | undefined
 
@@ -75,8 +75,8 @@ export class ChannelGossip {
   }
 
   /**
-   * Publishes the updates that arrived before this channel was announced. The relay rejected them at the time, so they
-   * were never forwarded.
+   * Publishes the updates that arrived before this channel was announced. The relay rejected those updates on arrival,
+   * so it never forwarded them.
    */
   #adoptOrphans(channel: string): void {
     for (const [bytes, awaited] of this.#orphans)

@@ -30,8 +30,7 @@ export function feeMsat(policy: Policy | undefined, amountMsat: number): number 
 export class ChannelGraph {
   readonly #ends: Map<string, readonly [string, string]>
   /**
-   * The outgoing edges of each node. The lists are replaced instead of modified, so that copies of a graph can share
-   * them.
+   * The outgoing edges of each node. Copies of a graph share these lists, so a list is replaced instead of modified.
    */
   readonly outgoing: Map<string, readonly Edge[]>
 
@@ -91,7 +90,7 @@ function push(heap: Route[], route: Route, at = heap.length): void {
   if (heap[at] === parent) push(heap, route, (at - 1) >> 1)
 }
 
-/** Removes and returns the cheapest route of a binary heap. */
+/** Removes the cheapest route from a binary heap, and returns it. */
 function pop(heap: Route[]): Route | undefined {
   const [first, last] = [heap[0], heap.pop()]
   if (last === undefined || heap.length === 0) return first

@@ -24,7 +24,7 @@ const LATENCY = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
 const DAY_MS = 86_400_000
 
 /**
- * Computes a payer's routes from the graph `view`, and counts how many would fail in the real graph, `truth`. A route
+ * Computes routes from a payer's view of the graph, and counts how many would fail in the real graph (`truth`). A route
  * fails if a hop has been disabled or has raised its fee.
  */
 function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tried: number; failed: number } {
@@ -41,8 +41,8 @@ function tryRoutes(view: ChannelGraph, truth: ChannelGraph, payer: string): { tr
 }
 
 /**
- * Runs the scenario on full nodes. Before each message is sent, an attacker sends a tampered copy. Later, the node with
- * the most channels disables some channels.
+ * Runs the scenario on full nodes. Before each message is sent, an attacker sends a tampered copy. Later, the
+ * best-connected node disables some of its channels.
  */
 export function gossipSigned(context: Context, snapshot: ChannelGraph, messages: readonly Buffer[]): Promise<Figures> {
   const { nodes: size, reconcileMs } = context.parameters

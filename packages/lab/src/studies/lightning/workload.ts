@@ -28,8 +28,8 @@ export function encodeUpdate({ channel, direction }: EdgeId, policy: Policy, sig
 }
 
 /**
- * Returns up to 89 channel announcements, followed by updates for those channels. Generates the messages if the data
- * folder has no recorded ones.
+ * Returns up to 89 channel announcements, followed by updates for those channels. Uses recorded messages from the data
+ * folder if there are any. Otherwise, generates the messages.
  */
 export function loadMessages(data: DataFolder, random: Random, count: number): Buffer[] {
   const real = data.lines('lightning-bolt7.hex', 97, (line) => {
@@ -49,8 +49,8 @@ export function loadMessages(data: DataFolder, random: Random, count: number): B
 }
 
 /**
- * Loads the channel graph of the real Lightning Network. Generates `count` channels instead if there is no data. The
- * node with the most channels has the id `publicKey('hub')`. All other nodes are numbered.
+ * Loads the channel graph of the real Lightning Network. If the data file is missing, generates `count` channels
+ * instead. The node with the most channels has the id `publicKey('hub')`. All other nodes are numbered.
  */
 export function loadGraph(data: DataFolder, random: Random, count: number): ChannelGraph {
   const ends = [0]

@@ -36,11 +36,12 @@ export interface ControllerOptions {
 }
 
 /**
- * Chooses the quality of each video segment from the player's throughput, its buffer, and the throughput in its cell.
+ * Chooses the quality of each video segment based on the player's throughput, its buffer, and the throughput in its
+ * radio cell.
  *
  * If a player downloads while its neighbors pause, it overestimates its fair share of the cell (Akhshabi et al.,
- * NOSSDAV 2012). The estimate is therefore capped at the upper quartile of the cell's throughput reports. False reports
- * do little harm: the cap can only lower the quality, and by at most one level.
+ * NOSSDAV 2012). The player's estimate is therefore capped at the upper quartile of the cell's throughput reports.
+ * False reports do little harm: the cap can only lower the quality, and by at most one level.
  *
  * @example
  * import { BitrateController, enterCell, openCellGauge } from './app.ts'
@@ -62,8 +63,8 @@ export class BitrateController {
   }
 
   /**
-   * The estimated throughput, or undefined before the first download. The estimate is the harmonic mean of the recent
-   * downloads' throughputs, capped at the latest download's throughput.
+   * The estimated throughput, or undefined before the first download. The estimate is the harmonic mean over recent
+   * downloads. It never exceeds the throughput of the latest download.
    */
   get throughputKbps(): number | undefined {
     const last = this.#samples.at(-1)

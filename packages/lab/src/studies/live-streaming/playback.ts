@@ -17,10 +17,7 @@ export class Player {
     switches: 0,
     /** The number of quality increases that came too soon after a decrease. */
     flaps: 0,
-    /**
-     * How often reports from other viewers distorted the chosen quality level: any increase, or a drop of at least two
-     * levels.
-     */
+    /** How often other viewers' reports raised the chosen quality level, or lowered it by at least two levels. */
     misled: 0,
   }
   readonly #policy: Policy

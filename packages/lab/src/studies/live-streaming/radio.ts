@@ -6,8 +6,8 @@ const CONGESTION_PERIOD_S = 120
 const MOVING_SHARE = 0.2
 
 /**
- * The two radio technologies. Network cells use them alternately. `capacityKbps` is the assumed capacity per viewer.
- * The other fields describe the data files.
+ * The two radio technologies. Cells alternate between them. `capacityKbps` is the assumed capacity per viewer. The
+ * other fields describe the data files.
  */
 const TECHNOLOGIES = [
   { file: 'bandwidth-4g.csv', rows: 18_036, meanKbps: 30_219, capacityKbps: 8000 },
@@ -20,7 +20,7 @@ type Technology = (typeof TECHNOLOGIES)[number]
 export interface Radio {
   readonly cells: number
   cellOf(viewer: number, atS: number): number
-  /** The rate that a viewer would get if it were alone in its cell. */
+  /** The rate that a viewer would get as the only user of a radio cell. */
   linkKbps(viewer: number, atS: number): number
   /** The total bandwidth of a cell, shared by all of its viewers. */
   capacityKbps(cell: number, atS: number): number

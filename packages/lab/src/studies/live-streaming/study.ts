@@ -12,14 +12,14 @@ type Context = StudyContext<Parameter>
  */
 const CYCLES = 8
 /**
- * The safety factors to try for viewers that ignore reports. Each factor is a fraction of the estimated throughput.
- * Viewers that use reports always get the first factor.
+ * The safety factors to try. A viewer uses at most this fraction of its estimated throughput. Viewers that ignore
+ * reports are tested with every factor; viewers that use reports always get the first.
  */
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
 /**
- * Returns the policy from the research notes: play the highest level that fits the mean reported throughput. The policy
- * keeps its current level unless there are more than five reports.
+ * Returns the policy from the research notes: play the highest quality level that the mean reported throughput allows.
+ * The level changes only if there are more than five reports.
  */
 function sketch(cell: Gauge): Policy {
   const meter = new BitrateController({ cell })
@@ -36,7 +36,7 @@ function sketch(cell: Gauge): Policy {
 
 const gossip = (cell: Gauge): Policy => new BitrateController({ cell })
 
-/** The policies that use reports from other viewers. Viewers who lie report a throughput of `falseKbps`. */
+/** The policies that use reports from other viewers. `falseKbps` is the throughput that dishonest viewers report. */
 const REPORTING: readonly { name: string; create: (cell: Gauge) => Policy; falseKbps?: number }[] = [
   { name: 'gossip', create: gossip },
   { name: 'gossip-low-lies', create: gossip, falseKbps: 1 },
@@ -135,7 +135,7 @@ function score(players: readonly Player[]) {
 
 type Score = ReturnType<typeof score>
 
-/** Estimates the score field `key` at the bitrate `kbps`, by linear interpolation between the scores in `alone`. */
+/** Estimates one field of the score at the bitrate `kbps`. Interpolates linearly between the scores in `alone`. */
 function interpolate(alone: readonly Score[], kbps: number, key: keyof Score): number {
   const curve = alone.toSorted((a, b) => a['bitrate-kbps'] - b['bitrate-kbps'])
   const low = curve.reduce((last, point) => (point['bitrate-kbps'] <= kbps ? point : last))

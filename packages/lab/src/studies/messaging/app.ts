@@ -36,7 +36,7 @@ export interface EdgeOptions {
 
 /** A server counts as busy if its queueing delay exceeds this. */
 const BUSY_MS = 150
-/** A server refuses messages while its queueing delay is above this limit. The phones then retry. */
+/** A server refuses messages while its queueing delay is above this limit. Phones retry the refused messages. */
 const MAX_QUEUE_MS = 2000
 const LOAD_INTERVAL_MS = 1000
 const RETRY_MS = 1000
@@ -146,7 +146,7 @@ export class EdgeServer {
 /** A phone's connection to the nearest running server. Its two methods reject if the connection drops. */
 export interface Uplink {
   submit(chat: Chat): Promise<void>
-  /** Passes incoming messages to `onChat` and confirms each one, until the connection ends. */
+  /** Until the connection ends, passes each incoming message to `onChat` and confirms it. */
   listen(onChat: (chat: Chat) => void): Promise<void>
 }
 

@@ -5,13 +5,13 @@ import { type Chat, type EdgeNode, EdgeServer, Phone, type Routing, type Uplink 
 import type { Fate, Parameter, User, Workload } from './workload.ts'
 
 /**
- * The relative capacities of the servers in Mumbai, Delhi, Bangalore, Hyderabad, Pune and Chennai. The values come from
- * the research notes and are made up.
+ * The relative capacities of the servers in Mumbai, Delhi, Bangalore, Hyderabad, Pune and Chennai. The values are
+ * fictional, and come from the research notes.
  */
 const CAPACITIES = [10, 8, 7, 5, 4, 6]
 const SETTLE_TIMEOUT_MS = 600_000
 
-/** A message's outcome, including when it arrived, was accepted and was displayed. */
+/** A message's outcome, with the times when it arrived, was accepted and was displayed. */
 export interface TimedFate extends Fate {
   arrivedAt?: number
   acceptedAt?: number
@@ -28,8 +28,8 @@ interface Edge {
 }
 
 /**
- * Runs the workload until every message has been shown or reported as expired. If `crashes` is 0, it waits only until
- * the servers have accepted the messages.
+ * Runs the workload until every message is either shown or reported as expired. If `crashes` is 0, the run ends as soon
+ * as the servers have accepted the messages.
  */
 export async function runScenario(
   net: StudyNetwork,

@@ -7,7 +7,7 @@ import { attemptsToReach, createWorkload, type Fate, type Parameter, runSketch }
 const MAX_MESSAGES = 200_000
 const BACKBONE = { latency: 10, jitterMs: 5 }
 /**
- * The variants of the study. Only the first variant makes servers fail and waits for delivery. The other variants
+ * The variants of the study. Only the first variant injects server failures and waits for delivery. The other variants
  * measure only how soon servers accept messages.
  */
 const VARIANTS = [
@@ -25,7 +25,7 @@ function audit(fates: readonly Fate[]): { lost: number; duplicated: number } {
   }
 }
 
-/** Returns a percentile of the acceptance delay. The delay starts when a message first reaches a server. */
+/** Returns a percentile of the time from a message's first arrival at a server until its acceptance. */
 function acceptanceMs(fates: readonly TimedFate[], percentile: number): number {
   const times = fates.flatMap(({ arrivedAt = 0, acceptedAt }) =>
     acceptedAt === undefined ? [] : acceptedAt - arrivedAt,

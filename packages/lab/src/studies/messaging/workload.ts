@@ -67,7 +67,10 @@ export interface Fate {
   isReportedExpired: boolean
 }
 
-/** Generates users (60% rural, 5% absent) and Poisson traffic with a peak. */
+/**
+ * Generates the users and their messages. Of the users, 60% are rural and 5% are absent. The messages follow a Poisson
+ * process, with one period of peak traffic.
+ */
 export function createWorkload({ parameters, random: randomFor }: StudyContext<Parameter>): Workload {
   const { nodes, phones, rate, peak, peakMs, coverage, cycleMs } = parameters
   const random = randomFor('workload')

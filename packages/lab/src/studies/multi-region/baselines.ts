@@ -21,7 +21,7 @@ const PROTOCOL = defineProtocol<{ readonly tag: 0; readonly id: string; readonly
 })
 
 /**
- * Spreads invalidations as the research notes do. The writer picks three random members and sends them the
+ * Spreads invalidations as described in the research notes. The writer picks three random members and sends them the
  * invalidation. On first receipt, a member forwards it with probability 0.7.
  */
 export function sketch(random: Random): Plugin<{ readonly sketch: Channel }> {
@@ -60,8 +60,8 @@ export function topicChannel(node: HearsayNode): Channel {
 }
 
 /**
- * The cache from the research notes. It has no staleness bound. It caches a row even if the row was invalidated while
- * it was loading.
+ * The cache from the research notes. It has no staleness bound. It caches a row even if the row was invalidated during
+ * the load.
  */
 export function naiveProducts(channel: Channel, { database, onChange }: ProductOptions): Products {
   const entries = new Map<string, Product>()

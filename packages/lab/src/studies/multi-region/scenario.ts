@@ -16,8 +16,8 @@ export type Variant = (typeof VARIANTS)[number]
 /** The measurements of one variant. */
 export interface VariantResult {
   /**
-   * How long each write took to reach each of the other servers. `ms` counts from the write's acknowledgement, and is
-   * Infinity if the write never arrived. `responseMs` is the time from the commit to the acknowledgement.
+   * How long each write took to reach each of the other servers. `ms` is the time from the write's acknowledgement to
+   * its arrival, or Infinity if it never arrived. `responseMs` is the time from the commit to the acknowledgement.
    */
   readonly arrivals: readonly { readonly ms: number; readonly responseMs: number }[]
   readonly writes: number
@@ -84,8 +84,8 @@ class Origin {
   }
 
   /**
-   * Reads a key. If the result was stale, returns how long it had been stale when the read started. Otherwise returns
-   * 0.
+   * Reads a key. Returns how long the result had already been stale when the read started, or 0 if the result was
+   * fresh.
    */
   async staleMs({ products }: Server, key: string): Promise<number> {
     const startedAt = this.#net.now
@@ -186,8 +186,8 @@ async function startServers(
 }
 
 /**
- * Replays the trace's reads in random regions, and mixes in writes. Writes favor popular keys, but no key is written
- * twice.
+ * Replays the reads from the trace in random regions, and adds some writes. Popular keys are more likely to be written,
+ * but no key is written twice.
  */
 async function replay(
   context: StudyContext<Parameter>,

@@ -34,7 +34,9 @@ export function loadTrace(data: DataFolder, random: Random, length: number): num
   })
 }
 
-/** The assumed size of a product page. The study compares the cluster's traffic with this size. */
+/**
+ * The assumed size of a product page. The study reports the cluster's traffic as a percentage of the page bytes served.
+ */
 const PAGE_BYTES = 20_000
 const PLOTTED_MS = [0, 25, 50, 75, 100, 125, 150, 175, 200, 250, 300, 400, 500, 600, 700, 800, 900, 1000]
 const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sketch: 'The notes’ rule' }

@@ -20,9 +20,7 @@ export const PRIVATE_PREFIX = '.hearsay-repair/'
 const CHUNK_BYTES = 4 * 2 ** 20
 const IDS_PER_REQUEST = 500
 const CONCURRENCY = 8
-/**
- * Servers report modification times in whole seconds. Two writes within this interval can therefore have the same time.
- */
+/** Two writes this close together can get the same modification time, because servers report times in whole seconds. */
 const SAME_TIME_MS = 2000
 
 /**
@@ -54,11 +52,11 @@ export interface ScanOptions {
    */
   readonly isAllowed?: (key: string, object: ObjectInfo | undefined) => boolean
   /**
-   * Returns whether a change from an earlier scan is still waiting to be copied by a peer. The check for a wiped or
-   * replaced bucket counts such changes too.
+   * Returns whether a peer has yet to copy a change from an earlier scan. Such a change still counts when the scan
+   * checks for a wiped or replaced bucket.
    */
   readonly isPending?: (version: Version) => boolean
-  /** Replaces {@link inspect} for new and changed objects, for example to add a cache. */
+  /** A custom version of {@link inspect}, such as one with a cache. It is used for new and changed objects. */
   readonly inspect?: (object: ObjectInfo) => Promise<Content>
   readonly onProgress?: (done: number, total: number) => void
 }
@@ -95,7 +93,9 @@ export class Region {
     })
   }
 
-  /** Records the changes to the bucket since the last scan. Do not call it while {@link apply} is running. */
+  /**
+   * Scans the bucket and records what has changed since the last scan. Do not call it while {@link apply} is running.
+   */
   async scan(options: ScanOptions = {}): Promise<{ isDistrusted: boolean; unreadable: Map<string, unknown> }> {
     const { bucket } = this.#options
     const listed = (await bucket.list()).filter(({ key }) => !key.startsWith(PRIVATE_PREFIX))
@@ -138,8 +138,8 @@ export class Region {
   }
 
   /**
-   * Compares the index with a peer's index, and returns the actions to take. The actions are sorted by priority, then
-   * smallest first.
+   * Compares the local index with a peer's index, and returns the actions to take. The actions are sorted by priority,
+   * and then by size (smallest first).
    */
   async plan(peer: string): Promise<Action[]> {
     const request = async (method: string, payload: Uint8Array): Promise<Uint8Array> => {
@@ -198,8 +198,8 @@ export class Region {
   }
 
   /**
-   * Runs repair rounds until the signal aborts. This region repairs itself from each peer in turn. Every fifth round
-   * also verifies all objects.
+   * Runs repair rounds until the signal aborts. Each round repairs this region from one peer, and the peers take turns.
+   * Every fifth round also verifies all objects.
    */
   async run(intervalMs: number, signal: AbortSignal, onError: (error: unknown) => void): Promise<void> {
     for (let round = 0; !signal.aborted; round++) {
@@ -222,8 +222,8 @@ export class Region {
   }
 
   /**
-   * Checks an object's metadata and records any change. Bucket listings do not show such changes. Returns whether the
-   * metadata changed.
+   * Checks an object's metadata and records any change, because bucket listings do not show metadata changes. Returns
+   * whether the metadata changed.
    */
   async #checkMetadata(key: string): Promise<boolean> {
     const { bucket, clock } = this.#options
@@ -240,8 +240,8 @@ export class Region {
   }
 
   /**
-   * Records the deletions in the bucket. Returns true if the bucket seems to have been wiped, swapped, or restored from
-   * a backup. In that case, the bucket's changes do not override the peers' objects.
+   * Records which objects were deleted from the bucket. Returns true if the bucket seems to have been wiped, swapped,
+   * or restored from a backup. In that case, the bucket's changes do not override the peers' objects.
    */
   #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): boolean {
     const changed: string[] = []
@@ -297,8 +297,8 @@ export class Region {
   }
 
   /**
-   * Offers an object's version to peers. A corrupt object is never offered, so corruption cannot spread. This region
-   * fetches an intact copy instead.
+   * Offers an object's version to peers. Skips a corrupt object, so that corruption cannot spread and this region
+   * fetches an intact copy.
    */
   #offer({ version, isCorrupt }: Entry): void {
     if (isCorrupt || version.rank === 0) return

@@ -10,8 +10,7 @@ export type Metadata = Readonly<Record<string, string>>
 export type Content = Readonly<{ size: number; sha256: string; metadata: Metadata }>
 
 /**
- * An object store. Some methods take an {@link ObjectInfo}. They reject if the stored object no longer matches that
- * info.
+ * An object store. A method that takes an {@link ObjectInfo} rejects if the stored object no longer matches that info.
  */
 export interface Bucket {
   list(): Promise<ObjectInfo[]>

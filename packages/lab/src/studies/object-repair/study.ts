@@ -187,7 +187,7 @@ class World {
     }
   }
 
-  /** Counts the keys whose objects differ from the ground truth. Adds up the counts of all buckets. */
+  /** Counts the keys whose objects differ from the ground truth, summed over all buckets. */
   countWrong(onlyFaults = false): number {
     const limit = onlyFaults ? FAULTS.length * this.#context.parameters.changes : undefined
     const expected = [...this.#expected].slice(0, limit)

@@ -4,14 +4,17 @@ import type { Content, ObjectInfo } from './bucket.ts'
 /** A version of an object, in the form that regions send to each other. A version without `content` is a tombstone. */
 export interface Version {
   readonly key: string
-  /** The version vector. Each region counts the writes to this key that it has found in its own bucket. */
+  /**
+   * The version vector, with one counter per region. A region counts the writes to this key that it finds in its own
+   * bucket.
+   */
   readonly vector: Readonly<Record<string, number>>
   /** A timestamp that decides which version wins a conflict. It increases with every version of the key. */
   readonly rank: number
   readonly content?: Content | undefined
 }
 
-/** A region's record of one key: its version, and the object that the last scan found under the key. */
+/** A region's record of one key. It holds the key's version, and the object that the last scan found at that key. */
 export interface Entry {
   readonly version: Version
   readonly object?: ObjectInfo | undefined
@@ -21,11 +24,14 @@ export interface Entry {
    * trusted. The flag is cleared once the object is read.
    */
   readonly isDoubtful?: boolean | undefined
-  /** A hash of the object's metadata as read back from this bucket. A server may alter metadata when it stores it. */
+  /**
+   * A hash of the object's metadata. The metadata is first read back from this bucket, because a server might have
+   * altered it.
+   */
   readonly metadataTag?: string | undefined
   /**
-   * When the object was first seen. While this field is set, every scan rechecks the metadata. The reason: if two
-   * writes are close together, the second can change the metadata without changing the ETag or modification time.
+   * When the object was first seen. While this field is set, every scan rechecks the metadata. The recheck is needed
+   * because a second write soon after the first can change the metadata but not the ETag or modification time.
    */
   readonly seenAt?: number | undefined
   /**
@@ -38,7 +44,7 @@ export interface Entry {
 /** Returns the initial version of a key that has never been written. */
 export const emptyVersion = (key: string): Version => ({ key, vector: {}, rank: 0 })
 
-/** The kinds of action, highest priority first. `record` changes only the index. */
+/** The kinds of action, highest priority first. A `record` action changes only the index. */
 export const PRIORITIES = ['record', 'repair', 'copy', 'conflict', 'replace', 'delete'] as const
 
 /** An action on a region's own bucket. It replaces `local` with `version`. */
@@ -75,7 +81,7 @@ export function tagOf({ key, content }: Pick<Version, 'key' | 'content'>): strin
   return sha256(describe(content) + key).slice(0, 16)
 }
 
-/** Returns the key that stores the losing version of a conflict. Every region derives the same key. */
+/** Returns the key under which a conflict's losing version is stored. Every region derives the same key. */
 export function conflictKeyOf(loser: Version): string {
   return `${loser.key}.conflict-${tagOf(loser)}`
 }

@@ -78,8 +78,7 @@ export async function publishItem(server: Server, item: Item): Promise<void> {
 }
 
 /**
- * Calls a listener for each item that reaches a server, whatever the item's language. This includes the server's own
- * items.
+ * Calls a listener for each item that reaches a server, in any language. The listener also gets the server's own items.
  */
 export function onItem(server: Server, listener: (item: Item) => void): void {
   server.rumor.on('message', ({ payload }) => {

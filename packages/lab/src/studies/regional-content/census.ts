@@ -15,7 +15,7 @@ interface Community extends Site {
 
 /**
  * Places `count` servers. Each Indian state first gets one server, for its main language. The remaining servers go to
- * random communities, weighted by their number of speakers.
+ * random communities. A community's chance is proportional to its number of speakers.
  */
 export function placeServers(communities: readonly Community[], count: number, random: Random): Site[] {
   const bySize = communities.toSorted((a, b) => b.speakers - a.speakers)

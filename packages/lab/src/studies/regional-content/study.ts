@@ -22,8 +22,8 @@ type Context = StudyContext<Parameter>
 const LATENCY_MS = 20
 const UNIFORM_SHARES = [0, 0.1, 0.2, 0.4]
 /**
- * The maximum number of extra national items. They are published while any Indian state has received none, to rule out
- * bad luck.
+ * The maximum number of extra national items. To rule out bad luck, the study keeps publishing them until every Indian
+ * state has received an item.
  */
 const EXTRA_ITEMS = 50
 
@@ -50,8 +50,8 @@ async function runNodes(context: Context, net: StudyNetwork, sites: readonly Sit
 }
 
 /**
- * Runs only the plugin's rumor layer and peer sampler. Without the membership layer, thousands of servers can be
- * simulated.
+ * Runs only the plugin's rumor layer and peer sampler. Leaving out the membership layer makes it possible to simulate
+ * thousands of servers.
  */
 function runLayers(context: Context, sites: readonly Site[], uniformShare: number, forwardsAll: boolean) {
   const { items, cycleMs } = context.parameters
@@ -90,8 +90,8 @@ function runLayers(context: Context, sites: readonly Site[], uniformShare: numbe
 /**
  * Simulates the model from the research notes. An item spreads for ten rounds, and each Indian state counts as one
  * unit. The infection probability is 0.8 between states that share a language, and 0.3 otherwise. The notes multiply
- * this probability by three factors, but do not define them. This function assumes 0.8 for each factor. The choice of
- * states to contact is also an assumption.
+ * this probability by three factors that they never define. This function assumes that each factor is 0.8. It also has
+ * to assume which states are contacted.
  */
 function runSketch(sites: readonly Site[], workload: readonly Publication[], random: Random): Score {
   const mainLanguages = new Map(sites.toReversed().map(({ state, language }) => [state, language]))

@@ -12,7 +12,7 @@ export interface Publication {
   readonly item: Item
 }
 
-/** Returns a nationwide item. The first server, located in the country's largest state, publishes it. */
+/** Returns a nationwide item. Its publisher is the first server, which is in the country's largest state. */
 export function nationalItem(id: number): Publication {
   return { server: 0, item: { language: ALL_LANGUAGES, id: `${id}`, body: BODY } }
 }
@@ -57,7 +57,7 @@ export class Tally {
     if (language === ALL_LANGUAGES) this.#starved.delete((this.#sites[server] as Site).state)
   }
 
-  /** Returns the results so far. The server that published an item does not count as reached. */
+  /** Returns the results so far. An item's publisher does not count among the servers that the item reached. */
   score(): Score {
     const pairs = [...this.#items.values()].flatMap(({ server, item, delaysMs }) =>
       this.#sites.flatMap((site, i) =>
@@ -86,12 +86,15 @@ export class Tally {
 
 /** The results of one strategy. */
 export type Score = {
-  /** The percentage of servers that a regional item reached, counting only the servers for the item's language. */
+  /**
+   * The percentage of relevant servers that received a regional item. A server is relevant if it serves the item's
+   * language.
+   */
   readonly 'relevant-reach-percent': number
   /** The percentage of all servers that received a regional item. */
   readonly 'copies-percent': number
   /**
-   * The percentage of servers whose language matches that of a regional item. Ideally, `copies-percent` equals this
+   * The percentage of servers that use the same language as a regional item. Ideally, `copies-percent` equals this
    * value.
    */
   readonly 'audience-percent': number

@@ -24,8 +24,8 @@ const EXPIRY_MS = 60_000
 const MAX_SEARCHES = 4
 
 /**
- * Starts a matching server on a node. The geospatial index only suggests drivers. Each assignment is decided by the
- * server that owns the driver's id.
+ * Starts a ride-matching server on a node. The geospatial index only suggests drivers. The server that owns a driver's
+ * id decides whether to assign that driver.
  */
 export async function openDispatcher(
   node: HearsayNode<[ReturnType<typeof store>, ReturnType<typeof ring>]>,

@@ -22,8 +22,8 @@ export interface GeoIndexOptions {
   /** The wall clock and an interval timer. `setInterval` returns a function that cancels the timer. */
   readonly clock: { readonly now: number; setInterval(action: () => void, intervalMs: number): () => void }
   /**
-   * The load above which a cell is split, in requests per second. This option also lets busy cells move between nodes.
-   * Without it, cells neither split nor move.
+   * A cell is split when its load exceeds this many requests per second. Setting this option also lets busy cells move
+   * between nodes. If it is undefined, cells neither split nor move.
    */
   readonly splitLoad: number | undefined
   /** Called when a split fails. The split is retried a second later. */
@@ -128,7 +128,7 @@ export class GeoIndex {
   }
 
   /**
-   * Copies a cell's places to its seven children. During the copy, the cell still answers searches, but writes have to
+   * Splits a cell by copying its locations to its seven child cells. During the copy, searches continue but writes
    * wait.
    */
   async #split(id: string): Promise<void> {
@@ -149,8 +149,8 @@ export class GeoIndex {
 }
 
 /**
- * Returns the cell that stores a point. It finds the smallest cell, and returns that cell's ancestor. Direct lookups at
- * different resolutions could disagree, because H3 cells do not nest exactly.
+ * Returns the cell that stores a point. The result is an ancestor of the smallest cell that contains the point. Direct
+ * lookups at different resolutions could disagree, because H3 cells do not nest exactly.
  */
 export function cellOf([lat, lng]: Point, resolution: number = ROOT_RESOLUTION): string {
   return h3.cellToParent(h3.latLngToCell(lat, lng, MAX_RESOLUTION), resolution)

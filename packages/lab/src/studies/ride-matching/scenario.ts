@@ -11,7 +11,7 @@ export interface Search {
   readonly kind: 'ride' | 'restaurant'
   readonly start: number
   readonly end: number
-  /** Whether the server knew which node owned the searched cell. */
+  /** Whether the server knew the owner of the cell being searched. */
   readonly isRouted: boolean
   readonly outcome: 'found' | 'empty' | 'failed' | 'assigned twice'
   /** Whether the result differs from a brute-force search. */
@@ -22,8 +22,8 @@ export interface Search {
 export interface Outcome {
   readonly searches: readonly Search[]
   /**
-   * The requests per second that each node's driver index received before the partition. That time is divided into ten
-   * intervals, and each interval has one row.
+   * The requests per second that each node's driver index received before the partition. There are ten rows, each
+   * covering one tenth of that time.
    */
   readonly loads: readonly number[][]
   readonly counts: Readonly<Record<'split-cells' | 'moved-cells' | 'keys-handed-over' | 'failed-splits', number>>
@@ -33,15 +33,18 @@ export interface Outcome {
 }
 
 /**
- * The ground truth for one version of a place. A search may return the place during the time range `maybe`, and must
- * return it during `surely`.
+ * The ground truth for one version of a place. `maybe` and `surely` are time ranges. A search is allowed to return the
+ * place during `maybe`, and must return it during `surely`.
  */
 type Listing = { place: Place; maybe: [number, number]; surely: [number, number]; isAssigned?: true }
 
 const TIMEOUT_MS = 120_000
 const [REPORT_MS, MEAN_TRIP_MS, LOOKUPS_PER_SECOND] = [4000, 5000, 10]
 
-/** Simulates ride requests and lookups while two nodes are replaced. If `design` is `adaptive`, a partition follows. */
+/**
+ * Simulates ride requests and lookups while two nodes are replaced. If `design` is `adaptive`, it then also simulates a
+ * partition.
+ */
 export async function simulate(
   { parameters, random: randomFor }: StudyContext<Parameter>,
   net: StudyNetwork,

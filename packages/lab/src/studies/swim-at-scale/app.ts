@@ -5,7 +5,7 @@ export interface Failure {
   readonly member: string
   /** The time of the report, in milliseconds on the log's clock. */
   readonly at: number
-  /** Whether the same process later returned to the cluster. If so, it never crashed. */
+  /** Whether the same process later returned to the cluster, which proves that it had not crashed. */
   isFalsePositive: boolean
 }
 

@@ -4,7 +4,7 @@ import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { preformedNodes } from '../../layers/preformed-node.ts'
 import type { Settings } from './settings.ts'
 
-/** The mean one-way latency. The value is typical within a data center. */
+/** The mean one-way latency. This value is typical of a data center network. */
 export const LATENCY_MS = 1
 const IDLE_MS = 2000
 const DETECTION_TIMEOUT_MS = 120_000
@@ -32,7 +32,7 @@ export interface TrialResult {
    * the timeout is recorded instead.
    */
   readonly detectionsMs: readonly (readonly number[])[]
-  /** The number of cases in which a survivor did not detect a crash before the timeout. */
+  /** How many times a survivor failed to detect a crash before the timeout. */
   readonly undetected: number
   /** The number of live nodes that at least one other node declared dead. */
   readonly falseDeaths: number

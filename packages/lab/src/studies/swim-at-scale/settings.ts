@@ -5,8 +5,8 @@ import { retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstable'
 export type Settings = Partial<SwimOptions>
 
 /**
- * The YAML configuration from the research notes, without the suspicion settings. The compression threshold and the
- * 4,096-byte message size are also left out, because hearsay does not support them.
+ * The YAML configuration from the research notes, without the suspicion settings. It also omits two settings that
+ * hearsay does not support: the compression threshold and the 4,096-byte message size.
  */
 const YAML = {
   probeIntervalMs: 500,
@@ -17,9 +17,9 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the settings that the research notes give for a cluster size. The YAML in the notes has two suspicion
- * timeouts (3 periods and 60 s), so there is one `yaml-` entry per interpretation. `sketch` matches the
- * `ProductionSWIM` class in the notes, which has no Lifeguard or push/pull.
+ * Returns the settings from the research notes, for a cluster size. The notes' YAML gives two suspicion timeouts (3
+ * periods and 60 s). Each `yaml-` entry is one interpretation of that YAML. `sketch` matches the notes'
+ * `ProductionSWIM` class, which has no Lifeguard or push/pull.
  */
 export function settingsOfTheNotes(
   nodes: number,
@@ -45,8 +45,8 @@ export function settingsOfTheNotes(
 }
 
 /**
- * Returns settings that fix the suspicion timeout at `timeoutMs`. hearsay enforces a minimum timeout of log10(nodes)
- * periods: 1.7 s at 2,500 nodes.
+ * Returns settings for a constant suspicion timeout of `timeoutMs`. However, hearsay never goes below log10(nodes)
+ * probe intervals, which is 1.7 s at 2,500 nodes.
  */
 function fixedSuspicion(timeoutMs: number, probeIntervalMs: number, nodes: number): Settings {
   const suspicionMult = Math.max(1, timeoutMs / suspicionTimeoutMs(1, nodes, probeIntervalMs))

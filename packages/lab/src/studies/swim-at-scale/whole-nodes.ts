@@ -21,7 +21,7 @@ export interface WholeNodeResult {
   readonly undetected: number
   /** The number of members that reported the isolated node as failed and later saw it return. */
   readonly falseReports: number
-  /** How many survivors, at the end of the run, fail to see every other survivor as alive. */
+  /** The number of survivors that end the run without seeing all other survivors as alive. */
   readonly notReturned: number
 }
 

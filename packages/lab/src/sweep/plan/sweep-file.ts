@@ -61,7 +61,7 @@ class Entries {
     return [...this.#pairs.keys()]
   }
 
-  /** Returns the location of a key, or of the map if the key is missing. */
+  /** Returns a key's location. If the key is missing, returns the location of the enclosing map. */
   locationOf(name: string): string {
     return this.#pairs.get(name)?.where ?? this.where
   }

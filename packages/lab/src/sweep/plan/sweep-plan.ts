@@ -9,7 +9,7 @@ export interface Axis {
   readonly values: readonly number[]
 }
 
-/** A task, and the grid of parameters and seeds to run it with. */
+/** A task, together with the grid of parameters and seeds for its runs. */
 export interface SweepPlan {
   readonly task: SweepTask
   /** The swept parameters. The last axis varies fastest. */

@@ -17,8 +17,8 @@ export interface QueueOptions {
 }
 
 /**
- * The target duration of a batch. It makes the overhead per job negligible (about 0.2 ms in Redis and 1.5 ms in
- * transit).
+ * The target duration of a batch. It is long enough to make the overhead of each job negligible. That overhead is about
+ * 0.2 ms in Redis and 1.5 ms in transit.
  */
 const BATCH_MS = 100
 /** The limit on jobs in flight while the duration of a batch is still unknown. */

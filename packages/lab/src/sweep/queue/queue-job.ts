@@ -17,7 +17,10 @@ export interface QueueJob {
 /** The keys that Valibot's `v.record` silently drops. No task uses them as parameter or result names. */
 const RESERVED_NAMES = ['__proto__', 'constructor', 'prototype']
 
-/** Returns the schema of an object that maps names to values. It rejects reserved names instead of dropping them. */
+/**
+ * Returns the schema of an object that maps names to values. The schema rejects reserved names instead of dropping
+ * them.
+ */
 function namedValues<T>(value: v.GenericSchema<T>): v.GenericSchema<unknown, Record<string, T>> {
   return v.pipe(
     v.unknown(),

@@ -7,7 +7,9 @@ export class QueueUnreachableError extends Error {
   override readonly name = 'QueueUnreachableError'
 }
 
-/** A broken connection is retried this many times. The delays grow, and add up to about six seconds. */
+/**
+ * The number of attempts to restore a broken connection. The delays between attempts grow, and total about six seconds.
+ */
 const MAX_RETRIES = 10
 const MAX_PAUSE_MS = 1000
 const OPTIONS = {

@@ -31,12 +31,12 @@ export interface WorkerTotals {
 }
 
 /**
- * How long a job's lock lasts. It is short because a killed worker's jobs are reassigned only when their locks expire.
- * Slow measurements cannot delay lock renewal, because they run on other threads.
+ * How long a job's lock lasts. The time is short because a killed worker's jobs are reassigned only when their locks
+ * expire. This is safe: measurements run on other threads, so they cannot delay lock renewal.
  */
 const LOCK_MS = 3000
 const STALLED_CHECK_MS = 1000
-/** If this many workers die while running the same job, that job is assumed to be killing them. */
+/** If this many workers die while running the same job, the job is assumed to be the cause. */
 const MAX_STALLS = 5
 const WORKER_OPTIONS = {
   lockDuration: LOCK_MS,

@@ -12,10 +12,7 @@ export interface BatchResult {
 export interface Backend {
   /** How many batches to keep in flight. May change during a run. */
   readonly maxInFlight: number
-  /**
-   * The target duration of a batch, in milliseconds. It should be long enough to amortize the cost of sending the
-   * batch.
-   */
+  /** The target duration of a batch, in milliseconds. Make it long enough to amortize the cost of sending the batch. */
   readonly batchMs: number
   /** Measures a batch. Batches may complete in any order. */
   measure(task: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult>

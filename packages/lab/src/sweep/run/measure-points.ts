@@ -3,7 +3,7 @@ import type { SweepPoint } from '../plan/sweep-plan.ts'
 import { measure, type Results, type SweepTask } from '../tasks/task.ts'
 import type { BatchResult } from './backend.ts'
 
-/** Measures points in this thread. @throws Error naming the point that failed */
+/** Measures sweep points on the current thread. @throws An error that identifies the failed point. */
 export async function measurePoints(task: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult> {
   const started = performance.now()
   const results: Results[] = []

@@ -4,8 +4,8 @@ import { BatchSizer } from './batch-sizer.ts'
 import { resultLine } from './result-line.ts'
 
 /**
- * The maximum number of points by which the run may be ahead of the result file. This keeps buffered results below
- * about 30 MB.
+ * The maximum number of points that have been dispatched but not yet written to the result file. The limit keeps
+ * buffered results below about 30 MB.
  */
 const MAX_AHEAD = 50_000
 
@@ -13,7 +13,7 @@ const MAX_AHEAD = 50_000
 export interface OrderedRunOptions {
   readonly backend: Backend
   readonly signal: AbortSignal
-  /** Receives the result lines for the sweep's points, in order. `points` is the number of points in this call. */
+  /** Receives the result lines for the sweep's points, in order. `points` says how many points the lines cover. */
   write(lines: string, points: number): void
 }
 

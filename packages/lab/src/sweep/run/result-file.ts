@@ -10,8 +10,8 @@ const MAX_LINE_BYTES = 1 << 20
 const CHUNK_BYTES = 1 << 16
 
 /**
- * The timing of the file lock, in milliseconds. A killed process's lock expires after `stale`, so a new process must
- * keep retrying for longer than that.
+ * The file lock's timing, in milliseconds. If the holder is killed, its lock expires after `stale`. A new process must
+ * therefore keep retrying for longer than `stale`.
  */
 const LOCK_OPTIONS = { update: 1000, stale: 5000 }
 const LOCK_RETRIES = 26
@@ -143,7 +143,7 @@ function isLineOf(line: string, prefix: string): boolean {
   }
 }
 
-/** Returns whether `text` could be the start of a result line that begins with `prefix`. */
+/** Returns whether `text` could be a truncated result line. The complete line would begin with `prefix`. */
 function isPartialLine(text: string, prefix: string): boolean {
   return text.startsWith(prefix) || prefix.startsWith(text)
 }

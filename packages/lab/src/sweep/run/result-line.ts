@@ -7,7 +7,7 @@ export function resultLine(task: SweepTask, point: SweepPoint, results: Results)
 }
 
 /**
- * Returns the start of a point's result line, up to the results. This prefix identifies the sweep that wrote a file.
+ * Returns the part of a point's result line that comes before the results. This prefix shows which sweep wrote a file.
  */
 export function linePrefix({ name }: SweepTask, { index, seed, parameters }: SweepPoint): string {
   const known = JSON.stringify({ point: index, task: name, seed, parameters })

@@ -15,7 +15,7 @@ export interface SweepProgress {
 
 /** Options of {@link runSweep}. */
 export interface RunSweepOptions {
-  /** The path of the result file. If it contains results, the sweep resumes after them. */
+  /** The path of the result file. If the file already contains results, the sweep resumes where it stopped. */
   readonly resultFile: string
   /** The number of threads. Defaults to one per CPU core. */
   readonly workers?: number
@@ -32,12 +32,12 @@ export interface RunSweepOptions {
 }
 
 /**
- * Measures every point of a plan. Neither the number of workers nor interruptions change a single byte of the result
- * file.
+ * Measures every point of a plan. The result file is byte-identical for any number of workers, even if the sweep was
+ * interrupted.
  *
  * @returns The final progress. If the signal aborted, some points may be unfinished.
  * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails. If the signal aborts
- *   before this call locks the file, throws the signal's reason and leaves the file unchanged.
+ *   before this call has locked the file, the call throws the signal's reason and leaves the file unchanged.
  */
 export async function runSweep(plan: SweepPlan, options: RunSweepOptions): Promise<SweepProgress> {
   const range = options.range ?? { from: 0, to: pointCount(plan) }

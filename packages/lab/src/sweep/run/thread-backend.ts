@@ -6,7 +6,10 @@ import { WorkerPool } from '../../workers/worker-pool.ts'
 
 /** The number of batches in flight per thread. One batch runs while another is queued, so the thread never idles. */
 const BATCHES_PER_THREAD = 2
-/** The target duration of a batch. A round trip to a thread takes tens of microseconds, so it adds only about 1%. */
+/**
+ * The target duration of a batch. A round trip to a thread takes tens of microseconds, which is only about 1% of this
+ * duration.
+ */
 const BATCH_MS = 2
 
 /** Measures points on worker threads of this process. */

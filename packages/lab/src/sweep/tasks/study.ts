@@ -2,7 +2,7 @@ import { failuresOf, runStudy } from '../../studies/run-study.ts'
 import type { Study } from '../../studies/study.ts'
 import type { SweepTask } from './task.ts'
 
-/** Returns the task that runs a case study in virtual time. Its results are all of the study's measurements. */
+/** Returns the task that runs a case study in virtual time. The task returns every measurement of the study. */
 export function studyTask(study: Study): SweepTask {
   const realData = { default: 0, min: 0, max: 1, integer: true, description: '1 reads the folder in HEARSAY_DATA' }
   return {

@@ -12,7 +12,7 @@ export interface ParameterSpec {
 /** Parameter values by name. */
 export type Parameters = Readonly<Record<string, number>>
 
-/** Results by name. `null` means that the measured event did not occur, such as a crash that was never detected. */
+/** Results by name. `null` means that the measured event did not occur. For example, a crash was never detected. */
 export type Results = Readonly<Record<string, number | null>>
 
 /**

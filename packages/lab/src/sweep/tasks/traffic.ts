@@ -1,6 +1,6 @@
 import type { Simulation } from 'hearsay/unstable'
 
-/** The network traffic during a period. Bytes exclude IP and UDP headers. */
+/** The network traffic during a period. The byte counts exclude IP and UDP headers. */
 export interface Traffic {
   readonly ms: number
   readonly messages: number

@@ -17,7 +17,8 @@ export function pageQuery(): { prefix: string; after?: string } {
 }
 
 /**
- * Shows one page of keys and folders, beside the selected key. The URL holds the prefix, the page and the selected key.
+ * Shows one page of keys and folders, with the selected key next to the list. The URL holds the prefix, the page and
+ * the selected key.
  */
 export function KeyBrowser({
   poll,

@@ -19,7 +19,7 @@ const ACTIONS = {
   unexempt: ['End exemption', 'Scores and proofs can quarantine the member again.'],
 } as const
 
-/** The screen that lists the members that the agent has quarantined, scored or exempted. */
+/** A screen listing the members that the agent has quarantined, scored or exempted. */
 export function Quarantine() {
   const poll = usePoll<ReputationResponse>(api('quarantine'), 1000)
   const [typed, setTyped] = useState('')

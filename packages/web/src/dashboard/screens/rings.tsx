@@ -14,7 +14,7 @@ import { Lookup } from './lookup.tsx'
 type Owner = RingResponse['members'][number]
 
 const TONES: readonly Tone[] = ['info', 'teal', 'violet', 'warn', 'ok', 'muted']
-/** A ring is unbalanced if a member's share is more than this multiple of its target share. */
+/** A ring is unbalanced if a member's actual share, divided by its target share, exceeds this value. */
 const UNBALANCED = 1.25
 
 /** Shows all rings of the cluster, or a single ring. */

@@ -10,8 +10,8 @@ import { Loaded } from './loaded.tsx'
 import { WriteButton } from '../write-button.tsx'
 
 /**
- * The retry count and delay for tracing a test message. Retries are needed because the trace request can reach a member
- * before the message does.
+ * How many times to retry the trace of a test message, and after what delay. Retries are needed because the trace
+ * request can reach a member before the message does.
  */
 const RETRACE = { times: 3, afterMs: 700 }
 

@@ -21,7 +21,7 @@ export function Topics() {
 }
 
 /**
- * Polls the topics, and computes message rates from each two consecutive polls. Rates are available only if the same
+ * Polls the topics, and computes message rates by comparing consecutive polls. Rates are available only if the same
  * members answered both polls.
  */
 function useTopics(name: string | undefined, maxSamples: number) {

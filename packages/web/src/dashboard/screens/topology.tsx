@@ -14,7 +14,7 @@ import { locationOf, MEMBER_COLUMNS, MemberLink, StatusBadge } from './member-pa
 import { Loaded } from './loaded.tsx'
 
 const POLL_MS = 1000
-/** The delay between a probe and its animation. It leaves enough time for the agent's report to reach the page. */
+/** How long a probe's animation is delayed, so that the agent's report has time to reach the page. */
 const DELAY_MS = 2000
 const FLIGHT_MS = 600
 

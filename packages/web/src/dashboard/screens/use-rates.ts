@@ -3,12 +3,15 @@ import { useMemo, useRef } from 'preact/hooks'
 /** The rates of some counters over time, oldest first. */
 export interface Rates {
   readonly times: readonly number[]
-  /** Returns a counter's rates per second. A rate is null where the counter was missing or was reset. */
+  /**
+   * Returns a counter's per-second rate over time. An entry is null if the counter was missing or was reset at that
+   * time.
+   */
   of(counter: string): (number | null)[]
 }
 
 /**
- * Samples counters whenever `data` changes.
+ * Takes a sample of the counters whenever `data` changes.
  * @param read - Returns the counters, and an `epoch`. Samples with different epochs are not compared.
  */
 export function useRates<T>(

@@ -61,7 +61,7 @@ export function falseSuspicions(frame: Frame): string {
   return mistakes(counter(frame, 'False suspicions'), 'suspected')
 }
 
-/** Reports how many liars and honest nodes have been quarantined by their peers. */
+/** Reports how many liars and how many honest nodes their peers have quarantined. */
 export function exclusions({ opinions, liars }: Frame): string {
   const excluded = [...opinions.keys()].filter((node) => OPINIONS[opinions[node] ?? 0] === 'quarantined')
   const honest = excluded.filter((node) => liars[node] === 0).length

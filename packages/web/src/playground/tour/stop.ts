@@ -9,14 +9,14 @@ export interface Stop {
   /** The name of the case study that this tour stop demonstrates on a small scale. */
   readonly study?: string
   readonly setup: RunInput & { readonly durationMs: number }
-  /** The action that the user should try. The button that performs it uses this text as its label. */
+  /** The action that the user should try. This text is also the label of the action's button. */
   readonly task: string
   readonly button: string
   /** The change that the user tries. Its settings and actions are added to those of `setup`. */
   readonly change: Partial<Pick<Run, 'nodes' | 'settings' | 'actions'>>
   /**
-   * Each function describes a run's results, based on its last frame. The functions must also handle runs that the user
-   * has edited.
+   * Functions that describe a run's results from the run's last frame. They must also handle runs that the user has
+   * edited.
    */
   readonly observers: readonly ((frame: Frame, run: Run) => string)[]
 }

@@ -125,7 +125,9 @@ function start(target: Run): void {
   void load(target, { atMs: reducedMotion.matches ? target.durationMs : 0 })
 }
 
-/** Starts a run and scrolls its picture into view, because on a narrow screen the picture is below the buttons. */
+/**
+ * Starts a run and scrolls to its picture. On a narrow screen, the picture would otherwise be hidden below the buttons.
+ */
 function watch(target: Run): void {
   start(target)
   document.querySelector('.picture')?.scrollIntoView({ block: 'nearest' })

@@ -5,11 +5,11 @@ export class AnnounceLink {
   readonly #limit: number
   /**
    * The state of each item id. It is `KNOWN` if the neighbor has the item, and `QUEUED` if the item is waiting to be
-   * announced. Any other value counts how often the item was sent to the neighbor.
+   * announced. Any other value is the number of times that the item was sent to the neighbor.
    */
   readonly #states: BoundedMap<number, number>
   #queue: number[] = []
-  /** The ids for the next reconciliation round. The neighbor may not have these messages. */
+  /** The message ids for the next reconciliation round. The neighbor might lack these messages. */
   readonly #toReconcile = new Set<number>()
   /** Whether a timer is running to flush the queue. */
   isFlushScheduled = false
@@ -54,8 +54,8 @@ export class AnnounceLink {
   }
 
   /**
-   * Queues an announcement unless the neighbor has the message. A full queue drops the announcement, which is safe
-   * because retained messages are re-announced periodically.
+   * Queues an announcement unless the neighbor has the message. If the queue is full, drops the announcement. That is
+   * safe, because retained messages are re-announced periodically.
    */
   queue(id: number): void {
     const state = this.#states.get(id)
@@ -72,14 +72,14 @@ export class AnnounceLink {
     return ids
   }
 
-  /** Records that an id was announced, so that the neighbor may request it. */
+  /** Records that an id was announced. The neighbor is then allowed to request it. */
   markAnnounced(id: number): void {
     if (this.#states.get(id) !== KNOWN) this.#states.set(id, 0)
   }
 
   /**
-   * Counts a request for `id`, and returns whether to answer it. The id must have been announced. Each id is served
-   * only a few times.
+   * Records a request for `id`, and returns whether to answer it. A request is answered only if the id was announced,
+   * and only a few times per id.
    */
   serve(id: number): boolean {
     const served = this.#states.get(id)

@@ -23,8 +23,8 @@ const TIMER = { missing: 0, trickle: 1, request: 2, catchUp: 3, reconcile: 4 } a
 export interface AnnounceSetup {
   readonly hash: Hash
   /**
-   * How announcements are delayed. `'poisson'` picks a random delay each time, as Bitcoin does, to hide when this node
-   * received a message. `'fixed'` always waits `trickleMs`. Default: `'poisson'`.
+   * How announcements are delayed. `'poisson'` picks a random delay each time, as Bitcoin does. The delay hides the
+   * time at which this node received a message. `'fixed'` always waits `trickleMs`. Default: `'poisson'`.
    */
   readonly schedule?: 'poisson' | 'fixed'
   /** Validates a payload. A rejected payload is neither delivered nor relayed. Default: accept all. */
@@ -41,7 +41,7 @@ export interface AnnounceCounters {
   payloads: number
   /** Payloads received more than once. */
   duplicates: number
-  /** Announcements ignored because they came from a non-neighbor or exceeded a limit. */
+  /** The number of ignored announcements: those that came from a non-neighbor or exceeded a limit. */
   ignored: number
   /**
    * The number of denied requests. A request is denied if the message was not announced to the peer, was sent too
@@ -87,7 +87,8 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   }
 
   /**
-   * @param sampler - Its neighbor links must be symmetric, and it must emit an event when they change.
+   * @param sampler - Provides the neighbors. Neighbor links must be symmetric, and the sampler must emit an event when
+   *   they change.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
@@ -227,7 +228,7 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     else this.#accept(from, id, hops, body)
   }
 
-  /** Returns the id of a body, or `undefined` if its size is invalid. */
+  /** Returns the id of a body, or `undefined` if the body's size is invalid. */
   #validatedId(body: Uint8Array): number | undefined {
     const size = body.length - SALT_BYTES
     return size < 0 || size > this.#options.maxPayloadBytes ? undefined : contentId(this.#setup.hash, body)

@@ -6,8 +6,8 @@ import { COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hea
  */
 export interface AnnounceOptions {
   /**
-   * The average interval between batches of announcements to a neighbor, in milliseconds. Default: 2000, which Bitcoin
-   * uses for outbound peers.
+   * The average time between two announcement batches for the same neighbor, in milliseconds. Default: 2000, which
+   * Bitcoin uses for outbound peers.
    */
   readonly trickleMs: number
   /**
@@ -18,29 +18,29 @@ export interface AnnounceOptions {
   /** The maximum number of missing messages that are tracked at once. Default: 20000. */
   readonly maxMissing: number
   /**
-   * The maximum number of messages that one neighbor has announced and this node has yet to request. Default: 5000
+   * The maximum number of announced messages, per neighbor, that this node has not requested yet. Default: 5000
    * (Bitcoin).
    */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 100 (Bitcoin). */
   readonly maxInFlight: number
   /**
-   * The limit on queued announcements for each neighbor. The same limit applies to the neighbor's tracked ids. Default:
-   * 20000.
+   * The maximum number of queued announcements per neighbor. It also limits the number of ids tracked per neighbor.
+   * Default: 20000.
    */
   readonly maxQueued: number
   /**
-   * How often this node re-announces its retained messages, in milliseconds. The neighbors take turns to receive these
-   * announcements. Default: 30000.
+   * How often this node re-announces its retained messages, in milliseconds. Each time, the announcements go to the
+   * next neighbor in turn. Default: 30000.
    */
   readonly catchUpMs: number
   /**
    * The interval between set reconciliations (Erlay), in milliseconds. The node reconciles with one neighbor at a time,
-   * in rotation. With 16 neighbors, 500 is a good value. Default: 0, which disables reconciliation and announces every
-   * message to all neighbors.
+   * in rotation. With 16 neighbors, 500 is a good value. If it is 0, the node does not reconcile, and announces every
+   * message to all neighbors. Default: 0.
    */
   readonly reconcileMs: number
-  /** How many neighbors still get direct announcements when set reconciliation is on. Default: 1, as in Bitcoin. */
+  /** How many neighbors receive direct announcements even when set reconciliation is on. Default: 1, as in Bitcoin. */
   readonly floodFanout: number
   /**
    * How long message ids are kept for deduplication, in milliseconds. A duplicate that arrives after this time is

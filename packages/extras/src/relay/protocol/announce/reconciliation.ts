@@ -135,8 +135,8 @@ export class Reconciliation {
   }
 
   /**
-   * Builds the set of ids for a reconciliation round. An item whose short id is already taken is announced directly
-   * instead.
+   * Builds the set of ids for a reconciliation round. If an item's short id is already taken, the item is left out and
+   * announced directly.
    */
   #createSet(peer: PeerId, link: AnnounceLink, round: number): ShortSet {
     const set = new ShortSet(round, link.takeToReconcile())
@@ -152,14 +152,14 @@ export class Reconciliation {
 }
 
 /**
- * The maximum capacity of the first sketch in a reconciliation round. If the sets differ in more ids, it is faster to
- * announce the ids than to decode a larger sketch.
+ * The maximum capacity of the first sketch in a reconciliation round. For a larger difference, announcing the ids is
+ * faster than decoding a larger sketch.
  */
 const MAX_SUMS = 64
-/** The fraction of items assumed to differ in the first round. The value is from the example in BIP330. */
+/** The assumed fraction of differing items in the first round. The value is from the example in BIP330. */
 const FIRST_SHARE = 0.1
 /**
- * Extra capacity added to each sketch. One extra sum keeps the sketch from being empty (BIP330). The other verifies the
+ * The number of extra sums in each sketch. One keeps the sketch from being empty (BIP330). The other verifies the
  * decoded result.
  */
 const SPARE_SUMS = 2

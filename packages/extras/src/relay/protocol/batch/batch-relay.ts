@@ -38,7 +38,7 @@ class BatchLink {
 
 /** Maximum batches tracked per neighbor. */
 const MAX_TRACKED = 1024
-/** The maximum number of responses to a neighbor per batch: two for each of the three request types. */
+/** The maximum number of responses that one neighbor gets about one batch: two for each of the three request types. */
 const MAX_SERVED = 6
 
 const TIMER = { missing: 0, catchUp: 1 } as const
@@ -63,15 +63,15 @@ export interface BatchSetup {
 export interface BatchCounters {
   /** Compact batches reconstructed without a further request. */
   reconstructed: number
-  /** The number of compact batches that required a request for missing items. */
+  /** The number of compact batches whose missing items had to be requested. */
   withMissing: number
-  /** Compact batches that were reconstructed incorrectly and had to be requested in full. */
+  /** The number of compact batches that were reconstructed incorrectly and had to be requested in full. */
   fallbacks: number
   /** Short ids that matched two items. */
   collisions: number
   /** Batches received more than once. */
   duplicates: number
-  /** Messages that were malformed, too large, unsolicited, not accepted, or from a non-neighbor. */
+  /** The number of messages that were malformed, too large, unsolicited, not accepted, or from a non-neighbor. */
   rejected: number
   /**
    * The number of denied requests. A request is denied if the sender is not a neighbor, the batch is not retained, or
@@ -154,7 +154,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     return this.#pool.size
   }
 
-  /** The neighbors that this node has asked to push compact batches without waiting for a request. */
+  /** The neighbors that push new compact batches to this node right away, because this node has asked them to. */
   get highBandwidthPeers(): readonly PeerId[] {
     return this.#highBandwidth.peers
   }
@@ -329,7 +329,7 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * Counts a message as rejected. If this node was waiting for the sender to supply the batch, it asks another peer
+   * Counts a message as rejected. If this node expected the batch from the message's sender, it asks another peer
    * instead.
    */
   #reject(from: PeerId, id: number): void {
@@ -437,7 +437,10 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 }
 
-/** Tracks which neighbors delivered recent batches first. This node asks them to push future batches. */
+/**
+ * Tracks the neighbors that were the first to deliver a recent batch. This node asks those neighbors to push future
+ * batches.
+ */
 class HighBandwidthPeers {
   readonly #limit: number
   #peers: PeerId[] = []

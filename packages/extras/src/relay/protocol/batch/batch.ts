@@ -18,7 +18,7 @@ export interface CompactForm {
   readonly header: Uint8Array
   /** A 64-bit salt for the short ids, so that each sender's short ids are different. */
   readonly nonce: bigint
-  /** The short ids, in order, of the items that are not sent in full. */
+  /** The short ids of the items that are not sent in full. The ids are in batch order. */
   readonly shortIds: Uint8Array
   /** The items that are sent in full, in ascending order of index. */
   readonly prefilled: readonly PrefilledItem[]

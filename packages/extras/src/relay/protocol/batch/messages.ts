@@ -19,8 +19,8 @@ export interface HeaderAnnounce extends Message {
 }
 
 /**
- * Turns high-bandwidth mode on or off, like BIP152's sendcmpct. In that mode, compact batches are sent without a
- * request.
+ * Turns high-bandwidth mode on or off, like BIP152's sendcmpct. In high-bandwidth mode, a node sends compact batches
+ * without being asked.
  */
 export interface Mode extends Message {
   readonly tag: typeof BATCH_TAGS.mode

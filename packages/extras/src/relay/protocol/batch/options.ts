@@ -1,21 +1,21 @@
 import { COUNT, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 
-/** Options for the batch relay. A default that names no source was chosen by hearsay. */
+/** Options for the batch relay. Unless a source is cited, the defaults are hearsay's own. */
 export interface BatchOptions {
   /** Size of a short id, in bytes. Must be the same on all nodes. Default: 6 (BIP152). */
   readonly shortIdBytes: number
-  /** How many neighbors this node asks to push compact batches without waiting for a request. Default: 3 (BIP152). */
-  readonly maxHighBandwidthPeers: number
   /**
-   * A compact batch can include some items in full. This is their maximum total size, in bytes. Default: 10000
-   * (BIP152).
+   * The maximum number of high-bandwidth peers. This node asks these neighbors to push new compact batches to it right
+   * away. Default: 3 (BIP152).
    */
+  readonly maxHighBandwidthPeers: number
+  /** The maximum total size of the items that a compact batch includes in full, in bytes. Default: 10000 (BIP152). */
   readonly maxPrefilledBytes: number
   /** Request timeout, in milliseconds. Default: 2000. */
   readonly requestTimeoutMs: number
   /** The maximum number of missing batches to track at once. Default: 64. */
   readonly maxMissing: number
-  /** The maximum number of batches that one neighbor has announced and this node has not requested yet. Default: 16. */
+  /** The maximum number of batches per neighbor that have been announced but not yet requested. Default: 16. */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 16 (Bitcoin Core). */
   readonly maxInFlight: number

@@ -3,7 +3,7 @@ import type { Batch, CompactForm } from './batch.ts'
 import type { ItemPool } from './item-pool.ts'
 import { ShortIds } from './short-ids.ts'
 
-/** Rebuilds a compact batch from the items in the pool. Some items may still be missing. */
+/** Rebuilds a compact batch from the items in the pool. The pool might not have all of the batch's items. */
 export class Reconstruction {
   readonly header: Uint8Array
   /** Indexes of the unknown items, ascending. */

@@ -28,7 +28,7 @@ export function findLocator(odd: Int32Array): Polynomial | undefined {
   return current.length === degree + 1 ? current.reverse() : undefined
 }
 
-/** Derives the even power sums from the odd ones. Each even sum is the square of a lower one. */
+/** Derives the even power sums from the odd ones. The sum for power 2k is the square of the sum for power k. */
 function allPowerSums(odd: Int32Array): Int32Array {
   const sums = new Int32Array(2 * odd.length)
   for (let power = 1; power <= sums.length; power++) {

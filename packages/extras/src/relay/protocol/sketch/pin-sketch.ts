@@ -37,7 +37,9 @@ export class PinSketch {
     }
   }
 
-  /** Turns this sketch into the symmetric difference with another sketch of the same capacity. */
+  /**
+   * Replaces this sketch with the symmetric difference of this sketch and `other`. Both must have the same capacity.
+   */
   merge(other: PinSketch): void {
     for (let i = 0; i < this.#sums.length; i++) this.#sums[i] = (this.#sums[i] as number) ^ (other.#sums[i] ?? 0)
   }

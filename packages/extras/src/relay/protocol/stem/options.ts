@@ -15,19 +15,19 @@ export interface StemOptions {
    */
   readonly fluffProbability: number
   /**
-   * The number of neighbors to which a node forwards stem messages in an epoch. Default: 2, which gives the best
-   * anonymity in the Dandelion++ paper.
+   * The number of neighbors that a node forwards stem messages to during one epoch. Default: 2. The Dandelion++ paper
+   * found that this value gives the best anonymity.
    */
   readonly stemPeers: number
   /**
-   * The minimum embargo, in milliseconds. After forwarding a stem message, a node waits for another node to broadcast
-   * it. This wait is the embargo. If no broadcast arrives in time, the node broadcasts the message itself. Default:
-   * 10000.
+   * The minimum embargo, in milliseconds. The embargo is how long a node waits, after it forwards a stem message, for
+   * another node to broadcast that message. If no broadcast arrives in time, the node broadcasts the message itself.
+   * Default: 10000.
    */
   readonly embargoMinMs: number
   /**
-   * The mean of an exponentially distributed delay, in milliseconds. This delay is added to `embargoMinMs`, so that
-   * nodes do not all broadcast at once. Default: 20000.
+   * The mean of a random delay that is added to `embargoMinMs`, in milliseconds. The delay is exponentially
+   * distributed, and keeps nodes from all broadcasting at once. Default: 20000.
    */
   readonly embargoMeanMs: number
   /**

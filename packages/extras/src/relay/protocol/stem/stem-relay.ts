@@ -20,7 +20,7 @@ import { StemRoutes } from './stem-routes.ts'
 
 /** The stem relay's timer kinds. The numbers are high to avoid colliding with those of the wrapped layer. */
 const TIMER = { embargo: 254, epoch: 255 } as const
-/** The maximum total size of the forwarded stem messages that have not been broadcast yet. */
+/** The byte limit for stem messages that have been forwarded but not yet broadcast. */
 const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
 
 /** A forwarded stem message that has not been broadcast yet. */
@@ -32,11 +32,11 @@ interface EmbargoedMessage {
 
 /** Counters of the stem relay, for metrics. */
 export interface StemCounters {
-  /** Messages forwarded along a stem, including this node's own messages. */
+  /** The number of messages that this node has sent along a stem, including its own. */
   forwarded: number
   /** Messages that this node broadcast (fluffed), for any reason. */
   fluffed: number
-  /** The number of stem messages that this node broadcast after waiting in vain for another node to do so. */
+  /** The number of stem messages that this node broadcast because no other node broadcast them in time. */
   embargoes: number
   /** The number of messages that this node broadcast because their stem path formed a loop. */
   loops: number
@@ -67,7 +67,8 @@ export class StemRelay implements Layer, Dissemination {
   readonly #counters: StemCounters = { forwarded: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
 
   /**
-   * @param sampler - Provides the neighbors. Its links must be symmetric, and it must report changes as events.
+   * @param sampler - Provides the neighbors. Neighbor links must be symmetric, and the sampler must emit an event when
+   *   they change.
    * @param createInner - Creates the inner broadcast layer, which may use timer kinds below 254. Route the inner
    *   layer's messages to the `StemRelay`.
    * @param accepts - Validates a payload that arrives on a stem. The inner layer validates broadcast payloads itself.

@@ -53,7 +53,9 @@ export class StemRoutes {
     return chosen
   }
 
-  /** Removes a neighbor that has left. If stem messages were forwarded to that neighbor, picks a replacement. */
+  /**
+   * Removes a neighbor that has left. If that neighbor was a next hop for stem messages, another neighbor replaces it.
+   */
   forget(peer: PeerId): void {
     this.#routes.delete(peer)
     for (const [from, to] of [...this.#routes.entries()]) if (to === peer) this.#routes.delete(from)

@@ -8,8 +8,8 @@ export class CycleContacts {
   }
 
   /**
-   * Returns and resets the result of this cycle's contacts. The result is `'needed'` if any contacted peer needed the
-   * rumor.
+   * Returns the result of this cycle's contacts, and then resets it. The result is `'needed'` if any contacted peer
+   * needed the rumor.
    */
   take(): 'none' | 'redundant' | 'needed' {
     const seen = this.#seen

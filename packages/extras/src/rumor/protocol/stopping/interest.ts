@@ -8,7 +8,7 @@ export abstract class Interest {
     return 0
   }
 
-  /** Records the counter of a peer that sent this rumor. It is called before this node starts spreading the rumor. */
+  /** Records the counter that a peer sent with this rumor. Called before this node starts spreading the rumor. */
   onReceived(_counter: number): void {}
 
   /** Records that the rumor was sent to a peer in this cycle, and whether the peer needed it. */
@@ -25,7 +25,7 @@ export abstract class Interest {
 export interface StoppingRule {
   /** Whether a receiver must tell the sender which rumors were new. */
   readonly needsFeedback: boolean
-  /** Whether two peers must exchange a rumor's counters even if both already know the rumor. */
+  /** Whether two peers must still exchange a rumor's counters when both peers already know the rumor. */
   readonly needsStates: boolean
   begin(): Interest
 }

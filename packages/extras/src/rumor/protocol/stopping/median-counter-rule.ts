@@ -6,7 +6,7 @@ import { Interest, type StoppingRule } from './interest.ts'
  * longer spreads the rumor.
  *
  * - A node advances from B-m to B-(m+1) after a cycle in which most contacted peers were in B-m, a later B state, or C.
- *   Peers that are in D or do not know the rumor count against that majority. After B-ctrMax, the node advances to C.
+ *   The total includes peers that are in D or do not know the rumor. After B-ctrMax, the node advances to C.
  * - C lasts ctrMax + 1 cycles. The paper specifies O(ln ln n).
  * - A node starts in B-1 if it receives the rumor from a node in B. It starts in C if all senders were in C.
  */
@@ -17,8 +17,8 @@ export function medianCounterRule(ctrMax: number): StoppingRule {
 class MedianInterest extends Interest {
   readonly #ctrMax: number
   /**
-   * The rumor's state in the median-counter rule. A value m up to `ctrMax` means state B-m. A higher value means state
-   * C.
+   * The rumor's state in the median-counter rule. Values from 1 to `ctrMax` stand for the paper's states B-1, B-2 and
+   * so on. Higher values stand for state C.
    */
   #state = 1
   #sawStateB = false

@@ -4,7 +4,7 @@ import { CycleContacts } from './cycle-contacts.ts'
 import { Interest, type StoppingRule } from './interest.ts'
 import { medianCounterRule } from './median-counter-rule.ts'
 
-/** Like anti-entropy, this rule spreads each rumor until the rumor reaches the age limit. */
+/** A rule that keeps spreading each rumor until the rumor reaches the age limit, as anti-entropy does. */
 export const NO_END_RULE: StoppingRule = {
   needsFeedback: false,
   needsStates: false,
@@ -20,7 +20,7 @@ class PermanentInterest extends Interest {
 /**
  * Creates a stopping rule by name. Returns `undefined` for infect-and-die, which sends each rumor only once.
  *
- * @param k - The parameter of the coin and counter rules, or ctrMax of the median counter.
+ * @param k - The parameter of the coin and counter rules. The median-counter rule uses it as ctrMax.
  * @param random - Returns a random uint32.
  */
 export function stoppingRule(kind: StopKind, k: number, random: () => number): StoppingRule | undefined {
@@ -42,8 +42,8 @@ export function stoppingRule(kind: StopKind, k: number, random: () => number): S
 
 /**
  * The counter rule: a node stops spreading a rumor after k cycles. Unless `isBlind` is set, the count restarts whenever
- * the rumor is new to a recipient. This restart is needed to reproduce the published results. Source: Demers et al.,
- * "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4.
+ * the rumor is new to a recipient. Without the restart, the results differ from the published ones. Source: Demers et
+ * al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4.
  */
 export function counterRule(k: number, isBlind: boolean): StoppingRule {
   return { needsFeedback: !isBlind, needsStates: false, begin: () => new CounterInterest(k, isBlind) }

@@ -7,8 +7,8 @@ import type { Bucket } from './messages.ts'
 export interface Estimate {
   readonly value: number
   /**
-   * The uncertainty of `value`: how far it differed from the peers' estimates at the end of the aggregation round. The
-   * uncertainty does not include data lost in a node crash.
+   * The uncertainty of `value`: its distance from the peers' estimates at the end of the aggregation round. It does not
+   * account for data lost in a node crash.
    */
   readonly error: number
 }

@@ -20,17 +20,17 @@ const TIMER = { cycle: 0, retry: 1 } as const
 /** How many times per period an unanswered push is retransmitted. */
 const RETRIES_PER_PERIOD = 4
 /**
- * The number of attempts to send a push. After that, the sender may give up on the peer. This limit is not from the
- * published algorithm.
+ * After this many attempts to send a push, the sender is allowed to give up on the peer. The published algorithm has no
+ * such limit.
  */
 const MAX_ATTEMPTS = 8
-/** How many peers a leaving node may ask to take over its partial sums and weights. */
+/** The maximum number of peers that a leaving node asks to take over its partial sums and weights. */
 const HANDOVER_PEERS = 3
 /** How many responses are cached per epoch, at most. The cache answers retransmitted pushes. */
 const MAX_CACHED_RESPONSES = 1024
 
 /**
- * This node's value for a quantity, or a function that is called once per epoch to get the value. If the function
+ * This node's value for a quantity, or a function that returns the value. The function is called once per epoch. If it
  * returns undefined or a non-finite number, the node contributes no value but still receives the aggregate.
  */
 export type QuantitySource = number | (() => number | undefined)
@@ -117,8 +117,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Sets this node's value for a quantity. A changed value takes effect in the next epoch. A new quantity takes effect
-   * at once if it is set during the first third of an epoch.
+   * Sets this node's value for a quantity. For an existing quantity, the value takes effect in the next epoch. For a
+   * new quantity, the value takes effect at once if it is set during the first third of an epoch.
    * @throws {RangeError} If the value is not finite, the name exceeds 128 bytes, or `maxQuantities` is reached.
    */
   set(name: string, source: QuantitySource): void {
@@ -182,7 +182,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Joins an epoch that a peer began. Gossips immediately, so that other nodes learn of the epoch early enough to add
+   * Joins an epoch that a peer started. Also gossips immediately, so that other nodes learn of the epoch in time to add
    * their values.
    */
   #follow(): void {
@@ -277,8 +277,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Retransmits an unanswered push, or gives up and reclaims the share that it carried. A live peer may already have
-   * merged the share, so reclaiming it could count it twice. This node therefore keeps retrying a live peer, unless
+   * Retransmits an unanswered push, or gives up and reclaims the pushed share. Reclaiming a share that the peer has
+   * already merged would count the share twice. This node therefore keeps retrying as long as the peer is live, unless
    * this node is leaving.
    */
   #retryPush(id: number): void {

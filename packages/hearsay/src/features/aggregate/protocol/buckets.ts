@@ -11,7 +11,7 @@ const LN2 = 0.6931471805599453
 /** The natural logarithm of 2^-30 (about 10^-9). Magnitudes up to 2^-30 count as zero. */
 const LN_MIN = -30 * LN2
 
-/** The highest bucket index, used for all values from 2^50 (about 10^15) up. */
+/** The highest bucket index. Its bucket holds all values of 2^50 (about 10^15) or more. */
 export const MAX_INDEX: number = 80 * PER_OCTAVE
 
 /** Returns the index of the bucket that holds `value`. */
@@ -21,7 +21,9 @@ export function bucketIndex(value: number): number {
   return Math.sign(value) * Math.min(MAX_INDEX, Math.max(0, index))
 }
 
-/** Returns the value that represents a bucket. This value has the same relative error for both bounds of the bucket. */
+/**
+ * Returns the value that represents a bucket. Its relative error is the same at the bucket's lower and upper bounds.
+ */
 export function bucketMidpoint(index: number): number {
   if (index === 0) return 0
   const upper = exp(LN_MIN + (Math.abs(index) / PER_OCTAVE) * LN2)

@@ -3,12 +3,13 @@ import type { QuantityShare, Share, Token } from './messages.ts'
 import { Quantity } from './quantity.ts'
 
 /**
- * The number of independent estimates of the cluster size, one per {@link Token}. The result is their median, so the
- * number must be odd. hearsay adds this scheme to the published algorithm.
+ * The number of {@link Token}s. Each token gives an independent estimate of the cluster size. The median estimate is
+ * used, so the number must be odd. This scheme is not part of the published algorithm.
  */
 export const TOKENS = 9
 /**
- * The rank of a placeholder token. It is above every uint32, so a placeholder loses a merge against any other token.
+ * The rank of a placeholder token. It is larger than any uint32. The lowest rank wins a merge, so a placeholder loses
+ * to every other token.
  */
 const NO_RANK = 0x100000000
 
@@ -31,7 +32,7 @@ export class Mass {
     return this.#weight
   }
 
-  /** Whether this node has seen no quantities in this epoch. */
+  /** Whether this node has yet to see any quantity in this epoch. */
   get isEmpty(): boolean {
     return this.#quantities.size === 0
   }
@@ -78,7 +79,7 @@ export class Mass {
     return { epoch, nodes, quantities }
   }
 
-  /** Converts a weight to a node count. Each token gives one estimate, and the median is returned. */
+  /** Converts a weight to a node count. Returns the median of the estimates from all tokens. */
   #count(weight: number): Estimate {
     const counts = this.#tokens.map((token) => weight / token.weight).sort((a, b) => a - b)
     const [lower, middle, upper] = [1, 2, 3].map((quarter) => counts[(quarter * (TOKENS - 1)) / 4] as number)
@@ -86,8 +87,8 @@ export class Mass {
   }
 
   /**
-   * Returns the named quantity, creating it if necessary. Above `maxQuantities`, drops the quantity whose name sorts
-   * last, so that all nodes keep the same quantities.
+   * Returns the named quantity, creating it if necessary. If there are then more than `maxQuantities`, drops the
+   * quantity whose name sorts last. All nodes therefore keep the same quantities.
    */
   #quantity(name: string): Quantity | undefined {
     if (!this.#quantities.has(name)) this.#quantities.set(name, new Quantity(name))

@@ -36,7 +36,7 @@ export interface QuantityShare {
 
 /** The partial sums and weights that a message transfers to a peer. */
 export interface Share {
-  /** The weight of this share. All weights in the cluster add up to the number of contributing nodes. */
+  /** The weight of this share. Across the cluster, the sum of all weights equals the number of contributing nodes. */
   readonly weight: number
   readonly tokens: readonly Token[]
   readonly quantities: readonly QuantityShare[]

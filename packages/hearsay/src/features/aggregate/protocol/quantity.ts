@@ -27,7 +27,9 @@ export class Quantity {
     })
   }
 
-  /** Splits off half of the sum and half of each weight, and returns them. `min` and `max` are copied unchanged. */
+  /**
+   * Splits off half of the sum and half of each weight, and returns those halves. `min` and `max` are copied unchanged.
+   */
   split(): QuantityShare {
     this.#weight /= 2
     this.#sum /= 2

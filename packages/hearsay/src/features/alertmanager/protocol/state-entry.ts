@@ -20,8 +20,8 @@ export interface StateEntry {
 }
 
 /**
- * One section of Alertmanager's state, such as the silences. It holds parsed entries, or raw bytes if its key is
- * unknown.
+ * One section of Alertmanager's state, such as the silences. A section with a known key holds parsed entries. Any other
+ * section holds raw bytes.
  */
 export type StatePart =
   | { readonly key: string; readonly entries: readonly StateEntry[] }

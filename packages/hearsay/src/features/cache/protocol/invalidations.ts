@@ -17,9 +17,9 @@ import { Watermark } from './watermark.ts'
 
 /** The interval between batches. The first batch is sent immediately. */
 const BATCH_INTERVAL_MS = 20
-/** A batch is full at this many UTF-16 code units. */
+/** A batch is full when its length reaches this many UTF-16 code units. */
 const BATCH_LENGTH = 16_384
-/** A new node saves up to this many batches for members that it has not discovered yet. */
+/** The maximum number of batches that a new node saves, to send later to members that it has not discovered yet. */
 const MAX_EARLY_BATCHES = 256
 /**
  * The interval between a member's reports to the coordinator. It grows with the cluster, so that the coordinator gets
@@ -28,11 +28,11 @@ const MAX_EARLY_BATCHES = 256
 const REPORT_MS = { min: 1000, perMember: 4 }
 /** How often the coordinator sends a probe. Each probe goes to one failed member. */
 const PROBE_INTERVAL_MS = 2000
-/** The longest time that a member may stay in the cluster after it has sent its final batch. */
+/** How long a member counts as leaving after it has sent its final batch. */
 const MAX_LEAVE_MS = 30_000
 /**
- * Time limits in milliseconds for a new node that is waiting for a lost member. After `gap`, the node assumes that it
- * has missed invalidations. After `max`, it stops waiting.
+ * Two timeouts, in milliseconds, for a new node that is waiting for a lost member. After `DOUBT_MS.gap`, the node
+ * assumes that it has missed invalidations. After `DOUBT_MS.max`, it stops waiting.
  */
 const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
@@ -40,8 +40,8 @@ const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 interface FailedMember extends ViewMember {
   readonly since: number
   /**
-   * The deadline for a probe to show that the member has stopped. If a probe does so in time, this node stops waiting
-   * for the member. After the deadline, the member may have admitted unknown nodes behind a partition.
+   * If a probe shows before this time that the member has stopped, this node no longer waits for the member. A later
+   * probe is not enough: the member might have admitted unknown nodes behind a partition by then.
    */
   readonly silentAt: number
   probedAt: number
@@ -50,8 +50,7 @@ interface FailedMember extends ViewMember {
 }
 
 /**
- * Broadcasts invalidations and tracks the watermark. This node has received every invalidation that was made before the
- * watermark.
+ * Broadcasts invalidations and tracks the watermark: the time up to which this node has received every invalidation.
  */
 export class Invalidations implements Layer<InvalidationMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -66,12 +65,12 @@ export class Invalidations implements Layer<InvalidationMessage> {
   #flushedAt = Number.NEGATIVE_INFINITY
   #sequence = 0
   /**
-   * The batches that this node published before every member had learned of this node. They are resent to each newly
+   * The batches published while some members did not know this node yet. These batches are resent to each newly
    * discovered member.
    */
   #early: { readonly batch: Batch; readonly since: number }[] = []
   readonly #newcomers = new Set<PeerId>()
-  /** The members that have sent their final batch but are not gone yet, with the time of that batch. */
+  /** The members that have sent their final batch but have not left yet. The value is the time of that batch. */
   readonly #leaving = new Map<ViewMember, number>()
   #probedAt = Number.NEGATIVE_INFINITY
   #hasLeft = false
@@ -92,7 +91,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return [...this.#failed].map(({ name }) => name)
   }
 
-  /** The names of the unreachable members that this node is waiting for after it starts. */
+  /** The names of the unreachable members that this newly started node is waiting for. */
   get lost(): string[] {
     const { isInDoubt, lost, searching = [] } = this.watermark
     return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
@@ -143,8 +142,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Handles a connection refused by a failed member. The refusal shows that the member's process has stopped, so this
-   * node tells all members.
+   * Handles a refused connection to a failed member. The refusal shows that the member's process has stopped. This node
+   * reports that to all members.
    */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
@@ -278,8 +277,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops waiting for each failed member for which `matches` returns true. If any member matches, all members are told
-   * to clear their caches, because invalidations may have been lost.
+   * Stops waiting for the failed members that match. Their invalidations may have been lost, so any match makes all
+   * members clear their caches.
    */
   #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
@@ -300,8 +299,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Starts a new epoch if this node has waited too long for a lost member. A new epoch makes members clear their
-   * caches. This includes members that this node discovers later.
+   * Starts a new epoch if this node has waited too long for a lost member. A new epoch makes all members clear their
+   * caches, even members that are discovered later.
    */
   #checkLost(): void {
     const { watermark } = this

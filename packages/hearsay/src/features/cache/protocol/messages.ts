@@ -26,11 +26,11 @@ export interface Batch {
   readonly publisher: number
   readonly sequence: number
   readonly items: readonly Invalidation[]
-  /** The publisher's epoch. Set only in the final batch that the publisher sends before it leaves. */
+  /** The publisher's epoch. It is present only in the last batch before the publisher leaves. */
   readonly finalEpoch?: number | undefined
   /**
-   * The digest of the publisher's member list. Only a final batch has it, and only if the publisher is sure that it
-   * knows all members.
+   * The digest of the publisher's member list. It is set only in a final batch, and only if the publisher is sure that
+   * the list is complete.
    */
   readonly finalView?: number | undefined
   /** The instance id of a member that is known to have stopped, because its address refused a connection. */
@@ -38,8 +38,8 @@ export interface Batch {
 }
 
 /**
- * The routing data of a message that is relayed through another member. `peer` is the destination on the first hop, and
- * the source on the second.
+ * The routing data of a message that is relayed through another member. On the first hop, `peer` is the final
+ * destination. On the second hop, `peer` is the original sender.
  */
 export interface Detour {
   readonly peer: PeerId
@@ -67,8 +67,8 @@ export interface Ack {
 /** How certain a node is that its member list includes all running members. */
 export interface Knowledge {
   /**
-   * Whether every member has learned of this node. Once true, it stays true. From then on, the node hears of every
-   * member failure.
+   * Whether every member has learned of this node. Once true, it stays true. An established node hears of every member
+   * failure.
    */
   readonly isEstablished: boolean
   /**
@@ -114,7 +114,9 @@ export type InvalidationMessage = Push | Ack | Report | Reply
 /** The events of the invalidation layer. */
 export type InvalidationEvent =
   | { readonly type: 'invalidated'; readonly items: readonly Invalidation[] }
-  /** This node may have missed invalidations. `isFirst` is true if the only cause is that the node has just joined. */
+  /**
+   * This node might have missed invalidations. `isFirst` is true if the only reason is that the node has just joined.
+   */
   | { readonly type: 'gap'; readonly isFirst: boolean }
   /** This node has stopped waiting for a failed member. */
   | { readonly type: 'expired'; readonly name: string }

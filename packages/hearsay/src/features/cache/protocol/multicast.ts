@@ -4,14 +4,17 @@ import { type Ack, type Batch, INVALIDATION_TAGS, type Push } from './messages.t
 
 const FANOUT = 24
 /**
- * The components of the ack timeout, in milliseconds. The timeout is the sum of `level` for each level of the relay
- * tree, `remote` if the destination is in another region, and `connection` if the batch is too large for a datagram.
- * The sum is capped at `max`.
+ * The components of the ack timeout, in milliseconds. Each level of the relay tree adds `level`. A destination in
+ * another region adds `remote`. A batch that is too large for a datagram adds `connection`. The total is capped at
+ * `max`.
  */
 const WAIT_MS = { level: 100, remote: 500, connection: 1000, max: 2000 }
 /** The number of delivery attempts that a relay makes. The publisher itself retries without a limit. */
 const RELAY_ATTEMPTS = 2
-/** The maximum number of deliveries in progress. This node's own batches and relayed batches are counted separately. */
+/**
+ * The maximum number of deliveries in progress. The limit applies separately to this node's own batches and to the
+ * batches that it relays.
+ */
 const MAX_DELIVERIES = 1024
 
 /** One batch on its way to a set of members. */
@@ -21,18 +24,21 @@ interface Delivery {
   readonly missing: Set<PeerId>
   /** Whether the members are in another region. If so, one of them forwards the batch to the rest. */
   readonly isRemote: boolean
-  /** The time of the batch's first invalidation. Applies only to batches that this node published. */
+  /** The time of the batch's first invalidation. It is meaningful only for this node's own batches. */
   readonly since: number
   /**
-   * Set if this node relays the batch. `peer` sent the batch and expects an ack for `id`. `reached` lists the members
-   * that have received the batch so far.
+   * Set if this node is relaying the batch. `peer` is the member that sent the batch, and it expects an ack for `id`.
+   * `reached` lists the members that have received the batch so far.
    */
   readonly parent?: { readonly peer: PeerId; readonly id: number; reached: PeerId[] }
   attempts: number
   timer: TimerId
 }
 
-/** Sends batches down a tree with one branch per region, collects the acks on the way back, and retransmits. */
+/**
+ * Multicasts batches down a tree that has one branch per region. Acks travel back up the tree, and lost batches are
+ * retransmitted.
+ */
 export class Multicast {
   readonly #env: InvalidationEnv
   readonly #peers: InvalidationNode['peers']
@@ -57,8 +63,8 @@ export class Multicast {
   }
 
   /**
-   * Starts delivering one of this node's batches. Returns false if too many deliveries are in progress. The batch is
-   * then sent once, without retries.
+   * Starts delivering one of this node's batches. If too many deliveries are in progress, sends the batch only once,
+   * without retries, and returns false.
    */
   publish(batch: Batch, since: number, members: Iterable<PeerId>): boolean {
     const regions = new Map<string, Set<PeerId>>()

@@ -33,7 +33,7 @@ export class View {
     return this.#digest
   }
 
-  /** Returns the latest revision at which the view had `digest`, or undefined if no recent revision had it. */
+  /** Returns the latest revision whose digest equals `digest`, or undefined if no recent revision matches. */
   revisionOf(digest: number): number | undefined {
     return this.#revisions.get(digest)
   }

@@ -9,8 +9,8 @@ const DETOUR_AFTER_MS = 400
 
 /**
  * Computes the watermark: the time up to which this node has received every invalidation. The member with the lowest
- * instance id acts as coordinator. Each member reports to it: "my invalidations have been delivered up to this time".
- * The coordinator replies with the earliest reported time. See the README for why this is safe.
+ * instance id acts as coordinator. Each member tells the coordinator the time up to which its own invalidations have
+ * been delivered. The coordinator replies with the earliest of these times. See the README for why this is safe.
  */
 export class Watermark {
   readonly #env: InvalidationEnv
@@ -30,7 +30,7 @@ export class Watermark {
   #clock: { readonly coordinator: number; readonly offset: number } | undefined
   /** This node has received every invalidation up to this time. The time is on `InvalidationNode.clock`. */
   time: number = Number.NEGATIVE_INFINITY
-  /** A random number that changes whenever invalidations may have been missed. It starts at 0. */
+  /** Starts at 0, and changes to a new random number whenever invalidations may have been missed. */
   epoch = 0
   /** Whether every member has learned of this node. Once true, it stays true. */
   isEstablished = false
@@ -43,8 +43,8 @@ export class Watermark {
   searching: readonly string[] | undefined
 
   /**
-   * @param settledAt - Returns a time, or undefined if it is unknown. All known members have applied the invalidations
-   *   that this node made up to that time.
+   * @param settledAt - Returns a time such that all known members have applied this node's invalidations up to that
+   *   time. Returns undefined if no such time is known.
    */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
     this.#env = env
@@ -152,8 +152,8 @@ export class Watermark {
   }
 
   /**
-   * Computes a member's watermark from the latest reports of all members. The member was added to the view at
-   * `revision`. Returns undefined if a report is missing or older than that revision.
+   * Computes a member's watermark from the latest reports of all members. `revision` is the view revision that added
+   * the member. Returns undefined if any report is missing or predates `revision`.
    */
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()

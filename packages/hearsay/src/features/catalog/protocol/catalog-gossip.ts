@@ -32,8 +32,8 @@ const PULL_TIMEOUT_MS = 250
  */
 const FULL_SYNC_MS = 2000
 /**
- * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` because a replica holds both old and new
- * entries during a transfer. Also, an owner may exceed `MAX_STATE_BYTES` by 50%.
+ * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` for two reasons. A replica holds both old
+ * and new entries during a transfer, and an owner can exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
 /** An upper bound on an entry's size in bytes, not counting its value. */
@@ -59,7 +59,9 @@ interface Replica {
   member: { readonly name: string; readonly peer: PeerId } | undefined
   readonly createdAt: number
   pulledAt: number
-  /** Once the replica is complete, the changes after this version are forwarded to other members. */
+  /**
+   * The version after which changes must be forwarded to other members. Forwarding waits until the replica is complete.
+   */
   pushFrom: number | undefined
   /** In strict mode, the most recently applied signed deltas. Only signed deltas can be forwarded to other members. */
   retained?: readonly Delta[]
@@ -81,11 +83,11 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   readonly #byName = new Map<string, Replica>()
   /** The replicas that are waiting for a transfer to start or finish. Only replicas of live members are included. */
   readonly #incomplete = new Set<Replica>()
-  /** For each state with unpushed changes, the version that it had before those changes. */
+  /** The states whose changes have not been pushed yet. Each maps to its version before those changes. */
   readonly #unpushed = new Map<OwnerState, number>()
   /**
-   * Rejects large version jumps. To override a forged version, this node needs a higher version. A forgery must
-   * therefore never reach the maximum version.
+   * Rejects large version jumps, so that a forgery cannot reach the maximum version. This node can override a forgery
+   * only with a higher version.
    */
   readonly #versions = new StepLimit()
   /** Caches the result of each delta's signature check. Filled by {@link prepare}. */
@@ -105,8 +107,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Whether the first sync is complete. It is complete once this node has every live member's state, or has copied the
-   * catalog of a synced member.
+   * Whether the first sync is complete. To complete it, this node must either receive every live member's state or copy
+   * the catalog of a synced member.
    */
   get isReady(): boolean {
     return this.#isReady
@@ -275,7 +277,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     else this.#pullFromOwners(deltas)
   }
 
-  /** Fetches any announced version that this node lacks. Each request goes directly to the owner. */
+  /** Fetches the announced versions that are missing on this node. Each request goes directly to the owner. */
   #pullFromOwners(announced: readonly Cursor[]): void {
     for (const { owner, latest } of announced) {
       const replica = this.#replicas.get(owner)
@@ -285,8 +287,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Refutes a forged version of this node's state by raising the real version above it. Otherwise a peer with the
-   * forged version would ignore this node's changes.
+   * Refutes a forged version of this node's state by raising this node's version number above the forged one.
+   * Otherwise, a peer that holds the forgery would ignore this node's changes.
    */
   #refute({ owner, latest }: Cursor): void {
     if (this.#signatures !== undefined) return // no replica has accepted it
@@ -297,8 +299,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Creates a replica for an owner that is not a member yet, if the limits allow. A push can arrive before the
-   * membership update that announces its owner.
+   * Creates a replica for an owner that is not a member yet, if the limits allow. An owner's data can arrive before
+   * this node learns that the owner has joined.
    */
   #admitUnknown(delta: Delta): Replica | undefined {
     if (this.#signatures !== undefined) return undefined
@@ -307,7 +309,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return hasRoom && isWhole && delta.owner !== this.own.owner ? this.#createReplica(delta.owner) : undefined
   }
 
-  /** Returns whether a delta is signed by its owner and can be applied to the replica. */
+  /** Returns whether a delta has its owner's signature and can be applied to the replica. */
   #isAuthentic(signatures: Signatures, from: PeerId, { state, member }: Replica, delta: Delta): boolean {
     const isAnnouncement = delta.signature === undefined && delta.entries.length === 0
     if (isAnnouncement || member === undefined || delta.latest <= state.version) return false
@@ -387,7 +389,9 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     this.#catchUp(attempt)
   }
 
-  /** Asks one member for all incomplete states. That member is either random or the owner of one of those states. */
+  /**
+   * Requests all incomplete states from one member. It asks either a random member or the owner of one of those states.
+   */
   #catchUp(attempt: number): void {
     const replicas = this.#notBeingPulled([...this.#incomplete])
     if (replicas.length === 0) return
@@ -406,9 +410,9 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Requests updates for `replicas` from the member `from`. Also sets `pulledAt`, which briefly blocks further
-   * requests. In strict mode, `pulledAt` is set only if `from` is the owner. A request to another member thus never
-   * blocks a request to the owner.
+   * Requests updates for `replicas` from the member `from`. Also sets each replica's `pulledAt`, which briefly blocks
+   * further requests. In strict mode, only a request to the replica's owner sets `pulledAt`, so that requests to other
+   * members cannot block it.
    */
   #pull(from: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     for (const replica of replicas)

@@ -3,7 +3,7 @@ import type { Cursor, Delta, Entry } from './protocol.ts'
 
 /** If there are more tombstones than this, the older half is discarded. */
 const MAX_TOMBSTONES = 512
-/** The maximum size of an encoded entry's version and length prefixes. */
+/** The maximum number of bytes that an encoded entry uses for its version and its length prefixes. */
 const ENTRY_OVERHEAD_BYTES = 16
 
 /** Returns an upper bound for the encoded size of an entry. */
@@ -12,8 +12,8 @@ export function entryBytes({ key, value }: Pick<Entry, 'key' | 'value'>): number
 }
 
 /**
- * The entries that a member has written since it started. This class holds both the member's own state and replicas of
- * it.
+ * The entries that a member has written since it started. The member itself uses this class, and so do the nodes that
+ * replicate its entries.
  */
 export class OwnerState implements Cursor {
   readonly owner: number

@@ -5,11 +5,11 @@ import type { Protocol } from '../../../core/protocol.ts'
 export const MAX_ENTRY_BYTES = 65_536
 /** The maximum number of bytes that one member may publish. */
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
-/** The target size of a response, in bytes. A response may exceed it by part of one entry. */
+/** The target size of a response, in bytes. The last entry can take a response over this size. */
 export const CHUNK_BYTES = 131_072
 /** The maximum number of owners in one message. */
 export const MAX_OWNERS = 4096
-/** Owners are divided into this many groups, each with its own checksum. */
+/** The number of groups into which owners are divided. Each group has its own checksum. */
 export const BUCKETS = 32
 
 /** A key and its value. An entry without a value is a tombstone. */
@@ -27,12 +27,16 @@ export interface Cursor {
   readonly version: number
   /** All deletions up to this version have been applied. Their tombstones may have been discarded. */
   readonly floor: number
-  /** The version that the transfer's last chunk reaches. Equals `version` if there is only one chunk. */
+  /**
+   * The version that the receiver will have after the last chunk of the transfer. Equals `version` if there is only one
+   * chunk.
+   */
   readonly latest: number
 }
 
 /**
- * An owner's entries with versions in `(since, version]`, in order. If `since` is 0, they replace the receiver's copy.
+ * One owner's entries with versions in `(since, version]`, in order. If `since` is 0, these entries replace the
+ * receiver's copy of the owner's state.
  */
 export interface Delta extends Cursor {
   readonly since: number
@@ -49,8 +53,8 @@ export type CatalogMessage =
   | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
   | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
   /**
-   * A request for updates. `isFirstSync` is true if the sender's first sync has taken too long. In that case, `cursors`
-   * lists every state that the sender lacks.
+   * A request for updates. A node sets `isFirstSync` when its first sync is overdue. `cursors` then lists every state
+   * that the node lacks.
    */
   | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
   | {

@@ -6,7 +6,7 @@ import { CHUNK_BYTES, type Cursor, type Delta } from './protocol.ts'
 const PURPOSE = 'catalog delta'
 /** An upper bound on the size of an encoded delta, not counting its entries and signature. */
 const DELTA_OVERHEAD_BYTES = 40
-/** The number of signed deltas that a replica keeps per owner, so that it can forward them to other members. */
+/** How many signed deltas a replica keeps per owner. The replica forwards these deltas to other members. */
 const MAX_RETAINED = 8
 
 /** Returns an upper bound for the encoded size of a delta. */
@@ -24,7 +24,7 @@ export function signDelta(signatures: Signatures, delta: Delta): Delta {
   return { ...delta, signature: signatures.sign(PURPOSE, signedContent(delta)) }
 }
 
-/** Checks that a delta is signed by the instance that owns its entries. */
+/** Checks that a delta is signed by the instance that owns the delta's entries. */
 export function verifyDelta(signatures: Signatures, delta: Delta, member: string): Verification {
   const signer = signatures.verify(PURPOSE, signedContent(delta), delta.signature)
   return typeof signer === 'object' && (signer.instance !== delta.owner || signer.name !== member) ? 'invalid' : signer

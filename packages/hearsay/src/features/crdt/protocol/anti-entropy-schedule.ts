@@ -2,12 +2,15 @@ import { randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { ValueSync } from './value-sync.ts'
 
-/** The bounds of the anti-entropy interval. The interval doubles while the value is idle, and resets after a change. */
+/**
+ * The bounds of the anti-entropy interval. The interval doubles while the value does not change, and resets after a
+ * change.
+ */
 const MIN_INTERVAL_MS = 1000
 const MAX_INTERVAL_MS = 64_000
 /** The maximum rate of summary traffic for a value that changes constantly, in bytes per millisecond. */
 const MAX_RATE = 256
-/** One in this many anti-entropy rounds prefers a peer in another region. */
+/** Every Nth anti-entropy round prefers a peer in another region. This constant is N. */
 const ROUNDS_PER_REMOTE_ROUND = 4
 
 /** Schedules the comparisons of a value with its peers, and picks the peer for each one. */

@@ -4,9 +4,9 @@ import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * Brings a replica up to date by fetching the state of one synced peer. If the replica has never seen a synced peer, it
- * fetches from all peers instead. Once it has seen one, it waits until a synced peer is available. Fetching from
- * unsynced peers could make the value look empty when it is not.
+ * Brings a replica up to date by fetching the state of one synced peer. A replica that has never seen a synced peer
+ * fetches from all peers instead. Any other replica waits until a synced peer is available, because fetching from
+ * unsynced peers could wrongly make the value look empty.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -24,7 +24,10 @@ export class CatchUp {
     this.#departures = value.peers.departures
   }
 
-  /** The names of the members that this replica is waiting for in its first sync. Empty once it has synced. */
+  /**
+   * The names of the members that this replica still needs to hear from to finish its first sync. Empty once it has
+   * synced.
+   */
   get missing(): readonly string[] {
     return this.#value.isSynced || this.#hasSynced ? [] : this.#search.missing
   }
@@ -42,8 +45,8 @@ export class CatchUp {
 
   /**
    * Sends the next requests, and returns whether the replica has caught up. To catch up, a replica must also fetch its
-   * peers' drafts (updates that have no writer id yet). Publishing a draft must therefore never wait for catch-up, or
-   * two replicas could deadlock.
+   * peers' drafts (updates that have no writer id yet). Two replicas could therefore deadlock if they waited to catch
+   * up before publishing their drafts.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean): boolean {

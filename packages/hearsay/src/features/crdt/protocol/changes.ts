@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, DecodeError } from 'hearsay-common'
 import type { Signatures } from '../../../core/signatures.ts'
 import { PieceError, verifyPieces } from './pieces.ts'
 
-/** A delta of a named CRDT, as it is broadcast. */
+/** A delta of a named CRDT, in its broadcast form. */
 export interface Change {
   readonly name: string
   readonly kind: string
@@ -10,7 +10,10 @@ export interface Change {
   readonly delta: Uint8Array
 }
 
-/** Maximum bytes of deltas per broadcast, so that the broadcast fits in one packet on a connection. */
+/**
+ * The maximum total size of the deltas in one broadcast, in bytes. The broadcast must fit in one packet on a
+ * connection.
+ */
 export const MAX_CHANGE_BYTES = 49_152
 /** The first byte of a delta broadcast, which identifies its format. */
 const BROADCAST_TYPE = 2
@@ -35,7 +38,7 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array[] {
   return batches.map(encodeBatch)
 }
 
-/** Returns the deltas in a broadcast, or undefined if it is another kind of broadcast or is malformed. */
+/** Returns the deltas in a broadcast. Returns undefined if the broadcast is malformed or has a different type. */
 export function decodeChanges(payload: Uint8Array): Change[] | undefined {
   if (payload[0] !== BROADCAST_TYPE) return undefined
   try {
@@ -47,8 +50,8 @@ export function decodeChanges(payload: Uint8Array): Change[] | undefined {
 }
 
 /**
- * Returns whether a broadcast's signatures are valid and trusted, so that it may be forwarded. If a signature is
- * forged, reports the forgery.
+ * Returns whether a broadcast's signatures are valid and trusted, which is required for forwarding it. Also reports any
+ * forged signature.
  */
 export function verifyChanges(signatures: Signatures, sender: string | undefined, payload: Uint8Array): boolean {
   try {

@@ -13,7 +13,10 @@ import { SignedReplica } from './signed-replica.ts'
 import type { Crdt, CrdtState } from './types/crdt.ts'
 import type { CrdtReplica } from './types/replica.ts'
 
-/** Local deltas are batched for this long. The delay is imperceptible, and it turns a burst into one message. */
+/**
+ * Local deltas are batched for this long, so that a burst of updates becomes one message. The delay is too short to
+ * notice.
+ */
 const BATCH_DELAY_MS = 5
 
 type StackEvent =
@@ -59,8 +62,8 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   }
 
   /**
-   * The progress of partition healing. `replicas` counts the open values. `unrepaired` counts the peer states that
-   * remain to be fetched. `unverified` counts the peers that have not confirmed the merged state.
+   * The progress of partition healing. `replicas` is the number of open values. `unrepaired` is the number of peer
+   * states still to be fetched. `unverified` is the number of peers that have not confirmed the merged state.
    */
   get healingProgress(): { readonly replicas: number; readonly unrepaired: number; readonly unverified: number } {
     const progress = { replicas: this.#open.size, unrepaired: 0, unverified: 0 }

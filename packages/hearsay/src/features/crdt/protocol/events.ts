@@ -23,7 +23,7 @@ interface ValueChangedEvent extends LayerEvent {
   readonly name: string
 }
 
-/** Emitted when a replica's first updates have been assigned a writer id. They can then be sent and saved. */
+/** Emitted when a replica's first updates have been assigned a writer id. The updates can then be sent and saved. */
 interface ValuePublishedEvent extends LayerEvent {
   readonly type: 'value-published'
   readonly name: string
@@ -35,7 +35,7 @@ interface ValueReadyEvent extends LayerEvent {
   readonly name: string
 }
 
-/** Emitted when a value cannot sync for now. It keeps trying. */
+/** Emitted when a CRDT value is temporarily unable to sync. The sync is retried. */
 interface ValueUnavailableEvent extends LayerEvent {
   readonly type: 'value-unavailable'
   readonly name: string

@@ -15,7 +15,7 @@ type State =
   | 'publishing'
   /** No successor has confirmed the last local change. */
   | 'copying'
-  /** The replica is durable. It is waiting for a durable successor to confirm. */
+  /** This replica is durable, and is waiting until a durable successor confirms the handover. */
   | 'copying-to-disk'
   /**
    * The replica is durable. An in-memory successor has confirmed the handover, but the replica is still looking for a
@@ -26,9 +26,9 @@ type State =
   | 'releasing'
 
 /**
- * Hands the state of a closing replica to a peer that is not closing. Only confirmations from after the start of the
- * close count. Otherwise, two replicas could close together, each relying on the other. A durable replica prefers a
- * durable peer.
+ * Hands the state of a closing replica to a peer that is not closing. A durable replica prefers a durable peer.
+ * Confirmations are ignored if they predate the close. Otherwise, two replicas could close together, each relying on
+ * the other.
  */
 export class Handover {
   readonly #value: ValueSync
@@ -50,8 +50,8 @@ export class Handover {
   }
 
   /**
-   * The failure to report if the handover ends now. Undefined if the state is safe, even if the writer ids have not
-   * been transferred yet.
+   * Describes how the handover would fail if it ended now. Undefined if the state is safe. Writer ids that have not
+   * been transferred do not count as a failure.
    */
   get failure(): HandoverFailure | undefined {
     const detail = this.#unconfirmed()
@@ -61,12 +61,12 @@ export class Handover {
     return { reason: peers.some(({ isDurable }) => isDurable) ? 'timeout' : 'no-peer', detail, isInMemoryOnly: true }
   }
 
-  /** Whether all replicas have been found, and none of them can take over. */
+  /** Whether the search for replicas is complete and found none that can take over. */
   get hasNoSuccessor(): boolean {
     return this.#search.isComplete && this.#successors.length === 0
   }
 
-  /** The number of peers that cannot take over, mostly because they are closing as well. */
+  /** The number of peers that cannot take over. The usual reason is that they are closing too. */
   get closingPeers(): number {
     return this.#search.found.length - this.#successors.length
   }

@@ -25,8 +25,8 @@ export interface ValueHeader {
   /** Whether the replica keeps its state on disk. */
   readonly isDurable: boolean
   /**
-   * Whether the replica is holding back updates that have no writer id yet. In a summary message, this flag asks the
-   * receiver to lend a writer id.
+   * Whether the replica is holding back updates that have no writer id yet. In a summary message, this flag also asks
+   * the receiver to lend a writer id.
    */
   readonly hasDraft: boolean
 }
@@ -48,8 +48,8 @@ export interface ValueStatus extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /**
-   * Whether the responder has merged all the state that the requester had when it sent `request`. For a durable
-   * responder, this is true only once the result is on disk.
+   * Whether the responder has merged all the state that the requester had when it sent `request`. A responder with
+   * durable storage reports true only once the merged state is on disk.
    */
   readonly hasMerged: boolean
   /** Whether the requester already had all of the responder's state. */

@@ -19,7 +19,7 @@ import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
 import { WriterIdSearch } from './writer-id-search.ts'
 
-/** In one step, a closing replica exchanges state with its local replacement at most this many times. */
+/** The maximum number of exchanges per step between a closing replica and its local replacement. */
 const MAX_ROUND_TRIPS = 4
 
 /**
@@ -37,7 +37,7 @@ class Predecessor {
     replica.hooks.onClose?.([successor.replica.replica])
   }
 
-  /** Exchanges the two replicas' updates. Returns whether the handover has ended. */
+  /** Exchanges updates between the old replica and its successor. Returns whether the handover has ended. */
   step(): boolean {
     for (let left = MAX_ROUND_TRIPS; left > 0; left--) if (!this.#exchange()) break
     return this.replica.hooks.unconfirmed?.() === undefined
@@ -54,19 +54,19 @@ class Predecessor {
   }
 }
 
-/** The timer kinds of the CRDT replicator. Except for `flush`, a timer's key is the id of a value. */
+/** The timer kinds of the CRDT replicator. The key of an `antiEntropy` or `step` timer is the id of a CRDT value. */
 export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 
 /** The interval between checks for overdue responses during a catch-up, handover or verification. */
 const STEP_INTERVAL_MS = 250
 /**
- * After a partition, this node asks every member known to use the value. It also asks a sample of this many other
- * members.
+ * After a partition, this node verifies the value with every member that is known to use it. The node also samples this
+ * many other members.
  */
 const VERIFICATION_SAMPLE = 32
 /**
- * How long a closing replica waits for a new member that could take over its state. The value equals ten gossip rounds.
- * Applies only to types with their own handover protocol, such as escrow counters.
+ * How long a closing replica waits for a new member that could take over its state (ten gossip rounds). The wait
+ * applies only to types with their own handover protocol, such as escrow counters.
  */
 const NEW_MEMBER_TIMEOUT_MS = 2000
 
@@ -95,13 +95,13 @@ export interface DurableValue<S extends CrdtState<S>> {
 /** An open value of any type. */
 export type UntypedValue = Omit<OpenValue<never, unknown>, 'replica'>
 
-/** Manages one replica and its timers. It is used from when the replica opens until the replica's handover ends. */
+/** Manages one replica and its timers, from the moment the replica opens until its handover ends. */
 export class OpenValue<S extends CrdtState<S>, Api> {
   readonly replica: CrdtReplica<S, Api>
   readonly sync: ValueSync
   /** The key of this value's timers. */
   readonly id: number
-  /** The current round of partition healing. Undefined once the value is verified. */
+  /** The check that is running after a partition. Undefined once the value is verified. */
   verification: Verification | undefined
   readonly #host: ValueHost
   readonly #journal: ValueJournal | undefined
@@ -115,7 +115,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #handover: Handover | undefined
   #waitsForSuccessor = false
   /**
-   * The last time that this node could still expect to find a successor. Undefined if this node has seen no other
+   * The most recent time at which finding a successor still seemed possible. Undefined if this node has seen no other
    * members.
    */
   #hopefulAt: number | undefined
@@ -163,10 +163,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return deltas
   }
 
-  /**
-   * Whether a new replica should sync with this one. True if this replica has already synced, or if it contains any
-   * updates.
-   */
+  /** Whether a new replica should sync with this replica. True once this replica has synced or contains an update. */
   get hasState(): boolean {
     return this.sync.isSynced || !this.replica.isEmpty || this.replica.writerIds.hasDraft
   }
@@ -181,7 +178,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
   }
 
-  /** Makes this replica the successor of `previous`, and takes over its unfinished handovers. */
+  /** Makes this value the successor of `previous`. This value takes over the unfinished handovers. */
   succeed(previous: UntypedValue): void {
     const old = previous as OpenValue<S, Api>
     // another copy of the class cannot merge the draft
@@ -208,7 +205,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.step()
   }
 
-  /** @param waitsForSuccessor - Whether to keep waiting if no member has the value open yet. */
+  /** @param waitsForSuccessor - Whether to wait for a member to open the value, if none has opened it yet. */
   handOver(waitsForSuccessor: boolean): void {
     this.#waitsForSuccessor = waitsForSuccessor
     this.verification = undefined
@@ -216,7 +213,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.step(true)
   }
 
-  /** Closes the value at once. Its handover is reported as failed. */
+  /** Closes the value immediately, and reports that its handover failed. */
   abort(): void {
     this.replica.publish()
     this.close(this.#handover === undefined ? { reason: 'timeout', detail: undefined } : this.#handover.failure)
@@ -300,7 +297,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.onNodeGone(node)
   }
 
-  /** Returns whether the closing replica should give up waiting for a peer to take over its state. */
+  /** Returns whether this closing replica should stop waiting for a successor. */
   #isHopeless({ hasNoSuccessor, closingPeers }: Handover): boolean {
     const members = this.#host.ports.members.neighbors.length
     const now = this.#host.env.now()

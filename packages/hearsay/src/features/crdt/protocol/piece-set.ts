@@ -22,7 +22,7 @@ export class PieceSet<S extends CrdtState<S>> {
   readonly scope: PieceScope
   readonly #type: Crdt<S, unknown>
   readonly #byAuthor = new Map<string, readonly Piece[]>()
-  /** Maps each replica id or writer id to the highest update number signed by the id's owner. */
+  /** Maps each replica id or writer id to the highest update number that its owner has signed. */
   readonly #positions = new Map<string, number>()
   readonly #mismatches = new WeakMap<Piece, number>()
   #bytes = 0
@@ -40,7 +40,10 @@ export class PieceSet<S extends CrdtState<S>> {
     return this.#byAuthor.get(author) ?? []
   }
 
-  /** Signs one of this node's pieces and adds it to the set. The new piece replaces the pieces that it includes. */
+  /**
+   * Signs one of this node's pieces and adds it to the set. The new piece includes the `replaced` pieces, so they are
+   * removed.
+   */
   sign(content: UnsignedPiece, replaced: readonly Piece[] = []): Piece {
     const piece = signPiece(this.scope, content)
     const kept = this.of(piece.author).filter((other) => !replaced.includes(other))
@@ -52,7 +55,7 @@ export class PieceSet<S extends CrdtState<S>> {
 
   /**
    * Adds verified pieces atomically: either all are added, or none. Returns whether any piece was new.
-   * @param merge - Called before the new pieces are added, with their merged state and their size. It may throw.
+   * @param merge - Receives the merged state and the size of the new pieces before they are added. It may throw.
    * @param remote - Set if the pieces come from a peer. Pieces that this node has signed or stored are not subject to
    *   limits.
    * @throws {DecodeError}
@@ -112,8 +115,8 @@ export class PieceSet<S extends CrdtState<S>> {
   }
 
   /**
-   * Returns whether `outer` can replace `inner`. For that, `outer` must include both the content and the update numbers
-   * of `inner`. The numbers matter because other pieces may refer to them.
+   * Returns whether `outer` can replace `inner`. `outer` must include both the content and the update numbers of
+   * `inner`. The numbers matter because other pieces may refer to them.
    */
   #includes(outer: Piece, inner: Piece, decoded: Map<Piece, S>): boolean {
     if (outer.first > inner.first || outer.last < inner.last) return false
@@ -130,8 +133,8 @@ export class PieceSet<S extends CrdtState<S>> {
 }
 
 /**
- * Returns how much `pieces` count toward a value's size limit. Small pieces are rounded up to a minimum size, so the
- * limit also caps the number of pieces.
+ * Returns the size of `pieces` as it counts toward a value's size limit. Small pieces are rounded up to a minimum size,
+ * so the limit also caps the number of pieces.
  */
 export function sizeOf(pieces: readonly Piece[]): number {
   const minBytes = MAX_STATE_BYTES / MAX_PIECES

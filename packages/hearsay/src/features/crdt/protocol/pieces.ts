@@ -5,7 +5,7 @@ const PURPOSE = 'crdt update'
 /** The maximum number of pieces that a value holds. */
 export const MAX_PIECES = 32_768
 
-/** A signed delta from one member, or a signed merge of several of that member's deltas. */
+/** A signed delta from one member. It can also be several of that member's deltas, merged and then signed. */
 export interface Piece {
   /**
    * The name of the member that made the updates. Empty if the updates predate strict mode, in which case any member
@@ -13,8 +13,8 @@ export interface Piece {
    */
   readonly author: string
   /**
-   * The first piece that this piece claims to replace. Each author numbers its own pieces, and the replaced range runs
-   * from `first` to `last`.
+   * The start of the range of pieces that this piece claims to replace. The range ends at `last`. Each author numbers
+   * its own pieces.
    */
   readonly first: number
   readonly last: number
@@ -30,8 +30,8 @@ export interface Piece {
 export type UnsignedPiece = Pick<Piece, 'author' | 'first' | 'last' | 'delta'>
 
 /**
- * Identifies the CRDT that a piece belongs to. The piece's signature covers this scope, so it cannot be reused for
- * another CRDT.
+ * Identifies the CRDT that a piece belongs to. The scope is signed along with the piece, so the piece cannot be reused
+ * for another CRDT.
  */
 export interface PieceScope {
   readonly signatures: Signatures
@@ -42,7 +42,10 @@ export interface PieceScope {
 /** Thrown when a piece cannot be merged because its signature or its signer is not accepted. */
 export class PieceError extends Error {
   readonly author: string
-  /** Whether the piece is certainly forged. If false, the sender may be honest and just configured differently. */
+  /**
+   * Whether the piece is known to be forged. If false, the sender might be an honest node with a different
+   * configuration.
+   */
   readonly isForgery: boolean
 
   constructor(author: string, problem: string, isForgery: boolean) {

@@ -36,7 +36,7 @@ export class ReplicaSurvey {
     )
   }
 
-  /** The names of the members that may have a replica, but cannot be asked. */
+  /** The names of the members that might have a replica but cannot be queried. */
   get missing(): readonly string[] {
     return [...new Set([...this.search.missing, ...(this.#ports.incompatible?.() ?? [])])]
   }
@@ -46,7 +46,7 @@ export class ReplicaSurvey {
     return (this.#ports.hasJoined?.() ?? true) && this.search.isOver && this.#unanswered.length === 0
   }
 
-  /** Sends the next queries. Call it repeatedly while more peers are needed. */
+  /** Sends the queries that are due. Call it repeatedly until enough peers have been found. */
   poll(): void {
     const now = this.#now()
     if (this.#ports.hasJoined?.() ?? true) this.search.poll()

@@ -7,7 +7,8 @@ import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crd
 import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
 /**
- * A piece is a signed delta. A piece of up to this many bytes is merged into the next piece, which saves a signature.
+ * A signed delta is called a piece. Pieces up to this size are merged into the next piece, so that one signature covers
+ * both.
  */
 const MAX_REPEATED_BYTES = 256
 /** The maximum number of pieces per author. Above this limit, the author merges its newest pieces. */
@@ -115,8 +116,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Compacts this node's signed deltas (pieces). Pieces of similar size are merged, so each update is re-signed only
-   * O(log n) times.
+   * Compacts this node's pieces (signed deltas). Merging pieces of similar size means that each update is re-signed
+   * only O(log n) times.
    */
   #compact(): void {
     const { node: author, pieces } = this.#signing

@@ -7,8 +7,8 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 /** The number of peers that are remembered for an idle value. */
 const MAX_PEERS = 32
 /**
- * The maximum number of peers tracked between calls to `trim`. Keep it high. Otherwise a search for replicas could
- * evict peers that it has already found, and never finish.
+ * The maximum number of peers tracked between calls to `trim`. With a low limit, a search for replicas could evict the
+ * peers that it has found. The search would then never finish.
  */
 const MAX_ACTIVE_PEERS = 1024
 
@@ -34,17 +34,17 @@ export class ValuePeer {
   pulled = 0
   /** The sequence number of the latest state summary that the peer has answered with a delta. */
   fetched = 0
-  /** The local sequence number up to which the peer has confirmed having this replica's state. */
+  /** The peer has confirmed that it has this replica's state up to this local sequence number. */
   confirmed = 0
   /** The number of exchanges started with the peer since the last successful exchange. */
   tries = 0
   /** The earliest time for another exchange. */
   retryAt = 0
-  /** The deadline for a delta that was requested from the peer. Until then, the delta is not requested again. */
+  /** When the delta that was requested from the peer is due. The request is not repeated before this time. */
   expectsDeltaUntil = 0
   /**
-   * A digest from the peer that this replica has not answered yet. The answer waits until a pending delta from the peer
-   * has arrived.
+   * The peer's digest, if this replica has postponed its answer. The replica answers after the peer's pending delta
+   * arrives.
    */
   deferredDigest: ValueDigest | undefined
   problem: ValueProblem | undefined

@@ -22,11 +22,11 @@ import { type ValuePeer, ValuePeers } from './value-peers.ts'
  */
 const RETRY_MS = 1000
 const MAX_RETRY_MS = 64_000
-/** How long to wait for a delta, unless the connection breaks: enough for 8 MiB at 5 Mbit/s. */
+/** How long to wait for a delta while the connection stays up. The time is enough to transfer 8 MiB at 5 Mbit/s. */
 const DELTA_TIMEOUT_MS = 15_000
 /**
- * In strict mode, every nth anti-entropy round sends a full summary instead of a hash. A malicious member could craft a
- * hash collision.
+ * In strict mode, one anti-entropy round in this many sends a full summary instead of a hash. Hashes alone are not
+ * enough, because a malicious member could craft a collision.
  */
 const ROUNDS_PER_SUMMARY = 8
 const HASH = new SipHash(new Uint8Array(16))
@@ -46,8 +46,8 @@ export interface ValueSyncSetup {
 }
 
 /**
- * Syncs one replica with its peers. Each response repeats the sequence number of its request. That number shows how up
- * to date the peer is.
+ * Syncs one replica with its peers. Each response echoes the request's sequence number, which shows how up to date the
+ * peer is.
  */
 export class ValueSync {
   readonly name: string
@@ -61,18 +61,21 @@ export class ValueSync {
   isClosing = false
   /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
   needsConfirmations = false
-  /** The highest sequence number confirmed by any peer that can take over this replica's state. */
+  /**
+   * The highest sequence number that a successor has confirmed. A successor is a peer that can take over this replica's
+   * state.
+   */
   handedOver = 0
   /** Like `handedOver`, but counts only durable peers. */
   handedOverToDisk = 0
-  /** The sequence number of the last request that fetched a synced peer's full state. */
+  /** The sequence number of the last request that fetched the full state from a synced peer. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
   summaryBytes = 0
   readonly #setup: ValueSyncSetup
   /**
-   * The first sequence number. It is random, so that a new request cannot match a late response meant for this node's
-   * previous replica.
+   * The first sequence number. It is random, because a late response to this node's previous replica must not match a
+   * new request.
    */
   readonly #firstSequence: number
   #sequence: number
@@ -96,12 +99,12 @@ export class ValueSync {
     return this.#setup.journal?.hasFailed === false
   }
 
-  /** Whether this replica knows of a synced peer, but still has no state from one. */
+  /** Whether this replica knows a synced peer, but has not yet received state from any synced peer. */
   get lacksSyncedState(): boolean {
     return !this.isSynced && this.#hasSeenSyncedPeer && !this.#hasEqualedSyncedPeer && this.pulledFromSynced === 0
   }
 
-  /** Returns the next request sequence number, which is strictly increasing. */
+  /** Returns the sequence number for the next request. The numbers strictly increase. */
   nextSequence(): number {
     return ++this.#sequence
   }
@@ -111,7 +114,9 @@ export class ValueSync {
     this.#hash = undefined
   }
 
-  /** Merges a delta and ignores errors. Anti-entropy will hit the same error later and report it. */
+  /**
+   * Merges a delta and ignores errors. If the merge fails, anti-entropy will hit the same error later and report it.
+   */
   tryMerge(delta: Uint8Array, relay?: PeerId): void {
     // a relay has verified the signature, but it may not know the type, and so cannot check the content
     const sender = relay === undefined ? undefined : this.#setup.ports.members.nameOf(relay)
@@ -137,14 +142,14 @@ export class ValueSync {
     if (this.#beginExchange(peer) && !this.#expectsDelta(peer)) this.#requestDelta(peer, false)
   }
 
-  /** Asks a member to lend this replica a writer id for its unsent updates. */
+  /** Asks a member to lend a writer id. This replica needs the id for its unsent updates. */
   requestWriterId(peer: PeerId): void {
     this.#sendSummary(peer, false)
   }
 
   /**
-   * Tells a peer to sync again if this replica had unpublished updates during the peer's last sync. Call it after
-   * publishing the updates.
+   * Asks peers to sync again if they last synced while this replica had unpublished updates. Call it after publishing
+   * those updates.
    */
   announceDraft(): void {
     for (const peer of this.peers.live) {
@@ -219,7 +224,9 @@ export class ValueSync {
     return summary
   }
 
-  /** Returns an echoed sequence number if this replica issued it. Otherwise returns 0. */
+  /**
+   * Validates a sequence number that a peer echoed back. Returns the number if this replica issued it, and 0 otherwise.
+   */
   #own(sequence: number): number {
     return sequence > this.#firstSequence && sequence <= this.#sequence ? sequence : 0
   }
@@ -364,7 +371,8 @@ export class ValueSync {
 }
 
 /**
- * Runs `action`. If it throws because a state is malformed, too large or forged, returns a description of the problem.
+ * Runs `action`, and catches errors caused by a malformed, oversized or forged state. Returns a description of the
+ * problem, if any.
  */
 function problemOf(action: () => void, onForgery: (author: string) => void): Omit<ValueProblem, 'peer'> | undefined {
   try {

@@ -6,10 +6,7 @@ import type { ValueSync } from './value-sync.ts'
  * merged state. Afterward, every replica has all updates from before the repair.
  */
 export class Verification {
-  /**
-   * The number of peers whose state has not been fetched yet. While the search for peers is running, the count is one
-   * higher.
-   */
+  /** The number of peers whose state has not been fetched yet, plus one if the search for peers is still running. */
   unrepaired = 1
   /** The number of peers that have not yet confirmed the merged state. */
   unverified = 1

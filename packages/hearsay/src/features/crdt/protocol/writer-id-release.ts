@@ -8,8 +8,8 @@ import type { ValueSync } from './value-sync.ts'
 const TIMEOUT_MS = 1000
 
 /**
- * Transfers a closing replica's writer ids to a successor. Ids that it received from other closing peers are
- * transferred too.
+ * Transfers a closing replica's writer ids to a successor. The transfer includes ids that the replica inherited from
+ * other closing peers.
  */
 export class WriterIdRelease {
   readonly #value: ValueSync

@@ -3,15 +3,15 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * How long updates may wait for a reusable writer id, in total. This is long enough to sync and borrow an id across a
+ * The maximum total time that updates wait for a reusable writer id. It allows for syncing and borrowing an id across a
  * wide-area network.
  */
 const DRAFT_TIMEOUT_MS = 3000
-/** How long to wait for a peer, which may have crashed. */
+/** How long to wait for a peer. The wait is limited because the peer may have crashed. */
 const PEER_TIMEOUT_MS = 1000
 /**
- * How many times one peer may be asked for a writer id. A retry can succeed because the peer may have received a spare
- * id in the meantime.
+ * The maximum number of times to ask one peer for a writer id. Asking again is useful, because the peer might have
+ * received a spare id in the meantime.
  */
 const MAX_REQUESTS = 4
 
@@ -29,7 +29,7 @@ export class WriterIdSearch {
   #startedAt: number | undefined
   #hasTimedOut = false
 
-  /** @param previous - The search of the previous replica. The new search keeps the same deadline. */
+  /** @param previous - The search that the previous replica started. The new search inherits its deadline. */
   constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => ReplicaSurvey, previous?: WriterIdSearch) {
     this.#value = value
     this.#ports = ports
@@ -37,7 +37,10 @@ export class WriterIdSearch {
     this.#startedAt = previous && previous.#startedAt
   }
 
-  /** Asks peers for a writer id to reuse. If it gives up, it publishes the updates under a new id. */
+  /**
+   * Asks peers for a writer id to reuse. If the search fails or times out, the unsent updates are published under a new
+   * id.
+   */
   step(now: number, isDurable: boolean): void {
     const { replica, knowsLenders } = this.#value
     if (isDurable || this.#ports.members.neighbors.length > 0) this.#startedAt ??= now
@@ -59,8 +62,8 @@ export class WriterIdSearch {
   }
 
   /**
-   * Asks a replica for a writer id. Each response allows another request, up to `maxCount` requests in total. Returns
-   * whether a response is expected.
+   * Asks a replica for a writer id. Asks again only after the replica has responded, and at most `maxCount` times in
+   * total. Returns whether a response is expected.
    */
   #ask(replica: string, now: number, maxCount: number): boolean {
     const value = this.#value

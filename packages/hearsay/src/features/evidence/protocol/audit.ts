@@ -6,11 +6,11 @@ import { LazyPush } from './lazy-push.ts'
 import { contradict, decodeStatements, describeSigner, encodeStatements, idOf, isWellFormed } from './proof.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/** The ring positions of a stream's auditors, as offsets from the stream's own position on the hash ring. */
+/** The positions of a stream's auditors on the hash ring. Each is an offset from the stream's own position. */
 const AUDITORS = [0, 1, 2, 3, 4]
 /**
- * How long statements are batched before they are reported to auditors. A batch of `REPORT_COUNT` statements is
- * reported immediately.
+ * How long a node collects statements before it reports them to auditors. A full batch (`REPORT_COUNT`) is reported
+ * immediately.
  */
 const REPORT_MS = 1000
 const REPORT_COUNT = 1024
@@ -31,12 +31,12 @@ interface Entry extends SignedStatement {
 }
 
 /**
- * Detects members that sign conflicting statements. Also sends each verified statement to a few members, called
- * auditors. The auditors compare the statements from all nodes.
+ * Detects members that sign conflicting statements. Each node checks the statements that it receives, and also sends
+ * them to a few members, called auditors. The auditors compare the statements from all nodes.
  */
 export class Audit extends LazyPush {
   readonly #signatures: Signatures
-  /** The entries by signer and stream, sorted by position. Positions do not overlap. */
+  /** The entries of each signer's streams, sorted by position. Within a stream, positions do not overlap. */
   readonly #streams = new Map<string, Entry[]>()
   /** Each signer's entries, oldest first, keyed by the signer's public key. */
   readonly #signers = new Map<string, Entry[]>()
@@ -55,7 +55,7 @@ export class Audit extends LazyPush {
     this.#signatures = signatures
   }
 
-  /** Checks a verified statement for contradictions, and queues it for reporting to auditors. */
+  /** Checks a verified statement for contradictions, and queues the statement for the next report to the auditors. */
   observe(statement: SignedStatement, signer: Signer): void {
     const entry = isWellFormed(statement) ? this.#remember(statement, signer) : undefined
     if (entry === undefined || entry.stream === MEMBER_STREAM || entry.isReported === true) return
@@ -72,8 +72,8 @@ export class Audit extends LazyPush {
   }
 
   /**
-   * Verifies a statement that came from a report or a proof, and checks it for contradictions. The statement is not
-   * reported to auditors again.
+   * Verifies a statement that came from a report or a proof, and checks it for contradictions. Does not pass the
+   * statement on to auditors.
    */
   verify(statement: SignedStatement): Verification {
     this.#isSecondHand = true

@@ -4,18 +4,18 @@ import type { MemberJoinedEvent, Peers } from '../../../core/ports.ts'
 import { LazyPush } from './lazy-push.ts'
 import type { LazyPushEvent, LazyPushMessage } from './protocol.ts'
 
-/** A node offers new items to the members at these distances from itself on the hash ring. */
+/** Distances along the hash ring. A node offers new items to the members that are at these distances from it. */
 const FINGERS = [1, 2, 3, 4, 7, 11, 18, 29, 47, 76, 123, 199, 521, 1364, 3571]
 /** How long new items are batched before their ids are offered to peers. */
 const PUSH_MS = 10
-/** The anti-entropy interval doubles from `MIN_REPAIR_MS` to `MAX_REPAIR_MS` while there are no new items. */
+/** While no new items appear, the anti-entropy interval keeps doubling, from `MIN_REPAIR_MS` up to `MAX_REPAIR_MS`. */
 const MIN_REPAIR_MS = 2000
 const MAX_REPAIR_MS = 60_000
 const TIMERS = { push: 0, repair: 1 } as const
 
 /** The items that {@link EvidenceGossip} spreads. */
 export interface EvidenceItems {
-  /** The valid items that this node passes on, by id. */
+  /** The valid evidence that this node forwards, keyed by id. */
   readonly held: ReadonlyMap<string, Uint8Array>
   lacks(id: string): boolean
 }
@@ -49,8 +49,8 @@ export class EvidenceGossip extends LazyPush {
   }
 
   /**
-   * Offers item ids to peers. A new member gets the offer twice, because the first offer may arrive before the member
-   * knows this node.
+   * Offers item ids to peers. A new member gets the offer twice, because it might not know this node yet when the first
+   * offer arrives.
    */
   onTimer(kind: number): void {
     const [all, fresh] = [[...this.#items.held.keys()], this.#fresh.splice(0)]

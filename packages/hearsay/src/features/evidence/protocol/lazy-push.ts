@@ -6,8 +6,9 @@ import type { Peers } from '../../../core/ports.ts'
 import { LAZY_PUSH_TAGS, type LazyPushEvent, type LazyPushMessage, MAX_IDS, MAX_ITEMS } from './protocol.ts'
 
 /**
- * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. A node keeps asking every
- * peer that offers an item, until a valid copy arrives. One malicious peer therefore cannot withhold an item.
+ * Spreads items by lazy push: a node offers ids, and peers request the items that they lack. Until a valid copy
+ * arrives, a node requests the item from every peer that offers it. A single malicious peer therefore cannot withhold
+ * an item.
  */
 export abstract class LazyPush implements Layer<LazyPushMessage> {
   protected readonly env: Env<LazyPushMessage, LazyPushEvent>
@@ -52,7 +53,10 @@ export abstract class LazyPush implements Layer<LazyPushMessage> {
       this.env.send(to, { tag: LAZY_PUSH_TAGS.offer, ids: ids.slice(at, at + MAX_IDS) }, 'connection')
   }
 
-  /** Returns the peers that follow `key` on the hash ring, one for each of the `distances`. This node is left out. */
+  /**
+   * Returns the peers that follow `key` on the hash ring, one for each of the `distances`. The result excludes this
+   * node.
+   */
   protected successors(distances: readonly number[], key: string = this.#name): PeerId[] {
     const ring = (this.#ring ??= [this.env.self, ...this.peers.neighbors]
       .map((peer) => ({ hash: placeOf(this.peers.nameOf(peer) ?? this.#name), peer }))

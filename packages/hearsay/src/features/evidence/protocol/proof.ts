@@ -51,8 +51,8 @@ export function decodeStatements(bytes: Uint8Array, count: number): SignedStatem
 }
 
 /**
- * Decodes and verifies a proof. Its two statements must have the same signer: key, member name and instance id must all
- * match.
+ * Decodes and verifies a proof. Its two statements must have the same signer, which means the same key, member name and
+ * instance id.
  */
 export function checkProof(
   bytes: Uint8Array,

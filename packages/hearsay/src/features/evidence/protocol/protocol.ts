@@ -9,7 +9,10 @@ export const MAX_IDS = 4096
 /** The maximum number of items in one message. Each item is smaller than 8 KiB. */
 export const MAX_ITEMS = 16
 
-/** A node offers ids, the peer requests the ids that it lacks, and the node sends those items. */
+/**
+ * A message of the lazy push exchange: a node offers ids, the peer requests the items that it lacks, and the node sends
+ * them.
+ */
 export type LazyPushMessage =
   | { readonly tag: 0 | 1; readonly ids: readonly string[] }
   | { readonly tag: 2; readonly items: readonly Uint8Array[] }

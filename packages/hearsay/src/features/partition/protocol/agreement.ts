@@ -17,8 +17,9 @@ export const MAX_PROPOSED = 8
  * Consistent Primary Components", PODC 1997).
  *
  * A configuration is the list of voting members. Every member of a new configuration must vote for it. The new
- * configuration must also include a majority of the previous configuration's members. The same applies to each proposal
- * that other nodes may have adopted. As a result, two sides of a partition never both have a majority.
+ * configuration must also include a majority of the previous configuration's members. It must likewise include a
+ * majority of the members of each proposal that other nodes may have adopted. As a result, two sides of a partition
+ * never both have a majority.
  */
 export class ConfigurationAgreement {
   /** Whether this node may form a new cluster. False while it might be cut off from an existing cluster. */
@@ -37,7 +38,7 @@ export class ConfigurationAgreement {
     this.#instances = instances
   }
 
-  /** The latest adopted configuration that this node knows. Its `number` is 0 before the first adoption. */
+  /** The latest configuration that this node knows to be adopted. Its `number` is 0 before the first adoption. */
   get agreed(): Configuration {
     return this.#agreed
   }
@@ -69,8 +70,8 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Like {@link isMajority}, but always requires more than half of all members. Crashed members count toward the total,
-   * because they may have granted a lease that is still valid.
+   * Like {@link isMajority}, but always requires more than half of all members. The total includes crashed members,
+   * because they might have granted a lease that is still valid.
    */
   isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
@@ -103,7 +104,7 @@ export class ConfigurationAgreement {
     this.#agree({ id, number: this.#numberAfter(present), members: [...present] })
   }
 
-  /** Drops failed proposals, casts votes, and adopts a proposal that has all its votes. */
+  /** Drops failed proposals, casts votes, and adopts a proposal once it has all the required votes. */
   step(): void {
     for (const proposal of this.#proposed.values()) if (this.#hasFailed(proposal)) this.#drop(proposal.id)
     for (const proposal of this.#proposed.values()) if (this.#mayVoteFor(proposal)) this.#voteFor(proposal)
@@ -119,7 +120,10 @@ export class ConfigurationAgreement {
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
   }
 
-  /** Stores a proposal, unless it is outdated or has failed. Returns false only if there is no room for it. */
+  /**
+   * Stores a proposal, unless it is outdated or has failed. Returns false only if the limit on proposals prevented
+   * storing it.
+   */
   #addProposal(proposal: Configuration): boolean {
     if (proposal.number <= this.#agreed.number || this.#hasFailed(proposal)) return true
     if (this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
@@ -158,8 +162,8 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether a proposal has failed. It needs every member's vote, so it fails as soon as one member skips it in
-   * favor of another proposal.
+   * Returns whether a proposal has failed. A proposal needs every member's vote, so it fails as soon as one member
+   * votes for another proposal instead.
    */
   #hasFailed({ id, number, members }: Configuration): boolean {
     return members.some((instanceId) => {
@@ -170,9 +174,9 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Returns whether `present` contains a majority of a configuration's members. It is also enough to contain every
-   * member that is still running. The majority is computed without the members that left gracefully. Members that
-   * restarted still count, because they may have adopted a newer configuration before the restart.
+   * Returns whether `present` contains either a majority of a configuration's members, or all of those that are still
+   * running. Members that left gracefully do not count toward the total. Members that restarted do count, because they
+   * may have adopted a newer configuration before the restart.
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))

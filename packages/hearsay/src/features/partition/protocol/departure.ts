@@ -11,9 +11,9 @@ const RESPONSE_PERIODS = 2
 const HANDOVER_PERIODS = 5
 
 /**
- * Runs a voter's graceful leave. First, the voter proposes a configuration that contains only the running nodes. This
- * lets those nodes keep a majority after the voter leaves. Then the voter announces its departure until a peer confirms
- * it.
+ * Runs a voter's graceful leave. First, the voter proposes a configuration that contains only the running nodes. Those
+ * nodes can then keep a majority without the voter. Next, the voter repeatedly announces its departure until a peer
+ * confirms it.
  */
 export class Departure {
   readonly #self: InstanceId
@@ -66,7 +66,7 @@ export class Departure {
   }
 
   /**
-   * Runs the next step of a leaving voter's handover, which may propose a new configuration. Returns whether the
+   * Runs the next step of a leaving voter's handover. The step can propose a new configuration. Returns whether the
    * handover is over.
    * @param peers - The peers that are being polled.
    */

@@ -17,7 +17,7 @@ export interface PartitionView<P = PeerId> {
   readonly members: number
   /** The unreachable members. They may have crashed or be behind a partition; this node cannot tell which. */
   readonly missing: readonly P[]
-  /** The broken links whose two members are both still reachable. */
+  /** The broken links between members that are both still reachable. */
   readonly brokenLinks: readonly BrokenLink<P>[]
 }
 
@@ -45,16 +45,16 @@ export interface LinkBrokenEvent extends LayerEvent {
 }
 
 /**
- * The phases of recovery from a partition, in order. In `membership`, all reachable nodes become members again. In
- * `data`, every replica fetches what it lacks from its peers. In `verification`, the replicas compare their data again
- * to confirm that no differences remain from the partition.
+ * The phases of recovery from a partition, in order. In the `membership` phase, all reachable nodes become members
+ * again. In the `data` phase, every replica fetches missing data from its peers. In the `verification` phase, the
+ * replicas compare their data again to confirm that the partition has left no differences.
  */
 export type HealingPhase = 'membership' | 'data' | 'verification'
 
 /** The progress of a healing phase. */
 export interface PhaseProgress {
   readonly phase: HealingPhase
-  /** The number of nodes that have completed the phase, out of `total`. */
+  /** How many of the `total` nodes have completed the phase. */
   readonly done: number
   readonly total: number
 }

@@ -15,7 +15,7 @@ export class Healing {
     this.#phaseStartedAt = now
   }
 
-  /** Adds members that have returned, and restarts healing from the first phase with a new deadline. */
+  /** Adds members that have returned to the cluster. Restarts healing from the first phase with a new deadline. */
   addReturned(returned: readonly ReturnedMember[], now: number): void {
     for (const member of returned) this.#returned.set(member.instanceId, member)
     this.#startedAt = now
@@ -27,7 +27,8 @@ export class Healing {
   /**
    * Advances healing as far as possible. Returns the progress of each phase that changed.
    * @param round - The current repair round. A node that reports an earlier round has not started its repair yet.
-   * @param missing - The unreachable instances. Healing waits for any that came back and then became unreachable again.
+   * @param missing - The unreachable instances. Healing waits only for those that came back and then became unreachable
+   *   again.
    */
   step(
     present: readonly InstanceRecord[],
@@ -78,9 +79,8 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node is done once it is in `members` and its record is from the given
- * repair round or a later one. An older record does not count, because it may omit a store that the node has opened
- * since.
+ * Returns the progress of the membership phase. A node is done once it is in `members` and its record is from repair
+ * round `round` or later. An older record is not enough, because the node might have opened another store since then.
  */
 function membership(
   present: readonly InstanceRecord[],

@@ -27,8 +27,8 @@ export interface ReturnedMember {
 }
 
 /**
- * Stores the latest record of every known instance. The table pins each record's peer id. Otherwise the id could be
- * reassigned to this node, which would wrongly conclude that it had replaced the instance.
+ * Stores the latest record of every known instance. The table pins each record's peer id so that the id is not
+ * recycled. If this node were given a recycled id, it would wrongly conclude that it had replaced the instance.
  */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
@@ -51,8 +51,8 @@ export class InstanceTable {
   }
 
   /**
-   * Stores a record if it is newer than the stored one. If the table is full, a reachable instance may replace a
-   * missing instance.
+   * Stores a record if it is newer than the stored one. If the table is full, the record of a reachable instance can
+   * replace the record of a missing one.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
@@ -76,10 +76,7 @@ export class InstanceTable {
     this.#remove(instanceId)
   }
 
-  /**
-   * Returns the instances to report to peers as ended. An ended instance is reported if it is in `voters` or ended
-   * recently.
-   */
+  /** Returns the ended instances that peers must be told about: those that ended recently, and those in `voters`. */
   ended(voters: ReadonlySet<InstanceId>, now: number): EndedInstance[] {
     const { maxMembers, forgetMs } = this.#limits
     const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])].filter((id) => this.hasEnded(id))
@@ -143,7 +140,7 @@ export class InstanceTable {
     return this.#records((entry) => this.#isFresh(entry, now))
   }
 
-  /** Returns the records of silent instances that may still return. */
+  /** Returns the records of instances that are silent but might come back. */
   missing(now: number): InstanceRecord[] {
     return this.#records((entry) => !this.#isFresh(entry, now))
   }
@@ -189,8 +186,8 @@ export class InstanceTable {
   }
 
   /**
-   * Estimates when a newly discovered instance lost contact with this node. Returns undefined if there was no contact
-   * to lose, because either node is new to the cluster.
+   * Estimates when a newly discovered instance lost contact with this node. Returns undefined if one of the two is new
+   * to the cluster, because then they were never in contact.
    */
   #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)

@@ -3,13 +3,13 @@ import type { InstanceId, LeaseRecord } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 
 /**
- * The duration of a lease, in periods. The holder renews the lease every `RENEW_PERIODS`. Other nodes respect the lease
- * for an extra `MARGIN_PERIODS`.
+ * The duration of a lease, in periods. The holder renews the lease every `RENEW_PERIODS`. Other nodes treat the lease
+ * as valid for `MARGIN_PERIODS` after it expires.
  */
 const LEASE_PERIODS = 2
 const MARGIN_PERIODS = 0.5
 const RENEW_PERIODS = 0.5
-/** A lease ends everywhere at most this many periods after it was granted. */
+/** After this many periods, a granted lease has expired on every node. */
 export const LEASE_END_PERIODS: number = LEASE_PERIODS + MARGIN_PERIODS
 
 /** The node services that {@link Leases} needs. */
@@ -20,7 +20,7 @@ export interface LeaseHolder {
   readonly isStrict?: boolean
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
-  /** Returns the wall-clock time, which, unlike `elapsed`, also advances while the machine is suspended. */
+  /** Returns the wall-clock time. Unlike `elapsed`, it keeps advancing while the machine is suspended. */
   wallClock(): number
   /** Returns the instance ids of the other live members. */
   liveInstances(): ReadonlySet<number | undefined>
@@ -51,8 +51,8 @@ export class Leases implements QuorumLease {
   #round = 0
   #term = 0
   /**
-   * The lowest request number that counts as a census, or undefined if this node needs no census. A census is a lease
-   * request that also asks the voters to list all lease holders.
+   * A census counts only if its request number is at least this value. Undefined if this node needs no census. A census
+   * is a lease request that also asks the voters to list all lease holders.
    */
   #censusFrom: number | undefined = 0
 
@@ -98,14 +98,14 @@ export class Leases implements QuorumLease {
     return this.#announce(0)
   }
 
-  /** The departed member may still hold a lease, so this node asks the voters again who holds leases. */
+  /** Asks the voters again for the lease holders, because the departed member might still hold a lease. */
   onMemberGone(): void {
     this.#censusFrom = this.#round + 1
   }
 
   /**
-   * Records a grant from a voter. Returns true if the grant gives this node the lease, or completes its list of the
-   * other holders.
+   * Records a grant from a voter. Returns true if this node has just acquired the lease, or has just learned who all
+   * the other holders are.
    */
   onGrant(voter: InstanceId, number: number, isMajority: (voters: ReadonlySet<InstanceId>) => boolean): boolean {
     const round = this.#pending.get(number)

@@ -12,8 +12,8 @@ export const MAX_LINKS = 8
 const SUSPECT_AFTER = 5
 
 /**
- * Detects a broken link between two running nodes. When requests go unanswered, each node publishes whether it hears
- * the other. The two reports show which direction is broken.
+ * Detects a broken link between two running nodes. When requests go unanswered, each node reports whether it receives
+ * messages from the other. The two reports show which direction is broken.
  */
 export class LinkMonitor {
   readonly #self: InstanceId
@@ -48,7 +48,7 @@ export class LinkMonitor {
     return instanceId === undefined ? undefined : this.#table.record(instanceId)?.peer
   }
 
-  /** Returns a report for each suspect link. The report says whether this node hears from the peer on that link. */
+  /** Returns one report per suspect link. Each report says whether this node can hear the peer at the other end. */
   ends(present: readonly InstanceRecord[], now: number): LinkEnd[] {
     const instances = new Set(present.map(({ instanceId }) => instanceId))
     for (const instanceId of this.#unanswered.keys())

@@ -12,7 +12,7 @@ export const PARTITION_TAGS = {
   grant: 6,
 } as const
 
-/** Identifies one run of a process: 48 random bits that change on restart. */
+/** Identifies one run of a process. The id is 48 random bits, and changes on restart. */
 export type InstanceId = number
 
 /** An agreed or proposed set of cluster members. */
@@ -25,7 +25,7 @@ export interface Configuration {
 }
 
 /**
- * One node's report on a link that may be broken. It says whether the node has recently heard directly from the other
+ * A report from one end of a possibly broken link. It says whether that node has recently heard directly from the other
  * end.
  */
 export interface LinkEnd {
@@ -37,9 +37,9 @@ export interface LinkEnd {
 export interface RepairProgress {
   /** The number of data sets that the node replicates. */
   readonly replicas: number
-  /** The number of peer replicas from which the node still has to fetch missing data. */
+  /** The number of peer replicas that the node still needs to fetch missing data from. */
   readonly unrepaired: number
-  /** The number of peer replicas that may still lack data written before the repair began. */
+  /** The number of peer replicas that may still lack some of the data from before the repair. */
   readonly unverified: number
 }
 
@@ -47,7 +47,7 @@ export interface RepairProgress {
 export interface DataState extends RepairProgress {
   /** The number of the repair round. A new round starts whenever a missing member returns. */
   readonly round: number
-  /** Whether the node's member list again includes every instance that the node can reach. */
+  /** Whether every instance that the node can reach is back in the node's member list. */
   readonly isConnected: boolean
 }
 
@@ -97,7 +97,7 @@ export interface Renewal extends Message {
   /** The number of the sender's configuration. */
   readonly agreed: number
   readonly lease: LeaseRecord
-  /** Whether the sender asks to be told about the leases of all other nodes. */
+  /** Whether the sender wants to know the leases of all other nodes. */
   readonly isCensus: boolean
 }
 
@@ -111,14 +111,17 @@ export interface Grant extends Message {
   readonly round: number
 }
 
-/** Carries the sender's known instance records. Records that do not fit are sent in `more` messages. */
+/**
+ * Carries the instance records that the sender knows of. Records that do not fit follow in messages with the tag
+ * `more`.
+ */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
   /**
-   * The leases that the sender knows of. Every vote carries them, so that the voters of a new configuration can respect
-   * them.
+   * The leases that the sender knows of. They are included in every vote, so that the voters of a new configuration can
+   * honor these leases.
    */
   readonly leases?: readonly LeaseRecord[] | undefined
 }

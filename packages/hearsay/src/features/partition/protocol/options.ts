@@ -27,9 +27,9 @@ export interface PartitionOptions<P = PeerId> {
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * How long a member may stay silent before it counts as missing, in milliseconds. Any heartbeat from the member ends
-   * the silence, even one that other members have forwarded. Default: 12000 (twelve periods), which is enough for an
-   * update to reach a thousand nodes.
+   * How long a member may stay silent before it counts as missing, in milliseconds. Its heartbeats count whether they
+   * arrive directly or through other members. Default: 12000 (twelve periods), which is enough for an update to reach a
+   * thousand nodes.
    */
   readonly missingAfterMs: number
   /**
@@ -63,7 +63,7 @@ const OPTIONS: OptionTable<Omit<PartitionOptions, 'expected'>> = {
   maxMembers: [1024, integers(1, 65_536)],
 }
 
-/** The defaults of all options but `expected`, which is required. */
+/** The default options. `expected` is required, so it has no default. */
 export const PARTITION_DEFAULTS: Omit<PartitionOptions, 'expected'> = resolveOptions('partition', {}, OPTIONS)
 
 /**

@@ -33,9 +33,9 @@ import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './valida
  * loss.
  */
 const LINK_SILENCE_PERIODS = 10
-/** How many times per period a leaving node polls its peers. A lease request is retried at the same rate. */
+/** How many times per period a leaving node polls its peers. This is also the retry rate of lease requests. */
 const POLLS_PER_PERIOD = 4
-/** A new node immediately contacts the first members that it learns of, up to this many. */
+/** How many members a new node contacts as soon as it learns of them. */
 const FIRST_CONTACTS = 3
 const TIMER = { period: 0, poll: 1, lease: 2 } as const
 
@@ -143,7 +143,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * With `true`, requests a lease and keeps renewing it. With `false`, releases the lease. Release it only after all
+   * Requests a lease and keeps renewing it, or releases it if `isWanted` is false. Release the lease only after all
    * work that depends on it has ended.
    */
   setLeaseWanted(isWanted: boolean): void {
@@ -157,7 +157,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * Starts a graceful leave, and emits `departed` when the leave is complete. Unlike {@link leave}, this method first
-   * proposes a new set of voters, which contains only the running nodes.
+   * proposes the running nodes as the new set of voters.
    */
   handOver(): void {
     this.#startDeparture()
@@ -177,8 +177,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * Removes the missing members from the configuration, on an operator's request. This lets a cluster regain a majority
-   * after it has permanently lost half of its members. If the missing members are still running, there may be two
-   * majorities until they reconnect.
+   * after it has permanently lost half of its members. If the missing members are still running, two majorities can
+   * exist until those members reconnect.
    */
   removeMissing(): void {
     this.#minSize = Math.min(this.#minSize, this.#countLive(instanceIds(this.#present)))
@@ -271,8 +271,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Handles a process pause by aging every record by `ms`. The other nodes may have removed this node as a voter during
-   * the pause, so it must not trust its old view.
+   * Handles a process pause by aging every record by `ms`. This node must not trust its old view, because the others
+   * might have removed it from the voters during the pause.
    */
   #onLag(ms: number): void {
     this.#table.age(ms)
@@ -364,7 +364,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Merges an instance's record. If that instance had this node's address, it is marked as ended, because this node has
+   * Merges an instance's record. An earlier instance at this node's address is marked as ended, because this node has
    * replaced it.
    */
   #merge(sighting: AgedRecord, now: number): void {
@@ -416,8 +416,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Proposes a new configuration that consists of the reachable instances. That set must first be stable for
-   * `settleMs`. Only the instance with the lowest id proposes.
+   * Proposes the reachable instances as the new configuration, once they have been unchanged for `settleMs`. Only the
+   * instance with the lowest id makes the proposal.
    */
   #agree(now: number): void {
     const instances = instanceIds(this.#present)
@@ -439,9 +439,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Restores a lost majority by removing crashed voters without a vote. New nodes must first have brought the cluster
-   * back to its full size. Every reachable node must also report that the missing voters refuse connections. One node's
-   * report is not enough, because a firewall could cause the refusals.
+   * Restores a lost majority by removing crashed voters without a vote. This has two preconditions. New nodes must have
+   * brought the cluster back to its full size, and every reachable node must report that the missing voters refuse
+   * connections. One node's report is not enough, because a firewall could cause the refusals.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -461,8 +461,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether the new members have run long enough to become voters. Members that crash right after joining would
-   * otherwise become voters, and could cost the cluster its majority.
+   * Returns whether the new members have run long enough to become voters. Without this wait, a member that crashes
+   * right after joining would become a voter, and the cluster could lose its majority.
    */
   #haveNewcomersLasted(present: ReadonlySet<InstanceId>): boolean {
     const members = new Set(this.#agreement.agreed.members).add(this.#instanceId)
@@ -510,8 +510,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether this node may skip the `settleMs` delay. The node must never have had a majority, and must know
-   * every configuration that its peers know.
+   * Returns whether this node may skip the `settleMs` delay. It may if it has never had a majority and knows every
+   * configuration that its peers know.
    */
   #isNewAndInformed(): boolean {
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false
@@ -594,8 +594,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether a peer may be out of date. That is the case if it lacks the latest configuration, has not voted on
-   * a proposal, or may not know that an instance has ended.
+   * Returns whether a peer may be out of date. That is the case if the peer lacks the latest configuration or has not
+   * voted on a proposal. It is also the case after a voter's instance has ended, because the peer might not know.
    */
   #mayBeBehind(record: Pick<InstanceRecord, 'agreed' | 'votes'> | undefined): boolean {
     const { agreed, proposed, voters } = this.#agreement

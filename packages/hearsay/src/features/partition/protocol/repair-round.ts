@@ -6,7 +6,7 @@ import type { DataState, RepairProgress } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { MAX_COUNTER } from './validate.ts'
 
-/** How many periods the data layer has to find its replicas after a partition heals. */
+/** The time that the data layer gets to find its replicas after a partition heals, in periods. */
 const DISCOVERY_PERIODS = 2
 
 /**
@@ -50,7 +50,7 @@ export class RepairRound {
 
   /**
    * Starts a repair round if a member has returned. Otherwise, joins any round that another node has started. Returns
-   * the event for the data layer, if there is one.
+   * an event if the data layer needs to act.
    */
   step(hasReturned: boolean, progress: RepairProgress, now: number): RepairEvent | undefined {
     const present = this.#table.present(now)

@@ -2,7 +2,7 @@ import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
 import { type AgedRecord, type InstanceRecord, PARTITION_TAGS, type PartitionMessage } from './messages.ts'
 
-/** The maximum number of records per message. It keeps a message within one packet. */
+/** The maximum number of records per message, chosen so that a message fits in one packet. */
 export const MAX_SIGHTINGS = 16
 
 /** The maximum value of a counter in a received message. A counter at this value can still be incremented safely. */
@@ -26,7 +26,7 @@ export function isValidPartitionMessage(message: PartitionMessage, maxMembers: n
   )
 }
 
-/** Returns the highest heartbeat or configuration number in a valid message. */
+/** Returns the highest counter (heartbeat or configuration number) in a valid message. */
 export function highestCounter(message: PartitionMessage): number {
   if (!('sightings' in message)) return 0
   const numbers = 'agreed' in message ? [message.agreed, ...message.proposed].map(({ number }) => number) : []

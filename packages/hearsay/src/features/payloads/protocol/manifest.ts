@@ -60,7 +60,10 @@ export function partSize(manifest: Manifest, part: number): number {
   return HASH_BYTES * Math.min(PAGE_CHUNKS, chunks - (part - chunks) * PAGE_CHUNKS)
 }
 
-/** Encodes a manifest: version (1), size, page hashes. The hash of these bytes is the payload id. */
+/**
+ * Encodes a manifest: the format version (currently 1), the size and the page hashes. The hash of these bytes is the
+ * payload id.
+ */
 export function encodeManifest({ size, pages }: Manifest): Uint8Array {
   const bytes = new Uint8Array(1 + varintLength(size) + pages.length)
   bytes.set(pages, writeVarint(size, bytes, writeVarint(VERSION, bytes, 0)))

@@ -11,7 +11,7 @@ export const PAYLOADS_TAGS = {
   end: 6,
 } as const
 
-/** A message about one payload, identified by the hash of its manifest. */
+/** A message about one payload. The payload's id is the hash of its manifest. */
 interface PayloadMessage extends Message {
   readonly id: Uint8Array
 }
@@ -34,7 +34,8 @@ export interface PartsBitfield extends PayloadMessage {
   readonly first: number
   readonly bits: Uint8Array
   /**
-   * If true, starts a new exchange. The receiver forgets which parts the sender had, and replies with its own bitfield.
+   * If true, this message starts a new exchange. The receiver forgets which parts the sender had, and replies with its
+   * own bitfield.
    */
   readonly wantsReply: boolean
 }
@@ -55,11 +56,11 @@ export interface PartsRequest extends PayloadMessage {
 export interface Part extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.part
   readonly part: number
-  /** The data of the part. The sender reuses the buffer, so a runtime must not keep it after `send` returns. */
+  /** The part's data. A runtime must not keep this buffer after `send` returns, because the sender reuses it. */
   readonly bytes: Uint8Array
 }
 
-/** Tells a peer to stop exchanging a payload's parts with this message's sender. */
+/** Tells a peer to stop exchanging the parts of a payload with this node. */
 export interface EndExchange extends PayloadMessage {
   readonly tag: typeof PAYLOADS_TAGS.end
 }

@@ -2,23 +2,23 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 
 /** Options for large payload transfers. The defaults are hearsay's own, not those of the BitTorrent paper. */
 export interface TransferOptions {
-  /** The maximum number of unanswered requests for parts, per peer. Default: 4 (256 KiB in flight). */
+  /** How many requests for payload parts can be outstanding per peer. Default: 4 (256 KiB in flight). */
   readonly window: number
   /** Maximum outstanding part requests per payload, across all peers. Default: 24 (1.5 MiB). */
   readonly maxInFlight: number
   /**
-   * How many peers a node asks for each payload. It asks more peers if these have none of the parts that it needs.
-   * Default: 12.
+   * How many peers a node asks for each payload. If those peers have none of the missing parts, the node asks more
+   * peers. Default: 12.
    */
   readonly targetPeers: number
-  /** Maximum number of peers per payload, including those that contacted this node. Default: 48. */
+  /** The maximum number of peers per payload. Peers that contacted this node first also count. Default: 48. */
   readonly maxPeers: number
   /**
    * How long to wait for a peer to send a requested part before asking other peers, in milliseconds. The timeout
    * doubles each time the peer stalls. Default: 5000.
    */
   readonly stallTimeoutMs: number
-  /** The interval between peer lookups while no known peer can supply parts, in milliseconds. Default: 500. */
+  /** How often to look for peers, in milliseconds. Applies while no known peer can supply parts. Default: 500. */
   readonly lookupIntervalMs: number
   /** How long to collect new parts before announcing them together, in milliseconds. Default: 20. */
   readonly announceDelayMs: number

@@ -40,7 +40,10 @@ export class PartSet {
     this.#count = 0
   }
 
-  /** Adds the parts in a bitfield that starts at part `first`. Bits out of range are ignored. */
+  /**
+   * Adds the parts whose bits are set. The first bit stands for the part at index `first`. Bits out of range are
+   * ignored.
+   */
   addBits(first: number, bits: Uint8Array): void {
     for (let i = 0; i < bits.length && first + 8 * i < this.#parts; i++) {
       for (let bit = 0; bit < 8; bit++) if (((bits[i] as number) >>> bit) & 1) this.add(first + 8 * i + bit)

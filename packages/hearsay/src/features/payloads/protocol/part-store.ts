@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
 
 /**
- * Reads the chunks of a payload. Callbacks may run synchronously or later, but must run inside the node's protocol
- * stack.
+ * Reads the chunks of a payload. An implementation may call its callbacks synchronously or later, but always inside the
+ * node's protocol stack.
  */
 export interface PartSource {
   /**

@@ -187,8 +187,8 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   }
 
   /**
-   * Returns a transfer's state for the peer `from`. Creates the state if `message` starts an exchange and the peer
-   * limit has not been reached.
+   * Returns the state that a transfer keeps for the sender. If there is no state yet and `message` starts an exchange,
+   * creates the state, unless the peer limit has been reached.
    */
   #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
@@ -292,7 +292,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
     this.#env.setTimer(this.#options.lookupIntervalMs, TIMER.poll, 0)
   }
 
-  /** Reassigns stalled requests. Looks up more peers for each transfer that has no peer to ask for parts. */
+  /** Reassigns stalled requests. If a transfer has no peer to fetch parts from, looks up more peers. */
   #poll(): void {
     this.#isPollScheduled = false
     const fetching = [...this.#transfers.values()].filter((transfer) => !transfer.have.isComplete)
@@ -339,7 +339,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   }
 }
 
-/** Number of peers asked for a manifest at a time. */
+/** How many peers are asked for a manifest at the same time. */
 const MANIFEST_FANOUT = 3
 /** A peer that has sent this many corrupt parts gets no more requests. */
 const MAX_CORRUPT_PARTS = 3

@@ -26,7 +26,7 @@ export class Transfer {
   readonly #source: PartSource
   /** The store for fetched parts, or `undefined` if the payload was complete from the start. */
   readonly #store: PartStore | undefined
-  /** Parts that need no request, because they are stored, being written or already requested. */
+  /** The parts that are already stored, being written or requested. They are not requested again. */
   readonly #claimed: PartSet
   /** Parts that are being written. */
   readonly #writing = new Set<number>()
@@ -85,7 +85,7 @@ export class Transfer {
     for (let part = 0; part < partCount(this.manifest); part++) this.#add(part)
   }
 
-  /** Checks a received part. The caller must store it if the verdict is `'good'`. */
+  /** Checks a received part. If the verdict is `'good'`, the caller must store the part. */
   receive(remote: TransferPeer, part: number, bytes: Uint8Array, now: number): Verdict {
     const wasRequested = remote.receive(part, now)
     if (!this.isFetching || this.have.has(part) || this.#writing.has(part)) return 'unwanted'
@@ -118,8 +118,8 @@ export class Transfer {
   }
 
   /**
-   * Selects up to `limit` parts to request from a peer: first the pages of hashes, then chunks. Each node starts at a
-   * random chunk, so that nodes have different chunks to exchange.
+   * Selects up to `limit` parts to request from a peer: hash pages first, then chunks. Each node starts at a random
+   * chunk, so that nodes have different chunks to exchange.
    */
   choose(remote: TransferPeer, limit: number, now: number, random: () => number): number[] {
     const chosen: number[] = []
@@ -134,7 +134,8 @@ export class Transfer {
   }
 
   /**
-   * Cancels a peer's outstanding requests so that they can go to other peers. Returns the number of canceled requests.
+   * Cancels the outstanding requests to a peer, so that they can be sent to other peers. Returns the number of canceled
+   * requests.
    */
   release(remote: TransferPeer): number {
     const released = remote.requested.size

@@ -1,10 +1,13 @@
 import { DURATION, invalidOption, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
-/** The settings of the statistical test that detects faulty members, and of their quarantines. */
+/** The settings for detecting faulty members with a statistical test, and for quarantining them. */
 export interface ReputationOptions {
   /** The share of an honest member's messages that may be rejected. Default: 0.001. */
   readonly toleratedRate: number
-  /** The share of rejected messages that the test is tuned to detect. Default: 0.05. */
+  /**
+   * The fraction of a faulty member's messages that are assumed to be rejected. The test is tuned to detect this rate.
+   * Default: 0.05.
+   */
   readonly faultyRate: number
   /**
    * The score at which a member is quarantined. A score is the natural logarithm of a likelihood ratio. Default: 28.
@@ -18,13 +21,13 @@ export interface ReputationOptions {
    */
   readonly durationMs: number
   /**
-   * The maximum duration of a quarantine, in milliseconds. Proven misbehavior always gets this duration. Default:
-   * 3600000.
+   * The maximum duration of a quarantine, in milliseconds. A quarantine for proven misbehavior always lasts this long.
+   * Default: 3600000.
    */
   readonly maxDurationMs: number
   /**
-   * The largest fraction of live members that can be quarantined for their scores at one time. Quarantines for proven
-   * misbehavior are not limited. Default: 0.2.
+   * The largest fraction of live members that can be in score-based quarantine at the same time. The limit does not
+   * apply to quarantines for proven misbehavior. Default: 0.2.
    */
   readonly maxShare: number
 }

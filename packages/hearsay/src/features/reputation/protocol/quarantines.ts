@@ -53,7 +53,7 @@ export class Quarantines implements Layer<QuarantineNotice> {
     return true
   }
 
-  /** Starts or replaces a quarantine. By default, its length depends on the member's earlier quarantines. */
+  /** Starts or replaces a quarantine. By default, the duration depends on the member's earlier quarantines. */
   add(name: string, cause: QuarantineCause, reason: string, durationMs?: number): void {
     const { durationMs: firstMs, maxDurationMs } = this.#options
     const now = this.#env.now()
@@ -68,7 +68,7 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#startTimer()
   }
 
-  /** Ends a quarantine. Only a quarantine that has expired counts toward the length of the member's next one. */
+  /** Ends a quarantine. It counts toward the length of the member's next quarantine only if `isExpired` is true. */
   release(name: string, isExpired = false): boolean {
     const record = this.active.get(name)
     this.#ended.delete(name)
@@ -112,8 +112,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. Sends nothing if the quarantine is based on a proof, because
-   * the member would then get a notice from every node.
+   * Tells a member whether this node has quarantined it. Sends nothing for a quarantine that is based on a proof.
+   * Otherwise every node would notify the same member.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

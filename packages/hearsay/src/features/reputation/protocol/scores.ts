@@ -14,14 +14,14 @@ type Tally = { -readonly [K in keyof Score]: Score[K] } & { at: number }
 const MAX_MEMBERS = 1024
 const MAX_SCOPES = 32
 /**
- * A special scope that sums a member's scores over all scopes. It catches a member that spreads invalid messages over
- * many scopes.
+ * A special scope that holds the sum of a member's scores in all scopes. The sum exposes a member that sends a few
+ * invalid messages in each of many scopes.
  */
 const ALL_SCOPES = '*'
 const FORGERY_SCOPE = 'signatures'
 /**
- * How invalid signatures are scored. Each one raises the score by `share` × the quarantine threshold. At most one
- * counts in each `intervalMs`, because a single flipped bit can invalidate many signatures.
+ * Each invalid signature raises the score by `share` × the quarantine threshold. Only one signature is scored per
+ * `intervalMs`, because a single flipped bit can invalidate many signatures.
  */
 const FORGERY = { share: 0.22, intervalMs: 1000 }
 const LN_2 = ln(2)
@@ -66,8 +66,8 @@ export class Scores {
   }
 
   /**
-   * Records an invalid signature. Valid signatures do not cancel the penalty. If one of the member's scores has reached
-   * the threshold, returns that score.
+   * Penalizes a member for an invalid signature. Valid signatures do not cancel the penalty. If one of the member's
+   * scores has reached the threshold, returns that score.
    */
   addForgery(name: string, now: number): Score | undefined {
     const last = this.#members.get(name)?.get(FORGERY_SCOPE)

@@ -12,16 +12,16 @@ import {
   type RingStatus,
 } from './protocol.ts'
 
-/** The bounds of the backoff between requests for a peer's status. */
+/** The minimum and maximum delay between requests for a peer's status. */
 const MIN_POLL_MS = 100
 const MAX_POLL_MS = 1000
 /**
- * After a peer's version changes, statuses from that peer with a lower version are ignored for this long. They are
- * accepted again afterwards, in case the recorded version was wrong.
+ * After a peer's version changes, this node ignores the peer's lower-version statuses for this long. The time is
+ * limited in case the recorded version was wrong.
  */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
-/** A {@link History} is discarded once its `rivals` outnumber the peers by more than this. */
+/** A {@link History} is discarded when `rivals.length` exceeds the number of peers plus this value. */
 const MAX_HISTORY = 1024
 /**
  * If there are more peers than this, a status exchange starts with datagrams and uses digests instead of member lists.
@@ -49,7 +49,7 @@ export interface RingContext {
   nextVersion(): number
   /** The instances known to be gone: this node saw them leave or fail, or a peer reported that they left. */
   readonly gone: BoundedMap<number, true>
-  /** The instances that left most recently, as observed by this node. */
+  /** The instances whose departures this node saw most recently. */
   readonly left: BoundedMap<number, true>
 }
 
@@ -57,7 +57,7 @@ export interface RingContext {
 class Peer {
   readonly id: PeerId
   readonly instance: number
-  /** The peer's entry as a possible owner of shards. Undefined if the peer has not opened the ring or has closed it. */
+  /** The entry that represents the peer as a possible shard owner. Undefined unless the peer has the ring open. */
   candidate: Candidate | undefined
   /** The version of the peer's last status, or 0 until the peer has answered. */
   version = 0
@@ -79,8 +79,8 @@ class Peer {
   /** The digest in the peer's last status. */
   digest = 0
   /**
-   * Whether this node is withholding its confirmation of the peer's status. It waits until the two nodes' member list
-   * digests match.
+   * Whether this node has postponed confirming the peer's status. It confirms once both nodes have the same digest of
+   * the member list.
    */
   isWithheld = false
   /** When this node began its latest status exchange with the peer. */
@@ -94,16 +94,16 @@ class Peer {
 }
 
 /**
- * The changes to the ring since this node's status was last confirmed by all peers. Until the next such confirmation,
- * this node serves only the shards that it has owned throughout these changes.
+ * The changes to the ring since all peers last confirmed this node's status. Until they confirm it again, this node
+ * serves only the shards that it has owned the whole time.
  */
 interface History {
-  /** Each version of this node's weight and claims since this history began. `rivals` holds the same for the peers. */
+  /** All versions of this node's weight and claims since this history began. The peers' versions are in `rivals`. */
   readonly own: Candidate[]
   readonly rivals: Candidate[]
   /**
-   * The shards that peers had yet to hand over when this history began. This node must not serve them yet, because a
-   * peer may hand them to a member that this node does not know.
+   * The shards that peers had not yet handed over when this history began. This node must not serve them yet, because a
+   * peer might hand them to a member that is unknown to this node.
    */
   readonly held: readonly ReadonlySet<number>[]
 }
@@ -121,15 +121,15 @@ export class Ownership {
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
   /**
-   * For each departed peer, the members that may have received its keys. Lists only the members that this node has not
-   * heard from yet.
+   * For each departed peer, the members that might have received its keys. A member is removed from the list once this
+   * node hears from it.
    */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
   /**
-   * This node's version at the last reset. A "ring is closed" reply to an older version is ignored, because the peer
-   * may have opened the ring since then.
+   * This node's version at the last reset. A "ring is closed" reply is ignored if it refers to an older version,
+   * because the peer may have opened the ring since it replied.
    */
   #firstVersion: number
   /** The last recorded term of this node's quorum lease. Confirmations from peers are valid only within one term. */
@@ -138,10 +138,11 @@ export class Ownership {
   #isOpen = true
   #hasJoined = false
   #isConfirmed = false
-  /** The peers that have yet to hand over shards that this node owns. */
+  /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
   /**
-   * The ownership history. While it is undefined, the node serves no shard. It is rebuilt once the peers confirm again.
+   * The ownership history. While the history is undefined, this node serves no shard. A new history starts when all
+   * peers have confirmed this node's status.
    */
   #history: History | undefined
   #timer: TimerId = 0
@@ -177,7 +178,7 @@ export class Ownership {
     return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
   }
 
-  /** True if this node knows all ring members and each of them has confirmed this node's current weight and claims. */
+  /** True if this node knows all ring members, and they have all confirmed its current weight and claims. */
   get isConfirmed(): boolean {
     return this.#isConfirmed
   }
@@ -203,7 +204,10 @@ export class Ownership {
     return this.#term > 0 && this.#term === this.term
   }
 
-  /** The peers that this node is waiting for. `shards` counts the shards that the peer must still hand to this node. */
+  /**
+   * The peers that this node is waiting for. `shards` is the number of shards that each peer has yet to hand over to
+   * this node.
+   */
   get awaited(): { readonly peer: PeerId; readonly shards: number; readonly isOverdue: boolean }[] {
     return [...this.#peers.values()]
       .filter(({ deadline }) => deadline < Number.POSITIVE_INFINITY)
@@ -265,7 +269,7 @@ export class Ownership {
   }
 
   /**
-   * Makes this node the owner of `shards`. Returns false if this node has weight 0 or would end up with too many
+   * Makes this node the owner of `shards`. Returns false if this node's weight is 0, or if it would exceed its limit on
    * claims.
    */
   claim(shards: readonly number[]): boolean {
@@ -296,7 +300,8 @@ export class Ownership {
   }
 
   /**
-   * Handles a lease change. Returns true if a lease term has ended. Any work that started in that term must then stop.
+   * Handles a lease change. Returns true if a lease term has ended, in which case all work started in that term must
+   * stop.
    */
   onLease(): boolean {
     const previous = this.#term
@@ -318,7 +323,7 @@ export class Ownership {
 
   /**
    * Sends this node's status to each peer that needs it.
-   * @param held - The formerly owned shards that still have work or state on this node.
+   * @param held - The shards that this node no longer owns, but still has work or state for.
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
@@ -536,7 +541,7 @@ function isListed(peer: Peer): boolean {
   return peer.candidate !== undefined || peer.version === 0
 }
 
-/** Hashes a member version to a number below `DIGEST_RANGE`. A digest is the sum of these hashes. */
+/** Hashes a `MemberVersion` to a number below `DIGEST_RANGE`. A digest is the sum of these hashes. */
 function hashOf({ instance, version }: MemberVersion): number {
   const high = avalanche(avalanche(avalanche(instance) ^ (instance / 0x1_0000_0000)) ^ version)
   const low = avalanche(avalanche(avalanche(instance / 0x1_0000_0000) ^ version) ^ instance)

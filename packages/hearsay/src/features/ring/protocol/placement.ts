@@ -1,9 +1,12 @@
 import { avalanche, encodeUtf8, hashText, ln, murmur3 } from 'hearsay-common'
 
 const SHARD_BITS = 17
-/** The number of shards. With 100 members, a member's share has a standard deviation of 2.8%. */
+/**
+ * The number of shards. In a ring of 100 members, the number of shards per member varies by 2.8% (one standard
+ * deviation).
+ */
 export const SHARD_COUNT: number = 1 << SHARD_BITS
-/** The lookup table takes 256 KiB, so it is allocated only after this many lookups. */
+/** The number of lookups before the lookup table is allocated. The table takes 256 KiB. */
 const LOOKUPS_WITHOUT_TABLE = 256
 
 /** A member that competes for shards. Only these fields determine its rank for a shard. */
@@ -92,8 +95,8 @@ export class Placement {
   }
 
   /**
-   * Returns up to `count` candidates for a shard. The best candidate of each zone comes first, then the second best of
-   * each zone, and so on.
+   * Returns up to `count` candidates for a shard. The list starts with each zone's best candidate, continues with each
+   * zone's second best, and so on.
    */
   owners(shard: number, count: number): Candidate[] {
     const chosen: Candidate[] = []
@@ -111,8 +114,8 @@ export class Placement {
 }
 
 /**
- * Returns the index of the highest-ranking candidate for a shard. To save time, it uses ln(x) ≤ x - 1 to skip most
- * logarithms.
+ * Returns the index of the highest-ranking candidate for a shard. The bound ln(x) ≤ x - 1 rules out most candidates
+ * without computing a logarithm.
  */
 function indexOfBest(candidates: readonly Candidate[], shard: number): number {
   let index = 0

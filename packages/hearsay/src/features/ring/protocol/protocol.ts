@@ -27,7 +27,7 @@ export interface MemberVersion {
  * - The sender does not serve the shard.
  * - The sender has nothing left to hand over for the shard, unless the shard is in `held`.
  *
- * The ranking uses the weight and claims that the receiver had at version `seen`.
+ * The receiver's rank is computed from its weight and its claims at version `seen`.
  */
 export interface RingStatus {
   readonly tag: typeof RING_TAGS.status
@@ -37,20 +37,20 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** The `version` of the receiver's status that the sender is acknowledging. 0 means no acknowledgment. */
+  /** Acknowledges the receiver's status with this `version`. A value of 0 acknowledges nothing. */
   readonly seen: number
   readonly held: readonly number[]
   /**
-   * The other ring members, as known to the sender. The sender may have handed keys to any of them. A member has
-   * version 0 until it answers.
+   * The other ring members, as known to the sender. The sender may have handed keys to any of them. A member's version
+   * is 0 until that member has answered the sender.
    */
   readonly members: readonly MemberVersion[]
   /**
-   * A digest of `members`. The sender omits `members` if both nodes have the same digest. The sender may also omit
-   * `members` when `seen` is 0.
+   * A digest of `members`. The sender omits `members` if both nodes have the same digest. The sender is also allowed to
+   * omit `members` when `seen` is 0.
    */
   readonly digest: number
-  /** The latest instances to leave, as seen by the sender. The receiver may have missed these departures. */
+  /** The instances that the sender most recently saw leave. The receiver may have missed these departures. */
   readonly left: readonly number[]
   readonly wantsReply: boolean
 }
@@ -73,16 +73,16 @@ type RingChange =
   | { readonly type: 'progress' }
   /** The ring has messages to send: call its `flush`. */
   | { readonly type: 'flush-due' }
-  /** A live peer has made no progress within the ring's timeout. This node keeps waiting for the peer. */
+  /** Reports that a live peer has made no progress within the ring's timeout. This node keeps waiting for the peer. */
   | { readonly type: 'overdue' }
   /**
-   * This node has stopped waiting for a member that never answered. `peer` may have handed keys to that member when
-   * `peer` left the ring.
+   * This node has stopped waiting for a member that never answered. That member may hold keys that `peer` handed to it
+   * on leaving the ring.
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }
 
-/** The protocol with which ring members exchange weights, claims and handoff progress. */
+/** The protocol that ring members use to exchange weights, claims and handoff progress. */
 export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   name: 'ring',
   id: 37,

@@ -9,8 +9,8 @@ import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protoco
 const MAX_GONE_INSTANCES = 1024
 
 /**
- * Runs one {@link Ownership} per open ring. After a ring closes, its `Ownership` is kept until the peers know about the
- * close.
+ * Runs one {@link Ownership} per open ring. A closed ring keeps its `Ownership` until the peers know that the ring has
+ * closed.
  */
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
@@ -42,7 +42,7 @@ export class RingLayer implements Layer<RingMessage> {
     this.#byName.get(name)?.close()
   }
 
-  /** Sends a member this node's load for the given ring. */
+  /** Tells a member how much load this node has in the given ring. */
   sendLoad(ring: string, member: string, load: number): void {
     const peer = this.#context.peers.peerOf(member)
     if (peer !== undefined) this.#context.env.send(peer, { tag: RING_TAGS.load, ring, load }, 'connection')

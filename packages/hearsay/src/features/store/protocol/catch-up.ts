@@ -11,21 +11,20 @@ export interface SyncHost {
   /** The members that are unreachable. The replica's first sync waits for them to return. */
   readonly missing: readonly string[]
   /**
-   * Advances the search for peers that have the store open. Returns the search once it has finished, or else undefined.
+   * Advances the search for peers that have the store open. Returns the finished search, or undefined if it is still
+   * running.
    */
   finishSearch(): PeerSearch | undefined
 }
 
-/** How long to wait for a peer to come back after it fails during a sync (30 seconds). */
+/** If a peer fails during a sync, this node waits this many ticks (30 seconds) for the peer to return. */
 const MAX_WAITING_TICKS = 120
-/**
- * While this replica waits for unreachable members, it syncs with the reachable peers at this interval (10 seconds).
- */
+/** How often this replica syncs with its reachable peers while it waits for unreachable members: every 10 seconds. */
 const RESYNC_TICKS = 40
 
 /**
  * Syncs a replica with its peers, in both directions. If a peer has already caught up, syncing with that peer is
- * enough. If no peer has, each one may lack records, so the replica syncs with all of them.
+ * enough. Otherwise, every peer might lack some records, so the replica syncs with all of them.
  */
 export class CatchUp {
   readonly #host: SyncHost
@@ -39,7 +38,7 @@ export class CatchUp {
   /** The ticks since the last failure. */
   #ticks = 0
 
-  /** @param onDone - Called with true if records are still missing, because their only holder has failed. */
+  /** @param onDone - Its argument is true if records are still missing because their only holder has failed. */
   constructor(host: SyncHost, onDone: (wasInterrupted: boolean) => void) {
     this.#host = host
     this.#onDone = onDone
@@ -78,15 +77,17 @@ export class CatchUp {
     if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
   }
 
-  /** Returns the nearest peer with no failed sync. If there is none, returns the peer whose sync failed longest ago. */
+  /**
+   * Returns the nearest peer whose sync has not failed. If all have failed, returns the peer with the oldest failure.
+   */
   #pick(candidates: readonly StorePeer[]): PeerId {
     const ids = candidates.map(({ id }) => id)
     return ids.find((id) => !this.#failed.has(id)) ?? ([...this.#failed].find((id) => ids.includes(id)) as PeerId)
   }
 
   /**
-   * Fetches a peer's records, and then asks the peer to fetch this replica's records. If the peer refuses twice, the
-   * sync counts as done. Otherwise the catch-up could not finish.
+   * Fetches a peer's records, and then asks the peer to fetch this replica's records. After two refusals the sync
+   * counts as done, so that a refusing peer cannot block the catch-up forever.
    */
   #sync(peer: PeerId, isEnough: boolean): void {
     const { replica, peers } = this.#host

@@ -10,7 +10,7 @@ export interface StoreSettingsEvent extends LayerEvent {
   readonly difference: string
 }
 
-/** Emitted when a replica has finished catching up, but is known to lack records. */
+/** Emitted when a replica finishes catching up but is still known to be missing records. */
 export interface StoreIncompleteEvent extends LayerEvent {
   readonly type: 'store-incomplete'
 }

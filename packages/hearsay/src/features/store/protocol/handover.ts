@@ -20,8 +20,8 @@ export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
 type State = 'copying' | 'seeking-disk' | 'done'
 
 /**
- * Hands over the records of a closing replica. A peer that is staying in the cluster fetches all records and confirms
- * receipt.
+ * Hands over the records of a closing replica to a peer that is staying in the cluster. The peer fetches all records
+ * and confirms receipt.
  */
 export class Handover {
   readonly #host: SyncHost
@@ -37,8 +37,8 @@ export class Handover {
 
   /**
    * @param isDurable - Whether the replica is on disk. If so, only a durable peer can take its place.
-   * @param onDone - Called once a peer has confirmed the handover, or once no peer is able to. There is no timeout for
-   *   a slow peer.
+   * @param onDone - Called once a peer has confirmed the handover, or once no peer can confirm it. There is no timeout
+   *   for a slow peer.
    */
   constructor(host: SyncHost, isDurable: boolean, onDone: (result: HandoverResult) => void) {
     this.#host = host
@@ -46,7 +46,7 @@ export class Handover {
     this.#onDone = onDone
   }
 
-  /** Retries after a failure. Asks one more peer if the current peers are slow. Call it regularly. */
+  /** Retries failed peers. Also asks one more peer if the current peers are slow. Call this method regularly. */
   onTick(): void {
     this.#failed.clear()
     this.advance(++this.#ticks % TICKS_PER_PEER === 0 ? MAX_ASKED : 1)

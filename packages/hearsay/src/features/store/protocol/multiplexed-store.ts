@@ -40,18 +40,19 @@ export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'
 const TICK_TIMER = 16
 /** The interval at which a catch-up or handover is retried. */
 const TICK_MS = 250
-/** How often a hello is resent while the peer has not responded. */
+/** The interval at which a hello is resent until the peer responds. */
 const HELLO_RETRY_MS = 3000
 /** The maximum number of outstanding hello messages during a search for peers. */
 const MAX_HELLOS = 32
 /** How many bytes of received writes a replica keeps in memory while its storage is failing. */
 const MAX_UNSAVED_BYTES = 33_554_432
 const MESSAGE_BYTES = 1024
-/** A setting that is longer than this is replaced by its hash. */
+/** A setting's value is replaced by its hash if it exceeds this length. */
 const MAX_SETTING_LENGTH = 200
 
 /**
- * One open store on a node. It owns the replica, finds its peers, and runs the initial catch-up and the final handover.
+ * One open store on a node. It owns the replica and finds peers. It also runs the initial catch-up and the final
+ * handover.
  */
 export class MultiplexedStore {
   readonly name: string
@@ -70,18 +71,21 @@ export class MultiplexedStore {
   /** The peer search. Undefined until the node has joined its cluster. */
   #search: PeerSearch | undefined
   /**
-   * The members whose peer search protocol has an incompatible version. The search cannot find them, so this node
+   * The members that run an incompatible version of the peer search protocol. A search cannot find them, so this node
    * greets them directly.
    */
   #unsearchable: PeerId[] = []
-  /** How many of the `#unsearchable` members this node has greeted with a hello during the current search. */
+  /** How many of the `#unsearchable` members have been sent a hello during the current search. */
   #greeted = 0
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
   #isTicking = false
   #unsavedBytes = 0
 
-  /** @param id - Unique among the stores that the node has ever opened. @throws {HearsayError} `ERR_BAD_OPTION` */
+  /**
+   * @param id - Must differ from the id of every store that the node has opened before. @throws {HearsayError}
+   *   `ERR_BAD_OPTION`
+   */
   constructor(
     env: Env,
     ports: StoreMultiplexerPorts,
@@ -125,8 +129,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Advances the search for peers that have the store open. Returns the finished search, or undefined if it is still
-   * running.
+   * Advances the search for peers that have opened the store. Returns the search if it has finished, and undefined
+   * otherwise.
    */
   finishSearch(): PeerSearch | undefined {
     this.#search?.poll()
@@ -276,8 +280,8 @@ export class MultiplexedStore {
   }
 
   /**
-   * Sends a hello to a random member of `#unsearchable`, whose reply will list more replicas. Does nothing if one of
-   * those members is already a peer.
+   * Discovers more replicas by sending a hello to a random member of `#unsearchable`. Does nothing if one of those
+   * members is already a peer.
    */
   #bridgeVersions(): void {
     const { members, rendezvous } = this.#ports

@@ -11,7 +11,7 @@ const RANGE = { from: TEXT, to: TEXT }
 const RECORDS = list(BYTES, MAX_ITEMS.records)
 const IDS = list(UINT, MAX_ITEMS.ids)
 
-/** The wire protocol of `StoreMultiplexer`, which carries the messages of all its replicas. */
+/** The wire protocol of `StoreMultiplexer`. It carries the messages of all the multiplexer's replicas. */
 export const STORE_PROTOCOL: Protocol<StoreMultiplexerMessage, StoreMultiplexerEvent> = {
   name: 'store',
   id: 10,
@@ -40,7 +40,7 @@ export const STORE_PROTOCOL: Protocol<StoreMultiplexerMessage, StoreMultiplexerE
     }),
     [STORES_TAGS.closed]: record({ store: UINT }),
   },
-  /** The maximum message size. A page must still fit when its last record has the maximum size. */
+  /** The maximum message size. It leaves room for a page that ends with a record of the maximum size. */
   maxMessageBytes: MAX_MERGED_BYTES + 1_048_576,
   trafficClass: ({ tag }) => (tag === STORE_TAGS.page ? 'bulk' : 'messages'),
   queueKey: ({ store }) => store,

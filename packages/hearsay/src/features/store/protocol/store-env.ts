@@ -22,8 +22,8 @@ export class StoreEnv extends WrappedEnv {
   recordsSent = 0
   readonly #address: StoreAddress
   /**
-   * The last message sent, and a copy with the store's header added. When one message goes to many peers, the copy is
-   * reused so that it is encoded only once.
+   * The most recently sent message, and a copy that has the store's header. Reusing the copy lets a message for many
+   * peers be encoded only once.
    */
   #last: readonly [message: Message, addressed: Message] | undefined
 
@@ -36,7 +36,9 @@ export class StoreEnv extends WrappedEnv {
     return super.sizeOf('store' in message ? message : this.#addressed(message))
   }
 
-  /** Sends a message. It always uses a connection, which is reliable and works where datagrams are blocked. */
+  /**
+   * Sends a message, always over a connection. Connections are reliable, and they work even if datagrams are blocked.
+   */
   override send(to: PeerId, message: Message): void {
     this.recordsSent += recordsIn(message)
     super.send(to, this.#addressed(message), 'connection')

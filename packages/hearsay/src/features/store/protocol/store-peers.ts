@@ -15,7 +15,7 @@ export interface StoreMembers extends PeerSampler {
   instanceOf(peer: PeerId): number | undefined
 }
 
-/** The state of a peer that has the store open, or is reported to have it open. */
+/** The state of a peer that has opened the store, or is reported to have done so. */
 export interface StorePeer {
   readonly id: PeerId
   location: MemberLocation
@@ -23,7 +23,7 @@ export interface StorePeer {
   status: number | undefined
   /** When this node last sent the peer a hello. The hello is repeated if the peer does not answer. */
   greetedAt: number
-  /** Describes how the peer's store settings differ from this node's, if they do. */
+  /** A description of how the peer's store settings differ from this node's. Undefined if they match. */
   mismatch: string | undefined
 }
 
@@ -31,7 +31,7 @@ export interface StorePeer {
 const MAX_LOCAL_PEERS = 64
 const MAX_REMOTE_PEERS = 16
 const MAX_PEERS = 512
-/** On average, one in this many comparisons is restricted to peers in this node's zone. */
+/** A comparison is restricted to peers in this node's zone with probability `1 / SAME_ZONE_ODDS`. */
 const SAME_ZONE_ODDS = 2
 
 /** The live peers, grouped by role. */
@@ -55,7 +55,7 @@ export interface LocalReplica {
 export class StorePeers implements PeerSampler, RemoteRegions {
   readonly #members: StoreMembers
   readonly #local: LocalReplica
-  /** The known peers. Includes failed peers, because they may only be partitioned. */
+  /** The known peers. Failed peers are kept, because they might still be running behind a partition. */
   readonly #known = new Map<PeerId, StorePeer>()
   #topology: Topology | undefined
 
@@ -75,8 +75,8 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * The peers in this region that receive pushed writes. Peers in other zones come first, because the first peers in
-   * the list are asked to acknowledge each write.
+   * The peers in this region that receive pushed writes. The first peers in the list are asked to acknowledge each
+   * write, so peers in other zones come first.
    */
   get neighbors(): readonly PeerId[] {
     return this.#current.neighbors
@@ -150,7 +150,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     if (this.#known.delete(peer)) this.invalidate()
   }
 
-  /** Call this method whenever a peer joins, is gone or changes its status. */
+  /** Call this method whenever a peer joins, departs or changes status. */
   invalidate(): void {
     this.#topology = undefined
   }

@@ -9,7 +9,8 @@ import type { Batch } from './messages.ts'
  */
 export const WINDOW: number = 1024 * 1024
 /**
- * The bytes added to each message's size for flow control. As a result, the window also limits the number of messages.
+ * A fixed overhead, in bytes, that flow control adds to each message's size. The overhead makes the window limit the
+ * number of messages too.
  */
 export const MESSAGE_COST = 256
 
@@ -29,8 +30,8 @@ export function lastOf({ first, count }: Batch): number {
 }
 
 /**
- * Returns an unsigned batch with only the messages after `sequence`. `batch` must be well-formed and contain at least
- * one such message.
+ * Returns an unsigned batch with only the messages after `sequence`. The input batch must be well-formed and contain at
+ * least one such message.
  */
 export function tailOf(batch: Batch, sequence: number): Batch {
   const { first, count, after, payloads, traces } = batch

@@ -19,7 +19,7 @@ export interface TopicNode {
   readonly instance: number
   /** The other live members that speak the protocol. */
   readonly peers: TopicPeers
-  /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
+  /** Returns a monotonic time in milliseconds. Unlike `Env.now`, this clock keeps running while the node is paused. */
   readonly clock: () => number
   readonly tracer: Pick<Tracer, 'onArrival' | 'onDuplicate'>
   /**
@@ -38,7 +38,7 @@ export interface TopicCounters {
   delivered: number
   /** The number of messages that were received more than once. */
   duplicates: number
-  /** The number of messages that were first received as a retransmission. */
+  /** The number of messages whose first copy to arrive was a retransmission. */
   repaired: number
   /** The number of messages reported as lost. A gap of unknown size counts as one message. */
   lost: number

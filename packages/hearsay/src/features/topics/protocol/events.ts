@@ -9,8 +9,8 @@ export interface StreamInfo {
   readonly name: string
   readonly id: number
   /**
-   * The prefix of the stream's message ids: `id` in hexadecimal, then a hyphen. A message id is this prefix followed by
-   * the sequence number.
+   * The prefix of the stream's message ids. It is the `id` field in hexadecimal, followed by a hyphen. A message id is
+   * this prefix followed by the sequence number.
    */
   readonly idPrefix: string
   readonly isBestEffort?: boolean
@@ -18,7 +18,7 @@ export interface StreamInfo {
 
 /**
  * Emitted when a batch is ready for the application. An out-of-order batch is emitted twice. The first event is
- * immediate, and has `isNew` set. The second follows the earlier batches, and has `isInOrder` set.
+ * immediate, and has `isNew` set. The second event comes after all earlier batches, and has `isInOrder` set.
  */
 export interface BatchEvent {
   readonly type: 'batch'
@@ -26,7 +26,7 @@ export interface BatchEvent {
   readonly batch: Batch
   /** The number of network hops: 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /** An upper bound on the batch's publication time, measured by `TopicNode.clock`. Undefined means now. */
+  /** The latest time at which the batch can have been published, on `TopicNode.clock`. Undefined means now. */
   readonly at: number | undefined
   readonly isNew: boolean
   /** Whether all of the batch's predecessors have been emitted or reported as lost. */

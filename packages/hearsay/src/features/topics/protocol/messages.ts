@@ -28,7 +28,7 @@ export const MAX_SEQUENCE = 0x10_0000_0000_0000
 export const MAX_DEPENDENCIES = 512
 /** The maximum number of messages that a publisher puts in one batch. */
 export const BATCH_MESSAGES = 256
-/** The maximum length of a batch's `forward` list of subscribers. */
+/** The maximum number of subscribers in a batch's `forward` list. */
 export const MAX_FORWARD = 4096
 /** The maximum number of streams in one acknowledgment. */
 export const MAX_ACKS = 1024
@@ -45,7 +45,7 @@ export interface Dependency {
   readonly publisher: number
   readonly sequence: number
   /**
-   * When the batch's publisher received the message at this position, according to its own clock. Set only in strict
+   * The time at which the batch's publisher received this dependency, by that publisher's clock. Set only in strict
    * mode.
    */
   readonly receivedAt?: number | undefined
@@ -58,13 +58,13 @@ export interface Hello {
   /** Increases whenever `topics` or `idleMs` changes. It is 0 if the sender is not a publisher. */
   readonly version: number
   readonly topics?: TopicFilter
-  /** The sender has this version of the receiver's subscription list. 0 means that it has no version. */
+  /** The version of the receiver's subscription list that the sender has, or 0 if the sender has none. */
   readonly known: number
   /** Whether this message is the acknowledgment of a {@link Subscriptions} message. If so, it needs no response. */
   readonly isResponse: boolean
   /**
-   * The time since the sender last published. Only a leaving sender sets it, once the receiver has acknowledged every
-   * message.
+   * The time since the sender last published. It is set only if the sender is leaving and the receiver has acknowledged
+   * every message.
    */
   readonly idleMs?: number | undefined
   /** The sender's current clock time. The receiver needs it to interpret {@link Batch.sentAt}. */
@@ -99,13 +99,13 @@ export interface Batch {
   /** In strict mode, the publisher's signature. */
   readonly signature?: Uint8Array | undefined
   /**
-   * The trace contexts of the batch's messages. The signature does not cover them, because they are removed when the
-   * recipient uses protocol version 1.
+   * The trace contexts of the batch's messages. They are not signed, because they must be removed for a recipient that
+   * uses protocol version 1.
    */
   readonly traces?: readonly MessageTrace[] | undefined
 }
 
-/** The packed trace context of one message, which is identified by its sequence number. */
+/** The packed trace context of one message. The sequence number identifies the message. */
 export interface MessageTrace {
   readonly sequence: number
   readonly context: string
@@ -117,7 +117,7 @@ export interface Data extends Batch {
   readonly publisher: number
   readonly topic: string
   readonly isBestEffort: boolean
-  /** The number of hops including this one, or 0 for a retransmission. */
+  /** The number of hops so far, including the current hop. It is 0 for a retransmission. */
   readonly hops: number
   /** For a retransmission, the time since the batch was published. */
   readonly ageMs: number
@@ -126,8 +126,9 @@ export interface Data extends Batch {
 }
 
 /**
- * Reports a subscriber's progress on each topic to a publisher. `sequence` is the last message that reached the
- * application, and `received` is the last message that reached the node. Both numbers also advance past lost messages.
+ * Reports a subscriber's progress on each topic to a publisher. `sequence` is the number of the last message that
+ * reached the application. `received` is the number of the last message that reached the node. Both numbers skip over
+ * lost messages.
  */
 export interface Ack {
   readonly tag: typeof TOPIC_TAGS.ack
@@ -162,8 +163,8 @@ export interface Status {
    */
   readonly isPartial: boolean
   /**
-   * Set by the publisher if the receiver has acknowledged or requested a message that was never published. The value is
-   * that message's sequence number.
+   * The sequence number of a message that the receiver has acknowledged or requested, but that was never published. Set
+   * by the publisher.
    */
   readonly rejected?: number | undefined
 }
@@ -202,21 +203,21 @@ export interface Departure {
    * publisher was gone.
    */
   readonly isExact: boolean
-  /** Whether the publisher is gone for good, because it has left or restarted. */
+  /** Whether the publisher is permanently gone, which means that it has left or restarted. */
   readonly isFinal: boolean
 }
 
 /**
- * Gossip about departed publishers. A subscriber needs it if a publisher both joined and left while the subscriber was
- * offline.
+ * Gossip about departed publishers. A subscriber needs this gossip if a publisher both joined and left while the
+ * subscriber was offline.
  */
 export interface Departures {
   readonly tag: typeof TOPIC_TAGS.departures
   /** The departures, newest first. */
   readonly departures: readonly Departure[]
   /**
-   * The purpose of the message. `pull` asks the receiver for its newest departures. `truncated` marks a response that
-   * omits older departures.
+   * The purpose of the message. `pull` asks for the newest departures that the receiver knows of. `truncated` marks a
+   * response that omits older departures.
    */
   readonly kind: 'rumor' | 'pull' | 'complete' | 'truncated'
 }
@@ -238,7 +239,9 @@ export function directOf(message: DirectMessage | TracedData): DirectMessage {
 /** A message that is relayed by an intermediate member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
-  /** On the way to the relay, this is the final destination. On the way from the relay, it is the original sender. */
+  /**
+   * The final destination while the message travels to the relay. The original sender once the relay has forwarded it.
+   */
   readonly peer: PeerId
   readonly isSecondHop: boolean
   /** How long the destination should keep sending its responses through the relaying member, in milliseconds. */

@@ -1,8 +1,8 @@
 import { integers, MAX_DELAY_MS, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
 /**
- * Limits on the age and size of the topic messages that a node retains. It retains them for subscribers that have
- * missed them.
+ * The age and size limits for retained topic messages. A node retains messages so that subscribers can recover any that
+ * they missed.
  */
 export interface RetentionOptions {
   /** How long messages are retained, in milliseconds. Default: 60000. */

@@ -197,7 +197,7 @@ export function hashTopic(topic: string): number {
 }
 
 /**
- * Returns the topic that selects a message's send queue. A status shares the queue of its topic's batches, so that it
+ * Returns the topic whose send queue a message uses. A status message uses the same queue as the topic's batches, so it
  * cannot overtake them.
  */
 function queuedTopicOf(message: TopicProtocolMessage): string | undefined {

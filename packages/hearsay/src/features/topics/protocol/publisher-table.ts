@@ -12,7 +12,7 @@ import {
 } from './messages.ts'
 import { hashTopic } from './protocol.ts'
 
-/** The number of departed publishers to remember. The table holds more if their departures are recent. */
+/** The number of departed publishers to remember. The table may exceed this limit to keep recent departures. */
 const MAX_DEPARTED = 256
 const MAX_PUBLISHERS = 20_000
 /**
@@ -22,11 +22,17 @@ const MAX_PUBLISHERS = 20_000
 const TOLERANCE_MS = 1000
 /** How many observation ids to remember for each departed publisher. They are used to recognize repeated reports. */
 const MAX_OBSERVATIONS = 32
-/** A new departure is sent to `fanout` random members. It is then resent with backoff for `ticks` ticks. */
+/**
+ * A newly seen departure is sent to `fanout` random members. It is then resent with backoff until `ticks` ticks have
+ * passed.
+ */
 const RUMOR = { fanout: 2, ticks: 8 }
-/** The upper limit for `idleMs` in a departure report. It equals thousands of years, so only forged values reach it. */
+/**
+ * The upper limit for `idleMs` in a departure report. The limit is thousands of years, so only a forged value reaches
+ * it.
+ */
 const MAX_IDLE_MS = 1e14
-/** The maximum number of members that this node asks for their departure lists at the same time. */
+/** The maximum number of concurrent requests for other members' departure lists. */
 const MAX_PULLS = 3
 
 /** Another node that publishes, or has published. */
@@ -43,24 +49,24 @@ export interface RemotePublisher {
    */
   clockOffset?: number
   /**
-   * The publisher sent its last message no later than this time. While the publisher is live, ignore this field unless
-   * `isExact` is set.
+   * An upper bound on the time of the publisher's last message. While the publisher is live, this field is valid only
+   * if `isExact` is set.
    */
   endedAt: number
   /** The random id of the departure report that set `endedAt`. */
   observation: number
   /**
-   * The ids of the departure reports seen so far. Repeated reports must be ignored: network delay makes them look more
-   * recent, so each one would increase `endedAt`.
+   * The ids of the departure reports seen so far, used to ignore duplicates. A delayed duplicate looks more recent than
+   * the original, so it would increase `endedAt`.
    */
   readonly observations: number[]
   isExact: boolean
   isFinal: boolean
-  /** In strict mode: whether another member has reported that this publisher will not return. */
+  /** Whether another member has reported that this publisher is gone for good. Used only in strict mode. */
   isRumoredFinal?: boolean
   /**
-   * Whether the publisher's name already belonged to a different instance when this node first heard of the publisher.
-   * While this is true, a member that joins under that name is not treated as a restart of the publisher.
+   * True if, when this node first heard of the publisher, another instance already had the publisher's name. In that
+   * case, a member that joins under this name does not count as a restart of the publisher.
    */
   wasReplaced?: boolean
 }
@@ -72,8 +78,8 @@ export interface PublisherListener {
   onReturned(publisher: RemotePublisher): void
   onEvicted(publisher: RemotePublisher): void
   /**
-   * Called when publishers may have departed without this node ever learning of them. Their departure times are earlier
-   * than `before`.
+   * Called when this node might have missed some publishers' departures. All such departures happened earlier than the
+   * time given in `before`.
    */
   onUnknownDepartures(before: number): void
 }
@@ -97,8 +103,8 @@ export class PublisherTable {
    */
   readonly #rumors = new Map<RemotePublisher, number>()
   /**
-   * The members that this node has asked which publishers have departed. Each maps to the number of ticks without a
-   * response.
+   * The members that this node has asked for their lists of departed publishers. The value is the number of ticks
+   * without a response.
    */
   readonly #pulls = new Map<PeerId, number>()
   /** Whether the table has evicted any departures. */
@@ -134,7 +140,8 @@ export class PublisherTable {
   }
 
   /**
-   * Records that a publisher uses a topic. Its hello normally announces the topic, but the hello may have been lost.
+   * Records that a publisher uses a topic. The publisher's hello message normally announces the topic, but that message
+   * can be lost.
    */
   addTopic(publisher: RemotePublisher, topic: string): void {
     if (matches(publisher.topics, topic)) return
@@ -144,7 +151,9 @@ export class PublisherTable {
     this.#listener.onDeparted(publisher)
   }
 
-  /** Records a hello, and returns its publisher. Returns undefined if `from` is not that publisher. */
+  /**
+   * Records a hello and returns its publisher. Returns undefined if the hello did not come from the publisher itself.
+   */
   onHello(from: PeerId, { publisher: instance, topics, idleMs, clock: theirs }: Hello): RemotePublisher | undefined {
     const { peers, clock } = this.#context
     const isLive = peers.instanceOf(from) === instance
@@ -225,14 +234,14 @@ export class PublisherTable {
     return this.#pulls.size + this.#rumors.size > 0
   }
 
-  /** Schedules a request that asks a member which publishers have departed. */
+  /** Schedules a request to `peer` for the list of departed publishers. */
   #pull(peer: PeerId): void {
     if (!this.#pulls.has(peer)) this.#pulls.set(peer, 0)
     if (this.#pulls.size > MAX_PULLS) this.#pulls.delete(this.#pulls.keys().next().value as PeerId)
     this.#context.wake()
   }
 
-  /** Records that a publisher has disappeared or been replaced, as observed by this node itself. */
+  /** Records this node's own observation that a publisher has disappeared or been replaced. */
   #witness(publisher: RemotePublisher, peer: PeerId | undefined, isFinal: boolean): void {
     publisher.peer = undefined
     publisher.isFinal ||= isFinal
@@ -346,12 +355,12 @@ export function matches(filter: TopicFilter, topic: string): boolean {
   return filter?.includes(hashTopic(topic)) ?? true
 }
 
-/** Returns whether a publisher has both published something and departed at a known time. */
+/** Returns true if the publisher has published something, and its departure time is known. */
 function isTombstone({ topics, endedAt }: RemotePublisher): boolean {
   return topics?.length !== 0 && endedAt > Number.NEGATIVE_INFINITY
 }
 
-/** Records the id of a departure observation. Returns false if the id was already known. */
+/** Records the id of an observation that the publisher has departed. Returns false if the id was already known. */
 function addObservation({ observations }: RemotePublisher, id: number): boolean {
   if (observations.includes(id)) return false
   if (observations.push(id) > MAX_OBSERVATIONS) observations.shift()

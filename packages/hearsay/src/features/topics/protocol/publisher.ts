@@ -37,23 +37,23 @@ const STALL_TICKS = 5
 /** If a hello or a probe gets no response for this many ticks, the path to the member is assumed to be broken. */
 const REROUTE_TICKS = { hello: 4, probe: 6 }
 /**
- * How many ticks a new publisher waits to learn the members' subscriptions. Meanwhile it keeps its messages, so that it
- * can send them to subscribers that answer late.
+ * How many ticks a new publisher waits to learn the members' subscriptions. During this time, it keeps its messages for
+ * subscribers that have not answered yet.
  */
 const DISCOVERY_TICKS = 4
 /**
  * The conditions for sending batches through a hub. A hub is one subscriber that forwards the batches to all other
- * subscribers. At least `minPublishers` publishers must have been active in the last `withinMs`.
+ * subscribers. A hub is used only if at least `minPublishers` publishers were active in the last `withinMs`.
  */
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /**
- * If a subscriber requests a batch that is more than `lateMs` old, the batch's forwarders may be faulty. The publisher
- * then bypasses them for `forMs`.
+ * A subscriber's request for a batch older than `lateMs` suggests that the batch's forwarders are faulty. The publisher
+ * then bypasses those forwarders for `forMs`.
  */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
 /**
- * The idle time after which a stream without subscribers is evicted. If there are more than `KEPT_STREAMS` streams,
- * such a stream is evicted sooner. If there are more than `MAX_STREAMS`, it is evicted at once.
+ * How long a stream without subscribers can stay idle before it is evicted. Eviction comes sooner if there are more
+ * than `KEPT_STREAMS` streams, and is immediate if there are more than `MAX_STREAMS`.
  */
 const IDLE_MS = 86_400_000
 const KEPT_STREAMS = 256
@@ -72,9 +72,9 @@ interface Member {
   readonly instance: number
   /** The last known version of the member's subscriptions, or 0 if the member has not sent them yet. */
   known: number
-  /** The member has acknowledged this version of this node's hello message. */
+  /** The version of this node's hello message that the member has acknowledged. */
   hello: number
-  /** How many ticks this node has waited for the member to acknowledge its hello. */
+  /** How many ticks this node has waited for the member to acknowledge the hello message. */
   ticks: number
   /** Whether the peer was already a member when this node first published. */
   isInitial: boolean
@@ -88,7 +88,7 @@ interface Cursor {
   readonly member: Member
   /** The last acknowledged sequence number, or −1. */
   acked: number
-  /** The last message that has reached the subscriber's node. The application may not have read it yet. */
+  /** The last message that has reached the subscriber's node, whether or not the application has read it. */
   received: number
   /** The stream's last sequence number at the time when the subscription arrived. */
   readonly begin: number
@@ -106,7 +106,7 @@ interface Received {
 /** The recipients of a stream's batches. */
 interface Targets {
   /**
-   * The active subscribers. All publishers sort them the same way, so that their forwarding trees use the same
+   * The active subscribers. Every publisher sorts this list the same way, so that all forwarding trees use the same
    * connections.
    */
   readonly active: readonly PeerId[]
@@ -114,7 +114,7 @@ interface Targets {
   readonly direct: readonly PeerId[]
   /** When the first bypass ends. */
   readonly until: number
-  /** Whether this node's instance id is lower than that of every subscriber in `active`. */
+  /** Whether this node has a lower instance id than every subscriber in `active`. */
   readonly isFirst: boolean
 }
 
@@ -144,20 +144,20 @@ class Stream {
   /** The cached recipients. Cleared when a subscriber is added or removed, and when one stalls or resumes. */
   targets: Targets | undefined
   /**
-   * Whether some messages may exist only on this node. That happens if the node publishes while it is alone, or loses a
-   * subscriber before delivery.
+   * Whether this node might hold the only copy of some messages. That happens if the node publishes while it is alone,
+   * or loses a subscriber before delivery.
    */
   isStranded = false
   /**
-   * The subscribers that are bypassed because they seem to have failed to forward a batch. Each value is the time when
-   * the bypass ends.
+   * The bypassed subscribers, with the time when each bypass ends. A subscriber is bypassed when it seems to have
+   * dropped a batch instead of forwarding it.
    */
   bypassed: Map<PeerId, number> | undefined
   stalls: StallBudget | undefined
   published = 0
   /**
-   * When the stream last sent a batch. If a subscriber fails, this is set to a future time, so that the stream is not
-   * evicted before the subscriber can return.
+   * When the stream last sent a batch. When a subscriber fails, the time is moved into the future. That delays the
+   * stream's eviction, so that the subscriber has time to return.
    */
   usedAt: number
 
@@ -191,13 +191,13 @@ export class Publisher {
   /** The members that have not acknowledged the current hello. */
   readonly #ungreeted = new Set<Member>()
   /**
-   * The members that disappeared while this node was leaving. For each member, lists the topics on which it may have
+   * The members that disappeared while this node was leaving. Maps each member to the topics on which it might have
    * missed messages.
    */
   readonly #abandoned = new Map<PeerId, string[]>()
   /**
-   * Holds the batches that this node sends during its initial collection of subscriptions. The batches are sent again
-   * to subscribers that answer late.
+   * Holds the batches that this node sends while it is first collecting subscriptions. The batches are sent again to
+   * subscribers that answer late.
    */
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
   #evictAt = MAX_STREAMS
@@ -218,7 +218,7 @@ export class Publisher {
     this.#received = received
   }
 
-  /** Whether this node is still collecting the members' subscriptions for the first time. */
+  /** Whether this node's initial discovery of the members' subscriptions is still running. */
   get isDiscovering(): boolean {
     return this.#discovery !== undefined
   }
@@ -247,8 +247,8 @@ export class Publisher {
   }
 
   /**
-   * Maps each member to the topics on which it may lack messages. Includes members that have disappeared. Valid only
-   * after {@link leave}.
+   * For each member, the topics on which that member might have missed messages. Includes members that have
+   * disappeared. Valid only after {@link leave}.
    */
   get unconfirmed(): Map<PeerId, string[]> {
     const live = [...this.#members.values()].map((member) => [member.peer, this.#topicsBehind(member)] as const)
@@ -270,7 +270,7 @@ export class Publisher {
   }
 
   /**
-   * Adds a message to its stream's next batch. The payload is copied.
+   * Adds a message to the next batch of a stream. The payload is copied.
    * @param isSubscribed - Whether to emit the message for this node's own subscribers.
    * @returns The message's id and sequence number, and the number of subscribers.
    */
@@ -327,8 +327,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether publishing on a topic must wait. It may have to wait for a slow subscriber, or until the members
-   * report their subscriptions. It never waits for a stalled subscriber.
+   * Returns whether publishing on a topic must wait. Publishing waits for slow subscribers, unless they are stalled. It
+   * can also wait for the members to report their subscriptions.
    */
   isCongested(topic: string): boolean {
     if (this.#discovery !== undefined && this.#discovery.cost > WINDOW) return true
@@ -350,8 +350,8 @@ export class Publisher {
   }
 
   /**
-   * Starts the leave by asking the subscribers for acknowledgments. When a subscriber acknowledges, it is told that no
-   * more messages will follow.
+   * Starts leaving: asks the subscribers for acknowledgments. Each subscriber that acknowledges is told that no more
+   * messages will follow.
    */
   leave(): void {
     this.flush()
@@ -494,8 +494,8 @@ export class Publisher {
   }
 
   /**
-   * Creates a topic's stream. The topic's previous stream may have been evicted. In that case, the sequence numbers
-   * continue where that stream ended.
+   * Creates a topic's stream. If an earlier stream for the topic was evicted, the new stream continues its sequence
+   * numbers.
    */
   #fromSummary(topic: string): Stream {
     return new Stream(this.#context, topic, this.#subscribers.has(topic) ? undefined : this.#summaryOf(topic))
@@ -508,8 +508,8 @@ export class Publisher {
   }
 
   /**
-   * Evicts streams that were last used before `usedBefore`, until `size` streams remain. A summary is kept, so that an
-   * evicted topic never repeats a sequence number.
+   * Evicts streams until only `size` remain. Only streams last used before `usedBefore` are evicted. A summary is kept,
+   * so that an evicted topic never repeats a sequence number.
    */
   #evictStreams(size: number, usedBefore: number): void {
     for (const [topic, stream] of this.#streams) {
@@ -529,7 +529,7 @@ export class Publisher {
     }
   }
 
-  /** Lists a topic in this node's hello message. The topic's subscribers then report a gap if this node crashes. */
+  /** Adds a topic to this node's hello message. If this node later crashes, the topic's subscribers report a gap. */
   #announce(topic: string): void {
     const hash = hashTopic(topic)
     if (this.#topics === undefined || this.#topics.includes(hash)) return
@@ -593,8 +593,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether to send a batch through a hub: one subscriber that forwards the batch to the rest. This saves
-   * socket writes when many nodes publish small batches at once.
+   * Returns whether to send a batch through a hub. A hub is a subscriber that forwards the batch to all other
+   * subscribers. Using a hub saves socket writes when many nodes publish small batches at once.
    */
   #usesHub({ active, isFirst }: Targets, { topic, payloads }: Data): boolean {
     if (isFirst || active.length < HUB.minSubscribers || active.length > MAX_FORWARD) return false
@@ -667,8 +667,8 @@ export class Publisher {
   }
 
   /**
-   * Sends the stream's status to a subscriber whose acknowledgment is overdue. `rerouted` ensures that each member is
-   * tried through a relay at most once per tick.
+   * Sends the stream's status to a subscriber whose acknowledgment is overdue. The `rerouted` set limits relay attempts
+   * to one per member per tick.
    */
   #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
     const { member, acked, begin } = cursor

@@ -13,14 +13,17 @@ const DEPENDENCY_BYTES = 48
  */
 const EVICTION_TARGET = 15 / 16
 
-/** A log packs its small batches into a shared buffer. The buffer's size limit is `min(bytes, share * log size)`. */
+/**
+ * Limits the shared buffer into which a log packs its small batches. The maximum size is `min(bytes, share * log
+ * size)`.
+ */
 const SHARED = { bytes: 65_536, share: 1 / 8 }
 const NO_BYTES = new Uint8Array(0)
 const NO_DEPENDENCIES: Batch['after'] = []
 
 /** A batch in a {@link BatchLog}. */
 export interface RetainedBatch extends Batch {
-  /** The latest time at which the message can have been published, on this node's clock. */
+  /** An upper bound on the message's publication time, on this node's clock. */
   readonly at: number
   /** The total cost of all batches that were appended before this one. */
   readonly offset: number
@@ -32,7 +35,7 @@ export interface RetainedBatch extends Batch {
 export interface StreamSummary {
   /** The last sequence number. */
   readonly head: number
-  /** An upper bound on the time at which the message `head` was published. */
+  /** The message with sequence number `head` was published no later than this time. */
   readonly at: number
 }
 
@@ -80,7 +83,7 @@ export class BatchLog {
     return this.#dropped.head + 1
   }
 
-  /** Returns whether the log may have started too late to see every message published after `time`. */
+  /** Returns whether the log started after `time`, and so might lack some messages published since then. */
   beginsAfter(time: number): boolean {
     return !this.#hasDropped && this.#dropped.at > time
   }
@@ -111,8 +114,8 @@ export class BatchLog {
   }
 
   /**
-   * Returns memory for the next batch's payloads. Small batches share a buffer, because a separate buffer would cost
-   * more memory in overhead than the batch itself.
+   * Allocates memory for the next batch's payloads. Small batches share a buffer, because the overhead of a separate
+   * buffer would exceed the size of the batch.
    */
   allocate(length: number): Uint8Array {
     if (this.#filled + length > this.#buffer.length) {
@@ -185,14 +188,16 @@ export class Retention {
     return this.#bytes
   }
 
-  /** Appends the next batch to a log. The log keeps a reference to `payloads`, so the caller must not modify them. */
+  /**
+   * Appends the next batch to a log. The log keeps a reference to `payloads`, so the caller must not modify that array.
+   */
   append(log: BatchLog, batch: Batch, at: number, tree?: Tree, payloads: Uint8Array = batch.payloads): void {
     if (log.bytes === 0) this.#logs.add(log)
     this.#bytes += log.append(batch, payloads, at, tree)
     if (this.#bytes > this.#options.maxRetainedBytes) this.#evict()
   }
 
-  /** Drops the batches that are too old, from one log or from all. */
+  /** Drops expired batches from `logs`. By default, it covers all logs. */
   expire(now: number, logs: Iterable<BatchLog> = this.#logs): void {
     const oldest = now - this.#options.retentionMs
     for (const log of logs) while (log.oldest !== undefined && log.oldest.at < oldest) this.#dropOldest(log)
@@ -228,7 +233,7 @@ export class Retention {
 }
 
 /**
- * Returns the per-topic size limit at which all topics together fit in the budget. Only the topics above the limit must
+ * Returns the highest per-topic size limit that keeps the total within the budget. Topics below that limit need not
  * shrink.
  */
 function fairShare(largestFirst: readonly { readonly bytes: number }[], budget: number): number {

@@ -11,21 +11,24 @@ import {
   type TracedData,
 } from './messages.ts'
 
-/** A node sends a batch directly to at most this many subscribers. They forward it to the remaining subscribers. */
+/**
+ * The maximum number of subscribers that get a batch directly from one node. Those subscribers forward the batch to the
+ * rest.
+ */
 export const FANOUT = 24
 /**
- * A publisher sends a batch larger than `bytes` to at most `fanout` subscribers. They forward the batch to the other
- * subscribers.
+ * If a batch is larger than `bytes`, the publisher sends it to at most `fanout` subscribers. Those subscribers forward
+ * it to the rest.
  */
 const LARGE = { bytes: 1024 * 1024, fanout: 4 }
 /** The hop limit of a batch. No legitimate forwarding tree is this deep. */
 const MAX_HOPS = 16
 /**
- * How long to use a relay after the direct path to a peer fails, in milliseconds. `repeated` applies if the path soon
- * fails again.
+ * How long to use a relay after the direct path to a peer fails, in milliseconds. `first` is the usual duration.
+ * `repeated` is used if the path fails again soon afterward.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/** Replies go through the sender's relay only if the sender will keep using that relay for at least this long. */
+/** A reply uses the sender's relay only if the sender will keep that relay for at least this long. */
 const MIN_ROUTE_MS = 1000
 
 /**
@@ -60,8 +63,8 @@ export class Router {
   }
 
   /**
-   * Sends a message over the path that is believed to work. If the message is too large for a datagram, it is sent over
-   * the connection.
+   * Sends a message over the path that is believed to work. A message that is too large for a datagram goes over the
+   * connection.
    */
   send(to: PeerId, message: DirectMessage, channel: 'datagram' | 'connection'): void {
     if (!this.#peers.includes(to)) return
@@ -89,8 +92,8 @@ export class Router {
   }
 
   /**
-   * Sends a batch to subscribers. If there are too many, only some get the batch directly, and they forward it to the
-   * rest.
+   * Sends a batch to subscribers. If there are too many subscribers, sends it to only some of them. Those forward it to
+   * the rest.
    */
   multicast(subscribers: readonly PeerId[], data: Data): void {
     if (data.hops > MAX_HOPS) return
@@ -151,7 +154,7 @@ export function forwardersOf({ subscribers, hasHub }: Tree, batch: Batch, peer: 
   return forwarder === peer ? [] : [forwarder, ...forwardersOf({ subscribers: rest, hasHub: false }, batch, peer)]
 }
 
-/** Divides subscribers into groups. The first of each group forwards the batch to the others. */
+/** Divides subscribers into groups. The first subscriber in each group forwards the batch to the rest of that group. */
 function groupsOf(subscribers: readonly PeerId[], { payloads }: Batch): PeerId[][] {
   const fanout = payloads.length > LARGE.bytes ? LARGE.fanout : FANOUT
   const boundary = (group: number): number => Math.floor((group * subscribers.length) / fanout)

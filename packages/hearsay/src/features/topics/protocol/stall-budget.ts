@@ -2,8 +2,8 @@
 const STALL = { maxMs: 5000, periodMs: 60_000 }
 
 /**
- * Limits how long a publisher waits for subscribers. Without a limit, a subscriber could block it by pretending to be
- * slow.
+ * Limits how long a publisher waits for subscribers. Without a limit, a subscriber could block the publisher by
+ * pretending to be slow.
  */
 export class StallBudget {
   #periodStart = Number.NEGATIVE_INFINITY

@@ -24,20 +24,23 @@ import { SubscriptionAnnouncer } from './subscriptions.ts'
 
 /** The size limits for buffered batches, as measured by `costOf`. */
 const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
-/** A batch is discarded if its sequence number is more than this far ahead of the stream's last known message. */
+/**
+ * How far a batch's sequence number may be ahead of the stream's last known message. Batches further ahead are
+ * discarded.
+ */
 const MAX_STEP = 0x100_0000
 /**
- * A subscriber may receive messages that were published up to this many milliseconds before it subscribed. The margin
- * allows for network delay.
+ * A subscriber may receive messages that were published up to this many milliseconds before it subscribed. This margin
+ * compensates for network delay.
  */
 const MAX_EARLY_MS = 500
 /**
- * How far a batch's publication time may be ahead of this node's estimate of the publisher's clock. Later times are
- * capped. The limit applies only without signatures.
+ * How far a batch's publication time can be ahead of the publisher's clock, as this node estimates that clock. Times
+ * beyond the limit are capped. The limit does not apply when signatures are enabled.
  */
 const MAX_FUTURE_MS = 1000
 /**
- * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it may be sent along with a batch that this node
+ * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it can be piggybacked on a batch that this node
  * publishes.
  */
 const ACK_DELAY = { minMs: 350, maxMs: 500 }
@@ -48,7 +51,7 @@ const ACK_DELAY = { minMs: 350, maxMs: 500 }
 const REROUTE_TICKS = 4
 /** How long to search for a departed publisher's messages, and how many members to ask at a time. */
 const SEARCH = { ticks: 6, members: 12 }
-/** How many ticks to wait for an unknown publisher to join, when a causal dependency refers to that publisher. */
+/** A causal dependency may refer to an unknown publisher. This is how many ticks to wait for that publisher to join. */
 const UNKNOWN_PUBLISHER_TICKS = 40
 /**
  * If a publisher has this node's name and departs within this time after startup, it is assumed to be this node's
@@ -91,11 +94,13 @@ class Stream implements StreamInfo {
    */
   log: BatchLog | undefined
   /**
-   * This node does not wait for messages at or below this sequence number. Used only while the start of the stream is
-   * unknown.
+   * The highest sequence number that this node no longer waits for. Used only while the start of the stream is unknown.
    */
   floor: number | undefined
-  /** The last request for the stream's start position. `since` is the subscription time, on the clock of `peer`. */
+  /**
+   * The last request for the stream's start position. `since` is when this node subscribed, according to `peer`'s
+   * clock.
+   */
   asked: { readonly peer: PeerId; readonly since: number } | undefined
   /**
    * Whether a batch has arrived over the publisher's own connection since the last acknowledgment. Used in strict mode.
@@ -109,8 +114,8 @@ class Stream implements StreamInfo {
   readonly pending = new Map<number, PendingBatch>()
   pendingCost = 0
   /**
-   * `unconsumedCost` is the total cost of the batches that the application has not read yet. `unackedCost` covers the
-   * batches that are read but not yet acknowledged.
+   * `unconsumedCost` is the total cost of the batches that the application has not read yet. `unackedCost` is the same
+   * total for batches that have been read but not yet acknowledged.
    */
   unconsumedCost = 0
   unackedCost = 0
@@ -120,15 +125,15 @@ class Stream implements StreamInfo {
   witness: PeerId | undefined
   /** Whether another member has said that it no longer has the missing messages. */
   isExpired = false
-  /** Whether the log has skipped ahead without the publisher's confirmation. */
+  /** True if the log has skipped ahead, and the publisher has not confirmed the skip. */
   isUnverified = false
   /** The sequence number of the last message that was released to the application. */
   released = 0
   /** When the last message was released. */
   releasedAt = Number.NEGATIVE_INFINITY
   /**
-   * The tick at which the next message started waiting for a dependency. Counting ticks keeps process pauses out of the
-   * waiting time.
+   * The tick at which the next message started waiting for a dependency. The wait is measured in ticks so that process
+   * pauses do not count.
    */
   blockedAtTick = 0
 
@@ -189,13 +194,13 @@ interface Source {
    * all of the publisher's messages.
    */
   confirmedVersion: number
-  /** The gaps that this node last reported because the publisher departed: the time of the report, and its topics. */
+  /** When this node last reported gaps because the publisher departed, and which topics the publisher had then. */
   reported: { readonly at: number; readonly topics: TopicFilter } | undefined
 }
 
 /**
- * The subscribing half of the topic layer. It puts each publisher's batches in order, requests missing batches, and
- * reports unrecoverable batches as gaps.
+ * The subscriber side of the topic layer. It puts each publisher's batches in order and requests any that are missing.
+ * A batch that cannot be recovered is reported as a gap.
  */
 export class Subscriber implements PublisherListener {
   readonly publishers: PublisherTable
@@ -206,15 +211,15 @@ export class Subscriber implements PublisherListener {
   readonly #incomplete = new Set<Stream>()
   readonly #unacked = new Set<Stream>()
   /**
-   * The publishers that have left, but may still cause a gap report. The value is the number of ticks since this node
-   * learned of the departure.
+   * The departed publishers for which this node might still report a gap. The value is the number of ticks since this
+   * node learned of the departure.
    */
   readonly #departures = new Map<RemotePublisher, number>()
-  /** When the latest pause of this process started and ended. */
+  /** The start and end times of this process's most recent pause. */
   #pause: { readonly from: number; readonly to: number } | undefined
   readonly #startedAt: number
   #buffered = 0
-  /** The cost of the batches that are buffered until earlier messages arrive. `#buffered` includes this cost. */
+  /** The buffer cost of the batches that are waiting for earlier messages. It is part of `#buffered`. */
   #pendingCost = 0
   #ticks = 0
   /** The timer that sends the acknowledgments, and when it was set. */
@@ -244,7 +249,7 @@ export class Subscriber implements PublisherListener {
     if (this.#subscriptions.delete(topic)) this.announcer.onChange(topic)
   }
 
-  /** Returns the last released message from each publisher on a topic. Omits publishers that left long ago. */
+  /** Returns the last message that was released from each publisher of a topic. Omits publishers that left long ago. */
   dependenciesOf(topic: string): Dependency[] {
     const { clock, options, signatures } = this.#context
     const oldest = clock() - 2 * options.retentionMs // by now, no node can recover an older message
@@ -259,7 +264,10 @@ export class Subscriber implements PublisherListener {
     }))
   }
 
-  /** Returns how many of a topic's publishers had a message released in the last `withinMs` milliseconds. */
+  /**
+   * Counts a topic's active publishers. A publisher is active if one of its messages was released in the last
+   * `withinMs` milliseconds.
+   */
   activePublishers(topic: string, withinMs: number): number {
     const oldest = this.#context.clock() - withinMs
     let count = 0
@@ -268,10 +276,7 @@ export class Subscriber implements PublisherListener {
     return count
   }
 
-  /**
-   * Records that the application has received the first `count` messages of a batch. The batch was released to the
-   * application in order.
-   */
+  /** Records that the application has consumed the first `count` messages of a batch that was delivered in order. */
   onConsumed(info: StreamInfo, batch: Batch, count: number): void {
     const cost = count === batch.count ? costOf(batch) : 0
     this.#buffered -= cost
@@ -406,8 +411,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Called just before this node sends a batch to `recipients`. If acknowledgments are due soon, sends them now, so
-   * that they share a socket write with the batch.
+   * Called just before this node sends a batch to `recipients`. Sends any acknowledgments that are almost due, so that
+   * they go out in the same socket write as the batch.
    */
   onSending(recipients: readonly PeerId[]): void {
     const { env } = this.#context
@@ -629,8 +634,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Discards forged messages. Call it when the publisher denies having sent the message `rejected`. Do not call it for
-   * an ordinary status message, which may be older than a real batch.
+   * Discards forged messages. Call it when the publisher denies having sent message number `rejected`. An ordinary
+   * status message is not a denial: it might predate a genuine batch.
    */
   #onRejected(stream: Stream, rejected: number, head: number): void {
     for (const first of stream.pending.keys()) {
@@ -657,7 +662,7 @@ export class Subscriber implements PublisherListener {
     this.#ackLater(stream)
   }
 
-  /** Releases the batches that have become deliverable. Covers `stream` and every stream that depends on it. */
+  /** Releases the batches that have become deliverable, in `stream` and in every stream that depends on it. */
   #advance(stream: Stream): void {
     this.#release(stream)
     this.#unblock(stream.subscription)
@@ -703,7 +708,7 @@ export class Subscriber implements PublisherListener {
     this.#emit(stream, batch, true)
   }
 
-  /** Schedules repair for a stream that is waiting for something. Cancels the repair of a stream that is not. */
+  /** Schedules a repair if the stream needs one. Otherwise cancels any scheduled repair. */
   #track(stream: Stream): void {
     const { log, pending } = stream
     if (stream.needsRequest || (log !== undefined && pending.size > 0 && pending.has(log.head + 1))) {
@@ -753,8 +758,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Requests a stream's missing messages from its publisher. Later attempts also use a relay, and ask other
-   * subscribers.
+   * Requests a stream's missing messages from its publisher. If that keeps failing, this node retries through a relay
+   * and asks other subscribers too.
    */
   #repair(stream: Stream): void {
     const { router, peers } = this.#context
@@ -814,8 +819,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Asks other members for a departed publisher's last messages. Afterward, reports that messages may be missing. If
-   * the publisher may still return, the report waits until the retention period is over.
+   * Asks other members for a departed publisher's last messages, and then reports a possible gap. If the publisher
+   * could still return, the report waits until the retention period is over.
    */
   #followDeparture(publisher: RemotePublisher, ticks: number): void {
     const { router, peers, clock, options } = this.#context
@@ -835,7 +840,9 @@ export class Subscriber implements PublisherListener {
     this.#source(publisher).reported = { at: this.#context.clock(), topics: publisher.topics }
   }
 
-  /** Returns the subscriptions that have not yet been told about a possible gap in a departed publisher's messages. */
+  /**
+   * Returns the subscriptions that still need a warning that they may have missed messages from a departed publisher.
+   */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
     const { name, topics, endedAt } = publisher
     // this node's predecessor is declared gone only after the restart, but had stopped before it
@@ -890,12 +897,17 @@ export class Subscriber implements PublisherListener {
   }
 }
 
-/** Detects replayed batches in one best-effort stream, no matter how long ago they first arrived. */
+/**
+ * Detects replayed batches in one best-effort stream. A replay is detected no matter how long ago the original arrived.
+ */
 class ReplayWindow {
   #numbers = new SequenceWindow()
   #latest = Number.NEGATIVE_INFINITY
 
-  /** Records a batch by its first sequence number and its time of publication. Returns whether it is new. */
+  /**
+   * Records a batch, identified by its first sequence number and its publication time. Returns whether the batch is
+   * new.
+   */
   add(first: number, sentAt: number): boolean {
     const isLatest = sentAt > this.#latest
     if (isLatest) this.#latest = sentAt

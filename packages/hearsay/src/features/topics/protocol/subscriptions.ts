@@ -22,15 +22,10 @@ export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
-  /**
-   * The members that have not yet told this node whether they are publishers. Each maps to the number of ticks since
-   * this node asked.
-   */
+  /** For each member that has not yet said whether it is a publisher, the number of ticks since this node asked. */
   readonly #asked = new Map<PeerId, number>()
   readonly #answered = new Set<PeerId>()
-  /**
-   * The topics whose subscriptions changed most recently, oldest first. The last change produced the current version.
-   */
+  /** The topic of each recent subscription change, oldest first. The last change produced the current version. */
   #changes: string[] = []
   #version = 1
   #sentVersion = 1
@@ -42,8 +37,8 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Asks each member whether it publishes, unless it has already answered. Returns a function that lists the pending
-   * members. A member is pending if it has not answered, or if it publishes and lacks this node's current
+   * Asks each member whether it is a publisher, skipping those that have already answered. Returns a function that
+   * lists the pending members: those that have not answered, and publishers that lack this node's current
    * subscriptions.
    */
   survey(): () => PeerId[] {
@@ -57,7 +52,8 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Records that a member has said whether it is a publisher. Call this method for every hello, whatever the answer.
+   * Records that a member has answered the question "are you a publisher?". Call this method for every hello, whether
+   * the answer is yes or no.
    */
   onAnswer(from: PeerId): void {
     this.#answered.add(from)
@@ -83,7 +79,7 @@ export class SubscriptionAnnouncer {
     if (known !== this.#version) this.#context.wake()
   }
 
-  /** Resumes sending subscription updates to a publisher that is back after a suspected failure. */
+  /** Resumes sending subscription updates once a suspected publisher is reachable again. */
   onReturned(peer: PeerId, publisher: number): void {
     if (this.#recipients.has(peer)) return
     this.#recipients.set(peer, { publisher, hello: 0, known: 0, ticks: 0 })

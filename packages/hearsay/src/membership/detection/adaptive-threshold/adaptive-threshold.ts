@@ -3,8 +3,8 @@ import { invalidOption, numbers, type OptionTable, resolveOptions } from 'hearsa
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
   /**
-   * The desired mean time between false alarms, in milliseconds. Only the monitoring time reported to `observe()`
-   * counts. Default: one hour.
+   * The desired mean time between false alarms, in milliseconds. Time is measured as the monitoring time that is passed
+   * to `observe()`. Default: one hour.
    */
   readonly targetIntervalMs: number
   /** The initial threshold. Default: 8, as in Akka and Cassandra. */
@@ -29,7 +29,7 @@ const OPTIONS: OptionTable<AdaptiveThresholdOptions> = {
 const FAILURE_STEPS = 0.25
 
 /**
- * A φ threshold that adapts to reach a target false alarm rate.
+ * A φ threshold that adapts until false alarms occur at a target rate.
  *
  * Each false alarm raises the threshold by one step. Each `targetIntervalMs` of monitoring lowers it by one step. The
  * two effects cancel out at the target rate, as long as real failures are rare (Robbins and Monro, "A stochastic
@@ -73,7 +73,7 @@ export class AdaptiveThreshold {
   }
 
   /**
-   * Records time spent monitoring live peers, which lowers the threshold.
+   * Records time spent monitoring live peers. The threshold falls as this time accumulates.
    *
    * @param ms - The duration in milliseconds, summed over all peers.
    * @throws {RangeError} If `ms` is negative or not finite.

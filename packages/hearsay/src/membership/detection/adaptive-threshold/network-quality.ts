@@ -15,7 +15,8 @@ export interface ProbeCounters {
 }
 
 /**
- * Keeps moving averages of the loss and the round-trip jitter of a node's direct probes. Sends no messages of its own.
+ * Observes a node's direct probes, and keeps moving averages of their loss rate and round-trip jitter. Sends no
+ * messages of its own.
  */
 export class NetworkQuality implements Layer {
   readonly eventTypes: readonly string[] = ['probed']

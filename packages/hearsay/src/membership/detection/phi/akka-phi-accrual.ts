@@ -32,7 +32,7 @@ export const AKKA_PHI_DEFAULTS: AkkaPhiOptions = resolveOptions('AkkaPhiAccrual'
 /**
  * The φ accrual detector of Akka and Pekko. It approximates the tail of the normal distribution with a logistic
  * function. It tolerates heartbeat pauses up to a fixed length. If a heartbeat arrives while the peer counts as failed,
- * that interval is not sampled.
+ * the interval before that heartbeat is not sampled.
  *
  * @example
  * const detector = new AkkaPhiAccrual({ acceptablePauseMs: 1000 })

@@ -7,8 +7,8 @@ import { Column } from 'hearsay-common'
 const RECOMPUTE_RATIO = 1e-6
 
 /**
- * A sliding window of inter-arrival times, with a running mean and variance (Welford's algorithm). Both values are
- * recomputed from time to time, so that rounding errors do not accumulate.
+ * A sliding window of inter-arrival times, with a running mean and variance (Welford's algorithm). The mean and
+ * variance are recomputed from time to time, so that rounding errors do not accumulate.
  */
 export class ArrivalWindow {
   readonly #intervals: Column<Float64Array>

@@ -15,13 +15,14 @@ export interface CassandraPhiOptions {
   /** The initial estimate of the interval, in milliseconds. Default: 2000, two rounds of Cassandra's gossip. */
   readonly firstIntervalMs: number
   /**
-   * The maximum interval to sample, in milliseconds (`MAX_INTERVAL`). Default: 2000, the same as the initial estimate.
+   * The longest interval that is recorded as a sample, in milliseconds (`MAX_INTERVAL`). Default: 2000, the same as the
+   * initial estimate.
    */
   readonly maxIntervalMs: number
   /**
    * The longest normal gap between two `isAvailable()` calls, in milliseconds (`MAX_LOCAL_PAUSE`). After a longer gap,
-   * the detector assumes that the local process was paused. It then reports no failure for `maxLocalPauseMs`. A value
-   * of 0 or `Infinity` disables pause detection. Default: 5000.
+   * the detector assumes that the local process was paused. The detector then reports no failures for the next
+   * `maxLocalPauseMs` milliseconds. A value of 0 or `Infinity` disables pause detection. Default: 5000.
    */
   readonly maxLocalPauseMs: number
 }
@@ -35,8 +36,8 @@ const OPTIONS: OptionTable<CassandraPhiOptions> = {
 }
 
 /**
- * The minimum value of the mean interval. It avoids division by zero when all heartbeats arrive at once. Cassandra has
- * no such minimum.
+ * A lower bound for the mean interval. It prevents division by zero when all heartbeats arrive at once. Cassandra has
+ * no such bound.
  */
 const MIN_MEAN_MS = 1e-3
 

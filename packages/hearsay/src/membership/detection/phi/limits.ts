@@ -6,7 +6,7 @@ export const MIN_THRESHOLD = 1e-3
 export const MAX_THRESHOLD = 1000
 /** The range of a φ threshold. */
 export const THRESHOLD: Constraint = numbers(MIN_THRESHOLD, MAX_THRESHOLD)
-/** The range of a count, such as the window size (8 bytes per interval). */
+/** The valid range for a count option, such as the window size. A window uses 8 bytes per interval. */
 export const SIZE: Constraint = integers(1, 100_000)
 /** The valid range for a duration that is used as a divisor: from one nanosecond to the maximum timer delay. */
 export const POSITIVE_MS: Constraint = numbers(1e-6, MAX_DELAY_MS)

@@ -62,10 +62,7 @@ export abstract class NormalAccrual implements AccrualDetector {
   protected abstract shouldSample(intervalMs: number): boolean
 }
 
-/**
- * Seeds an empty window with two intervals, as Akka does: `estimateMs` plus and minus a quarter. The quarter is rounded
- * down.
- */
+/** Adds two initial intervals to an empty window, as Akka does. They are about 75% and 125% of `estimateMs`. */
 function seedWindow(window: ArrivalWindow, estimateMs: number): void {
   const quarter = Math.floor(estimateMs / 4)
   window.add(estimateMs - quarter)

@@ -27,7 +27,10 @@ export interface RendezvousPeers extends Message {
 /** The maximum number of names in a {@link RendezvousAnswer}. */
 export const MAX_NAMES = 8
 
-/** Asks a member whether it is registered for an interest, and which other members are. Sent during a peer search. */
+/**
+ * Asks a member whether it is registered for an interest, and which other members are registered. Sent during a peer
+ * search.
+ */
 export interface RendezvousQuery extends Message {
   readonly tag: typeof RENDEZVOUS_TAGS.query
   readonly interest: Uint8Array

@@ -4,7 +4,7 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 export interface RendezvousOptions {
   /**
    * The number of trackers per interest. A tracker is a member that stores the list of interested peers. The list is
-   * lost only if all its trackers fail at once. Default 3.
+   * lost only if all trackers for that interest fail at once. Default 3.
    */
   readonly trackers: number
   /**
@@ -13,8 +13,8 @@ export interface RendezvousOptions {
    */
   readonly renewMs: number
   /**
-   * The maximum number of interests that one tracker stores. When the tracker is full, it evicts the oldest. Default
-   * 4096.
+   * The maximum number of interests that one tracker stores. When the tracker is full, it evicts the oldest interest.
+   * Default: 4096.
    */
   readonly maxInterests: number
   /** The maximum number of peers per interest. The most recently registered peers are kept. Default: 64. */

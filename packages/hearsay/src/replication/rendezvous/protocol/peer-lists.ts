@@ -11,7 +11,7 @@ export class PeerLists {
     this.#maxListed = maxListed
   }
 
-  /** Adds or renews a registration. The newest registration is evicted last. */
+  /** Adds or renews a registration. Eviction removes the least recently renewed registrations first. */
   add(interest: Uint8Array, peer: PeerId, expiresAt: number): void {
     const key = toHex(interest)
     const list = this.#lists.get(key) ?? new BoundedMap(this.#maxListed)

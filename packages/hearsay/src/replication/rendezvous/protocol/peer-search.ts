@@ -10,7 +10,10 @@ const BATCH_TIMEOUT_MS = 250
 /** The delay before a member is asked again. It doubles with each try. */
 const RETRY_MS = 500
 const MAX_RETRY_MS = 4000
-/** Above this cluster size, a search tries datagrams first. This avoids opening a connection to every member. */
+/**
+ * If the cluster has more members than this, a search tries datagrams first, to avoid opening a connection to every
+ * member.
+ */
 export const MAX_CONNECTED = 32
 const DATAGRAM_TRIES = 3
 
@@ -37,7 +40,7 @@ export class MemberSweep implements PeerSearch {
   readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
   readonly #answered = new Set<PeerId>()
   readonly #holders = new Set<PeerId>()
-  /** The members that have answered. Each maps to the members that it named but this node cannot reach. */
+  /** For each member that has answered, the members in its answer that this node cannot reach. */
   readonly #witnesses = new Map<PeerId, readonly string[]>()
   readonly #batch = new Set<PeerId>()
   #batchSize = FIRST_BATCH
@@ -95,8 +98,9 @@ export class MemberSweep implements PeerSearch {
   }
 
   /**
-   * Updates the search after a membership change. The search restarts if a lost member had state or had not answered
-   * yet. The lost member may have handed its state to a member that has already answered.
+   * Updates the search after a membership change. The search restarts if it loses a member that had state or had not
+   * answered yet. The restart is needed because that member's state might have moved to a member that has already
+   * answered.
    */
   #refresh(): void {
     const { self, members } = this.#host

@@ -25,7 +25,7 @@ import { MAX_CONNECTED, MemberSweep, type SearchHost } from './peer-search.ts'
 import { TrackerSet } from './tracker-set.ts'
 import { lostTrackers, type MissingMembers } from './witness.ts'
 
-/** One of this node's interests and the trackers that it is registered with. */
+/** One of this node's interests, together with the trackers where the interest is registered. */
 interface Registration {
   readonly interest: Uint8Array
   trackers: TrackerSet
@@ -41,7 +41,7 @@ const MAX_SEARCHES = 4
 
 /**
  * Finds the peers that share an interest, such as a store. Each interest is hashed to a few members, called its
- * trackers. The trackers store the list of interested peers, and answer lookups.
+ * trackers. They keep a list of the interested peers and answer lookups.
  */
 export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -61,7 +61,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
 
   /**
    * @param name - This node's member name.
-   * @param missing - Tracks the missing members. Without it, a failed member counts as gone.
+   * @param missing - Tracks the missing members. If this argument is omitted, a failed member counts as gone for good.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -234,8 +234,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Builds the answer to a query. The answer also includes suspected and failed members, if they were registered at the
-   * time they went missing.
+   * Builds the answer to a query. The answer includes a suspected or failed member if that member was registered when
+   * it went missing.
    */
   #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
     const registration = this.#registrations.get(toHex(interest))

@@ -14,8 +14,8 @@ export interface MissingMembers {
   /** Returns the missing members, in the order in which they went missing. */
   list(): readonly MissingMember[]
   /**
-   * Returns the missing members that have not answered this node since it joined their cluster. Returns an empty list
-   * if any of the members that it found on joining is still alive.
+   * Returns the missing members that predate this node's join and have not answered this node since. Returns an empty
+   * list if any member from before the join is still alive.
    */
   unheard(): readonly MissingMember[]
   /**
@@ -25,17 +25,17 @@ export interface MissingMembers {
   check(name: string): void
 }
 
-/** If members go missing at most this far apart in time, the same partition is assumed to have cut them off. */
+/** Members that go missing within this time of each other are assumed to be behind the same partition. */
 const PARTITION_WINDOW_MS = 60_000
-/** This node assumes that an unreachable member is suspected within this time. */
+/** The assumed maximum delay between a member becoming unreachable and being suspected. */
 const DETECTION_MS = 10_000
 
 /**
  * Returns the trackers for an interest, but only if they all went missing at about the same time, as in a partition.
  * Otherwise returns an empty list.
  *
- * @param liveBefore - Returns the live members that joined before the given time. Members that joined later may have
- *   received no registrations.
+ * @param liveBefore - Returns the live members that joined before the given time. Newer members are excluded, because
+ *   they might not have received any registrations.
  */
 export function lostTrackers(
   interest: Uint8Array,

@@ -16,7 +16,7 @@ export const monthlyTrafficRun: LedgerCheck = {
   },
 }
 
-/** Computes how long a Lightning channel waits before it may be announced. The channel needs six confirmations. */
+/** Computes the time until a Lightning channel can be announced, which requires six confirmations. */
 export const confirmationRun: LedgerCheck = {
   description: 'blocks as a Poisson process with a mean interval of 10 minutes: the wait for 6 of them',
   run: () => {

@@ -54,8 +54,8 @@ export function pullLaw(n: number): number {
 }
 
 /**
- * Returns the expected rounds for push-pull gossip to reach `n` nodes: log3 n + log2 ln n. The formula omits a constant
- * term close to 0 (Karp et al. 2000).
+ * Returns the expected number of rounds that push-pull gossip needs to reach `n` nodes: log3 n + log2 ln n (Karp et al.
+ * 2000). The formula omits a constant term, which is close to 0.
  */
 export function pushPullLaw(n: number): number {
   return ln(n) / ln(3) + log2(ln(n))

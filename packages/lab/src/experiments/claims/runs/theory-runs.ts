@@ -30,8 +30,8 @@ function shareLeft(seed: number, rounds: number): number {
 }
 
 /**
- * Checks that the number of gossip rounds is proportional to log n on a complete graph. It also measures a ring for
- * comparison.
+ * Checks that the number of gossip rounds is proportional to log n on a complete graph. For comparison, it also counts
+ * the rounds on a ring graph.
  */
 export const logarithmicRun: LedgerCheck = {
   description:
@@ -142,7 +142,10 @@ export const pullIsSlowRun: LedgerCheck = {
   },
 }
 
-/** Measures how fast a rumor spreads when 10 of 1000 nodes know it. Starting from a single node would be too noisy. */
+/**
+ * Measures how fast a rumor spreads when 10 of 1000 nodes know it. With a single starting node, the result would be too
+ * noisy.
+ */
 function earlyGrowth(calls: 'push' | 'pull', seed: number): Measurement {
   const informed = 10
   const growths = Array.from({ length: 200 }, (_, run) => {

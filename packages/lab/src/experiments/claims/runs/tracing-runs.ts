@@ -7,7 +7,10 @@ import { exactly } from './figures.ts'
 const [URBAN, RURAL] = [483, 897]
 const USERS = 230
 
-/** Checks whether the research notes assume enough users to reach the population coverage that they claim. */
+/**
+ * The research notes assume a number of users and claim a population coverage. This check tests whether that number is
+ * enough for that coverage.
+ */
 export const coverageRun: LedgerCheck = {
   description:
     '85% of the urban and 60% of the rural population of India, compared with the users that the notes state',
@@ -18,7 +21,9 @@ export const coverageRun: LedgerCheck = {
   },
 }
 
-/** Checks how often a signal strength threshold wrongly counts a person more than 2 m away as a contact. */
+/**
+ * Checks the rate of false contacts: people who are more than 2 m away, but whose signal strength passes the threshold.
+ */
 export const falseContactsRun: LedgerCheck = {
   description:
     'phones spread evenly within 10 m, with free-space path loss, 4 dB of noise per pair, and a threshold that accepts half of those within 2 m',

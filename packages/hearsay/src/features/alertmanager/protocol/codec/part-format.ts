@@ -10,10 +10,7 @@ export const PART_KEYS = { notifications: 'nfl', silences: 'sil' } as const
 
 const PART = { key: 1, data: 2 } as const
 const STATE = { parts: 1 } as const
-/**
- * Limits how many parts a decoded state may have, and how many entries a part may have. Alertmanager itself has no such
- * limits.
- */
+/** The size limits for decoding: parts per state, and entries per part. Alertmanager itself has no such limits. */
 const MAX_PARTS = 1024
 const MAX_ENTRIES = 262_144
 

@@ -11,8 +11,8 @@ export function validateAmount(owner: string, amount: number): number {
 }
 
 /**
- * Checks that adding `amount` keeps this replica's total additions within 2^53 - 1. Then runs `update`, which must add
- * `amount`. Each replica has its own limit, so a faulty member cannot block the others.
+ * Runs `update`, which must add `amount`. First checks that this replica's total additions will not exceed 2^53 - 1.
+ * Each replica has its own limit, so a faulty member cannot block the others.
  * @param held - The amount that the replica still holds. Units that it has given away do not count toward the limit.
  * @throws {HearsayError} `ERR_TOO_LARGE` if this replica's additions would exceed 2^53 - 1.
  */
@@ -32,7 +32,10 @@ export function addWithinLimit(
   ADDED.set(state, added)
 }
 
-/** Returns the writer id to use for adding `amount`. If that writer's count would overflow, returns a fallback id. */
+/**
+ * Returns the writer id under which to add `amount`. This is `context.writer`, or a fallback id if that writer's count
+ * would overflow.
+ */
 export function writerWithRoom(
   context: ReplicaContext<object>,
   amount: number,

@@ -36,7 +36,7 @@ export class CounterTable implements WriterState<CounterTable> {
     return this.#rows.get(replica) ?? []
   }
 
-  /** Raises a count to at least `count`. Returns whether the stored count changed. */
+  /** Raises a stored count to `count`, if it is lower. Returns whether the stored count changed. */
   raise(replica: string, name: string, count: number): boolean {
     if (count <= this.get(replica, name)) return false
     this.#version++
@@ -73,8 +73,8 @@ export class CounterTable implements WriterState<CounterTable> {
   }
 
   /**
-   * Returns how many bytes the table would grow by if `delta` were merged. A new entry is counted at its maximum
-   * encoded size, so later increments add nothing.
+   * Returns the number of bytes that merging `delta` would add to the table. A new entry counts at its maximum encoded
+   * size, so later increments add no bytes.
    */
   growth(delta: CounterTable): number {
     let bytes = 0

@@ -10,8 +10,9 @@ export interface CrdtState<Self> {
   /** Merges `other` into this state without modifying `other`. Returns whether this state changed. */
   merge(other: Self): boolean
   /**
-   * Writes a summary of this state. A peer uses the summary to compute the updates that this state lacks. If there is
-   * no shorter form, write the whole state. Two states must produce the same bytes if and only if they are equal.
+   * Writes a summary of this state. A peer uses the summary to compute the updates that this state lacks. If your type
+   * has no compact summary, write the whole state. Two states must produce the same bytes if and only if they are
+   * equal.
    */
   writeSummary(into: ByteWriter): void
   /**
@@ -23,8 +24,8 @@ export interface CrdtState<Self> {
   /** Encodes the state. Equal states must produce equal bytes. */
   write(into: ByteWriter): void
   /**
-   * Returns how much the content would grow, in bytes, if a local delta were merged. If the result is 0 or less, the
-   * delta is accepted even if the state is at its size limit. Default: the size of the encoded delta.
+   * Returns how many bytes the content would grow by if a local delta were merged. A delta with a growth of 0 or less
+   * is accepted even when the state is at its size limit. Default: the size of the encoded delta.
    */
   growth?(delta: Self): number
   /**
@@ -33,24 +34,25 @@ export interface CrdtState<Self> {
    */
   readonly contentBytes?: number
   /**
-   * The latest timestamp in the state, if it has any. A timestamp that is far ahead of the local clock causes a
-   * warning.
+   * The latest timestamp in the state, if the state has timestamps. A timestamp that is far ahead of the local clock
+   * causes a warning.
    */
   readonly latest?: HybridTimestamp | undefined
   /**
-   * Returns the replica ids and writer ids of this delta's writes. In strict mode, only the member that owns these ids
-   * may sign the delta.
+   * Returns the replica ids and writer ids that made the writes in this delta. In strict mode, the delta must be signed
+   * by the member that owns these ids.
    */
   writtenIds?(): Iterable<string>
   /**
-   * Returns pairs of an id (a replica id or a writer id) and an update number. The number is the id's highest update
-   * that this delta contains or refers to. In strict mode, a peer's delta is accepted only after each id's owner has
-   * signed all updates up to that number.
+   * Returns `[id, position]` pairs, where `id` is a replica id or a writer id. `position` is the number of that id's
+   * latest update that this delta contains or refers to. In strict mode, a peer's delta is accepted only after each
+   * id's owner has signed all updates up to `position`.
    */
   positions?(): Iterable<readonly [id: string, position: number]>
   /**
-   * Compacts this node's updates in strict mode. `own` is the merge of all of this node's deltas. The result must cover
-   * every update in `own`. It leaves out any content that later updates have removed. May modify `own`.
+   * Compacts this node's updates in strict mode. The argument `own` holds all of this node's deltas, merged. The result
+   * must cover every update in `own`, but omits content that later updates have removed. The method is allowed to
+   * modify `own`.
    */
   compact?(own: Self): Self
   /**
@@ -75,8 +77,8 @@ export interface ReplicaContext<S> {
    */
   readonly replica: string
   /**
-   * The writer id for the next update. A closed replica may have used the same id. Do not cache the id, because it may
-   * change after the first update.
+   * The writer id for the next update. It may have been used before, by a replica that is now closed. Do not cache the
+   * id, because it can change after the first update.
    */
   readonly writer: string
   readonly clock: HybridClock
@@ -84,8 +86,8 @@ export interface ReplicaContext<S> {
   /** False until the first sync has finished. Until then, the state may lack most of the value. */
   readonly isSynced: boolean
   /**
-   * Throws if the replica cannot be updated, with the same error as `apply`. Call it in any update method that may skip
-   * `apply`. The method then always throws on an unwritable replica.
+   * Throws the same error as `apply` if the replica cannot be updated. Call it in update methods that sometimes skip
+   * `apply`, so that they throw consistently.
    * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
    */
   assertWritable(): void
@@ -94,10 +96,7 @@ export interface ReplicaContext<S> {
    * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
    */
   apply(delta: S): void
-  /**
-   * Sends any updates that are waiting for a reusable writer id, without waiting any longer. Their `writer` id becomes
-   * final.
-   */
+  /** Stops waiting for a reusable writer id, and sends the pending updates now. Their `writer` id becomes final. */
   publish(): void
 }
 
@@ -108,8 +107,8 @@ export interface CrdtHooks<S> {
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
   /**
-   * Returns the ids of the replicas that appear in the state. After a sync, `onReplicaGone` is called for each of them
-   * whose node is not a cluster member.
+   * Returns the ids of the replicas that appear in the state. After a sync, these ids are checked. If a replica's node
+   * is not a cluster member, `onReplicaGone` is called for that replica.
    */
   knownReplicas?(): readonly string[]
   /**
@@ -124,7 +123,7 @@ export interface CrdtHooks<S> {
   onClose?(successors: readonly string[]): void
   /**
    * Keeps a closing replica open until the type's own handover protocol has finished. The hook returns a description of
-   * the remaining work. As long as it does, the replica exchanges updates with all peers, including closing peers. The
+   * the remaining work. While work remains, the replica exchanges updates with all peers, including closing peers. The
    * hook is called after `onClose`, after each message, and four times a second. If closing times out or no peer can
    * take over, the description is reported to the application.
    *
@@ -139,8 +138,8 @@ export interface Crdt<S extends CrdtState<S>, Api> {
   readonly kind: string
   readonly State: CrdtStateClass<S>
   /**
-   * Whether strict mode forbids a member to remove other members' updates. If so, a delta that refers to another
-   * member's updates is rejected.
+   * If true, a member in strict mode can remove only its own updates. A delta that refers to another member's updates
+   * is rejected.
    */
   readonly removesOnlyOwn?: boolean
   /**

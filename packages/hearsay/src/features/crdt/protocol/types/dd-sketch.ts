@@ -43,8 +43,7 @@ export class DdSketch {
   }
 
   /**
-   * Returns the value below which the given fraction of all values lie, or NaN if the sketch is empty. `quantile(0.5)`
-   * is the median.
+   * Returns the value at the given quantile, or NaN if the sketch is empty. For example, `quantile(0.5)` is the median.
    * @throws {HearsayError} `ERR_BAD_OPTION` unless `fraction` is between 0 and 1.
    */
   quantile(fraction: number): number {

@@ -7,13 +7,15 @@ import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
 const MAX_PATH_LENGTH = 64
-/** The highest update number that a replica uses under one id: 2^52, well below the decoding limit of 2^53 - 1. */
+/**
+ * The highest update number that a replica uses under one id. It is 2^52, well below the decoder's limit of 2^53 - 1.
+ */
 const MAX_OWN_DOT = 0x10000000000000
 
 /**
- * The state of all observed-remove CRDTs. Each entry is tagged with a dot: the id of the update that created it. The
- * causal context lists all dots seen so far. If a dot is in the context but has no entry, the entry was removed. No
- * tombstones are needed.
+ * The state type that all observed-remove CRDTs use. Each entry is tagged with a dot: the id of the update that created
+ * it. The causal context lists all dots seen so far. If a dot is in the context but has no entry, the entry was
+ * removed. No tombstones are needed.
  *
  * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
  * flattened here into one store with paths.
@@ -25,7 +27,9 @@ export class DotStore implements WriterState<DotStore> {
   readonly #entries = new Map<string, Map<number, Entry>>()
   readonly #tree = new PathTree()
   #size = 0
-  /** The cached value of `contentBytes`. It is computed on first use, because deltas do not need it. */
+  /**
+   * The cached value of `contentBytes`. It is computed lazily, because a store that serves as a delta never needs it.
+   */
   #contentBytes: number | undefined
 
   /** The encoded size of the entries. */
@@ -110,8 +114,7 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Deletes from `own` every entry that this store has removed, and fills any gaps in the causal context of `own`.
-   * Returns `own`.
+   * Applies this store's removals to the store `own`, and fills any gaps in the causal context of `own`. Returns `own`.
    */
   compact(own: DotStore): DotStore {
     const span = new CausalContext()
@@ -183,12 +186,12 @@ export class DotStore implements WriterState<DotStore> {
     return store
   }
 
-  /** Returns the number of bytes that entries add to {@link contentBytes}. */
+  /** Returns how many bytes the given entries contribute to {@link contentBytes}. */
   protected sizeOf(entries: Iterable<Entry>): number {
     return sizeOfEntries(entries)
   }
 
-  /** Returns the writer id to use. This is `writer`, unless a faulty peer has used up that id's update numbers. */
+  /** Returns `writer`, or a substitute id if a faulty peer has used up the update numbers of `writer`. */
   #usableId(writer: string): string {
     let id = writer
     while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
@@ -227,8 +230,8 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /**
-   * Yields the local entries that `other` has removed. If `other` has different content for the same dot, the entry
-   * also counts as removed. Only a faulty writer can cause such a difference.
+   * Yields the local entries that `other` has removed. An entry also counts as removed if `other` has different content
+   * for the entry's dot. Only a faulty writer can cause such a difference.
    */
   *#removedBy(other: DotStore): Generator<Entry> {
     for (const dot of other.context.size < this.#size ? other.context.dots() : this.entries()) {
@@ -281,8 +284,8 @@ function amountOf(entry: Entry | undefined): number {
 }
 
 /**
- * Returns the size of the entries in bytes. Assumes the maximum size for every number, so that incrementing a counter
- * cannot exceed the size limit.
+ * Returns the size of the entries in bytes. Every number is counted at its maximum size. An increment therefore never
+ * pushes the result over the size limit.
  */
 function sizeOfEntries(entries: Iterable<Entry>): number {
   let bytes = 0

@@ -10,9 +10,7 @@ export interface Account {
    * id.
    */
   readonly version: number
-  /**
-   * When a peer reports the replica as stopped, the replica increments this counter to prove that it is still running.
-   */
+  /** A counter that the replica increments to prove that it is still running, when a peer reports it as stopped. */
   readonly incarnation: number
   /**
    * Whether the replica is leaving. The flag is never reset. A leaving replica accepts no transfers and casts no new
@@ -26,7 +24,7 @@ export interface Account {
    * amount. Spending lowers it.
    */
   readonly demand: number
-  /** Transfers that are not known to be complete, by recipient. */
+  /** The outgoing transfers that may still be incomplete, keyed by recipient. */
   readonly sent: ReadonlyMap<string, Transfer>
   /**
    * Receipts for incoming transfers, by sender. A receipt is kept as long as the transfer is in the sender's account.
@@ -34,10 +32,10 @@ export interface Account {
   readonly received: ReadonlyMap<string, Transfer>
   /** The units that this replica has requested from other replicas, by replica id. */
   readonly requests: ReadonlyMap<string, Transfer>
-  /** The ids of the leaving replicas whose units this replica offers to take over. */
+  /** The ids of leaving replicas. This replica offers to take over their units. */
   readonly volunteersFor: readonly string[]
   readonly reserve: Reserve | undefined
-  /** How this replica has voted on the reserves of other replicas, keyed by the owner's id. */
+  /** This replica's votes on the reserves of other replicas. The key is the id of the reserve's owner. */
   readonly votes: ReadonlyMap<string, Vote>
 }
 
@@ -48,29 +46,30 @@ export interface Transfer {
 }
 
 /**
- * Units that a `Stock` replica may spend only with approval. The approval comes from other replicas, called witnesses.
- * The counts in a reserve are cumulative and never decrease.
+ * The units that a `Stock` replica can spend only with the approval of other replicas. Those replicas are called
+ * witnesses. The counts in a reserve are cumulative and never decrease.
  */
 export interface Reserve {
   readonly id: number
   readonly witnesses: readonly string[]
   readonly deposited: number
-  /** The total number of units that the owner asks to withdraw. {@link UNLIMITED} asks to dissolve the reserve. */
+  /**
+   * The total number of units that the owner has asked to withdraw. The value {@link UNLIMITED} is a request to
+   * dissolve the reserve.
+   */
   readonly requested: number
   readonly withdrawn: number
 }
 
 /**
- * A witness's vote on one reserve. The vote says how much the owner may withdraw, and who should inherit the reserve.
+ * A witness's vote on one reserve. The vote says how much the owner is allowed to withdraw, and who should inherit the
+ * reserve.
  */
 export interface Vote {
   readonly reserve: number
   /** The total that the reserve's owner may withdraw. This total cannot change while `successor` is set. */
   readonly granted: number
-  /**
-   * The witness that should inherit the reserve, according to this vote. A witness becomes a candidate by voting for
-   * itself.
-   */
+  /** The witness that this vote chooses to inherit the reserve. A witness becomes a candidate by voting for itself. */
   readonly successor: string | undefined
   /** The units that this witness has inherited. */
   readonly inherited: number | undefined

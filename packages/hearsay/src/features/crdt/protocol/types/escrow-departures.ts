@@ -7,14 +7,14 @@ import { withdraw } from './stock-reserve.ts'
 import { castVotes, isVoteNeeded } from './stock-votes.ts'
 
 /**
- * `reclaim()` adds this to the version of a stopped replica's account. The step is large, so that delayed writes from
- * that replica cannot win.
+ * `reclaim()` raises the version of a stopped replica's account by this step. The step is large, so that delayed writes
+ * from that replica cannot win.
  */
 const RECLAIM_VERSION_STEP = 0x1_0000_0000
 
 /**
- * Updates `account` so that it offers to take over the units of each leaving replica. A leaving replica waits for such
- * an offer, so that it does not send its units to a crashed replica.
+ * Makes `account` offer to take over the units of each leaving replica. A leaving replica waits for an offer, to avoid
+ * sending its units to a crashed replica.
  */
 export function volunteer(ledger: EscrowLedger, account: Account): Account {
   const volunteersFor: string[] = []
@@ -27,7 +27,7 @@ export function volunteer(ledger: EscrowLedger, account: Account): Account {
   return isSame ? account : { ...account, volunteersFor }
 }
 
-/** If this replica is leaving, sends its balance to a replica that has offered to take it. */
+/** If this replica is leaving, transfers its balance to a replica that has offered to take the balance. */
 export function handOver(ledger: EscrowLedger, self: string, account: Account): Account {
   if (!account.isLeaving || account.balance === 0) return account
   for (const [replica, { volunteersFor }] of ledger.accounts)
@@ -57,7 +57,10 @@ export function removalDelta(ledger: EscrowLedger): EscrowLedger | undefined {
   return delta
 }
 
-/** Returns a delta that marks the stopped `replicas` as leaving, and transfers their units to `successor`. */
+/**
+ * Returns a delta that marks `replicas` as leaving, and transfers their units to `successor`. These replicas have
+ * already stopped.
+ */
 export function reclaimDelta(current: EscrowLedger, replicas: readonly string[], successor: string): EscrowLedger {
   const [ledger, delta] = [new EscrowLedger(), new EscrowLedger()]
   ledger.merge(current)

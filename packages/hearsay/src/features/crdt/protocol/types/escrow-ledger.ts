@@ -47,7 +47,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return this.#accounts.get(replica) ?? (this.#isRemoved(replica) ? REMOVED_ACCOUNT : NEW_ACCOUNT)
   }
 
-  /** Returns whether there is an unrefuted report that the replica has stopped. */
+  /** Returns whether the replica has been reported as stopped, and the report has not been refuted. */
   isSuspected(replica: string): boolean {
     return this.#suspicions.has(replica) && this.suspectedIncarnation(replica) >= this.get(replica).incarnation
   }
@@ -88,8 +88,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns each replica's highest known incarnation plus one. Strict mode checks suspicions against these numbers.
-   * Otherwise a forged suspicion could use an incarnation too high to refute.
+   * Returns one number per replica: its highest known incarnation plus one. Strict mode checks suspicions against these
+   * numbers. Without the check, a forged suspicion could carry an incarnation that is too high to refute.
    */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()

@@ -13,7 +13,10 @@ export function stoppedReplicas(ledger: EscrowLedger, self: string): string[] {
   )
 }
 
-/** Maps each stopped replica to the number of units that cannot be spent because of it. See `Escrow.stranded`. */
+/**
+ * Returns the number of stranded units for each stopped replica. Stranded units cannot be spent because that replica
+ * has stopped. See `Escrow.stranded`.
+ */
 export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, number> {
   const stopped = new Set(stoppedReplicas(ledger, self))
   const units = new Map<string, number>()
@@ -38,8 +41,8 @@ export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, n
 }
 
 /**
- * Returns the units that a successor can inherit from a stopped replica's reserve. Returns 0 if too few witnesses
- * remain to elect a successor.
+ * Returns how many units a successor can inherit from a stopped replica's reserve. Returns 0 if the remaining witnesses
+ * are too few to elect a successor.
  */
 export function inheritableUnits(ledger: EscrowLedger, owner: string): number {
   const { reserve } = ledger.get(owner)
@@ -50,8 +53,8 @@ export function inheritableUnits(ledger: EscrowLedger, owner: string): number {
 }
 
 /**
- * Returns the stopped witnesses of `owner`'s reserve, if too few witnesses remain to grant a withdrawal. Otherwise
- * returns an empty array.
+ * Returns the witnesses of `owner`'s reserve that have stopped. Returns an empty array if enough witnesses remain to
+ * grant a withdrawal.
  */
 function missingWitnesses(ledger: EscrowLedger, owner: string, stopped: ReadonlySet<string>): string[] {
   const { reserve } = ledger.get(owner)

@@ -1,14 +1,17 @@
 import { type Account, nextVersion, plus, type Transfer, withEntry } from './escrow-account.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
 
-/** Takes `amount` units from the account's balance, and adds them to the account's transfer to replica `to`. */
+/** Moves `amount` units out of the account's balance and into its outgoing transfer for the replica `to`. */
 export function send(account: Account, to: string, amount: number): Account {
   const { id, amount: before } = account.sent.get(to) ?? { id: nextVersion(account), amount: 0 }
   const sent = withEntry(account.sent, to, { id, amount: plus(before, amount) })
   return { ...account, balance: account.balance - amount, sent }
 }
 
-/** Adds incoming transfers to the balance of `self`. Also deletes the receipts that their senders no longer need. */
+/**
+ * Adds incoming transfers to the balance of `self`. Also deletes a transfer's receipt once the sender no longer needs
+ * it.
+ */
 export function acceptTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [sender, receipt] of account.received) {
@@ -45,22 +48,22 @@ export function completeTransfers(ledger: EscrowLedger, self: string, before: Ac
   return account
 }
 
-/** Returns how many units from `sender` are still unacknowledged by their recipients. */
+/** Returns how many units `sender` has sent that the recipients have not acknowledged yet. */
 export function inTransit(ledger: EscrowLedger, sender: string): number {
   let sum = 0
   for (const to of ledger.get(sender).sent.keys()) sum += inTransitTo(ledger, sender, to)
   return sum
 }
 
-/** Returns the units that `sender` has sent to the replica `to`, counting only unacknowledged units. */
+/** Returns the number of units that `sender` has sent to the replica `to` and that are still unacknowledged. */
 export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
   const transfer = ledger.get(sender).sent.get(to)
   return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))
 }
 
 /**
- * Returns whether `recipient` must still keep the receipt for a transfer. The receipt is needed as long as the sender
- * may not have read it.
+ * Returns whether `recipient` must still keep the receipt for a transfer. The receipt is needed until the sender is
+ * known to have read it.
  */
 export function isReceiptNeeded(ledger: EscrowLedger, recipient: string, sender: string, { id }: Transfer): boolean {
   const { version, sent } = ledger.get(sender)

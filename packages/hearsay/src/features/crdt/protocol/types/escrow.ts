@@ -19,7 +19,7 @@ export interface RightsHolder {
 /** The result of `take` or `transfer`. */
 export type EscrowResult = { readonly granted: true } | EscrowRejection
 
-/** The result when this replica cannot spend the amount now. Nothing was spent. */
+/** The result of a spend that this replica cannot cover now. Nothing was spent. */
 export interface EscrowRejection {
   readonly granted: false
   /**
@@ -34,15 +34,14 @@ export interface EscrowRejection {
   /** The number of units that this replica can spend now. */
   readonly available: number
   /**
-   * The other replicas that are known to have rights, ordered from most rights to fewest. Empty if this replica has all
-   * rights.
+   * The other replicas that are known to hold rights, largest holder first. Empty if this replica holds all the rights.
    */
   readonly holders: readonly RightsHolder[]
 }
 
 /**
- * How long to wait after asking a replica for rights, before asking another. It allows for several wide-area round
- * trips.
+ * How long to wait for one replica to grant rights before asking another replica. The time covers several wide-area
+ * round trips.
  */
 const REQUEST_TIMEOUT_MS = 1000
 
@@ -56,12 +55,12 @@ interface Totals {
 }
 
 /**
- * Base class of the escrow counters. Replicas decrement such a counter without coordination, but it never drops below
- * zero.
+ * Base class of the escrow counters. An escrow counter never drops below zero, even though replicas decrement it
+ * without coordination.
  *
  * Adding units gives a replica the right to spend that many units. When a replica runs short, it requests rights from
- * the replica that holds the most. That replica transfers the missing amount or half the difference between the two
- * balances, whichever is larger. A closing replica hands its rights to an open replica.
+ * the replica that holds the most. The holder transfers the larger of two amounts: the shortfall, or half the
+ * difference between the two replicas' balances. A closing replica hands its rights to an open replica.
  */
 export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   protected readonly context: ReplicaContext<EscrowLedger>
@@ -97,7 +96,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    * count in `value`; see {@link reclaim}. A listed replica may still be running behind a network partition.
    *
    * `rights` counts a replica's own units and the units in transit to it. A `Stock` reserve is locked if too many of
-   * its witnesses have stopped. Its units are then listed under those witnesses, in equal shares.
+   * its witnesses have stopped. The reserve's units are then listed under the stopped witnesses, in equal shares.
    */
   get stranded(): RightsHolder[] {
     const { state, replica: self } = this.context
@@ -107,8 +106,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /**
    * Adds units and gives this replica the right to spend them.
    * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
-   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units that it added itself;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units from its own `add()`
+   *   calls; `ERR_CLOSED`.
    */
   add(amount = 1): void {
     const account = this.#account
@@ -119,8 +118,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Spends `amount` units. If too few are available, it spends nothing and asks other replicas for more. The result's
-   * `reason` then says whether to retry. `ReplicatedValue.take()` waits and retries for you.
+   * Spends `amount` units. If too few units are available, this method spends nothing and asks other replicas for more.
+   * The result's `reason` then says whether to retry. `ReplicatedValue.take()` waits and retries for you.
    * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
@@ -132,8 +131,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
-   * come back. If too few units are available, this replica requests more, as it does in {@link take}.
+   * Gives the replica with the id `to` the right to spend `amount` units. If that replica has closed, the units come
+   * back. If too few units are available, this replica requests more, as it does in {@link take}.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the id is invalid or `amount` is not a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
@@ -147,8 +146,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Takes over the rights of replicas that have stopped for good, and removes their accounts. If you pass every replica
-   * in {@link stranded}, it also removes the empty accounts of other stopped replicas.
+   * Takes over the rights of replicas that have stopped for good, and removes their accounts. If you pass all the
+   * replicas that {@link stranded} lists, the method also removes the empty accounts of other stopped replicas.
    *
    * **This is the only operation that can oversell.** Units are sold twice in three cases. First, a reclaimed replica
    * is still running. Second, this replica lacks some of a reclaimed replica's sales, for example after a restore from
@@ -157,8 +156,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    * An operator should decide when to call this method. Call it on one node, when all nodes are running and can reach
    * each other.
    *
-   * In strict mode, call the method on each node in turn. It skips the replicas of other nodes, and leaves them in
-   * {@link stranded}.
+   * In strict mode, call the method on each node in turn. Each call skips the replicas of other nodes, and leaves them
+   * in {@link stranded}.
    *
    * @param replicas - Replica ids, usually from {@link stranded}.
    * @returns The number of units that this replica has gained.
@@ -193,8 +192,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Reports that a node seems to have stopped. A false report is safe. Only the replica calls this method; applications
-   * should not.
+   * Reports that a node seems to have stopped. A false report is safe. This method is for internal use. Applications
+   * should not call it.
    */
   onReplicaGone(prefix: string): void {
     const { state, replica: self } = this.context
@@ -313,8 +312,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Requests rights from one holder at a time, starting with the one that has the most. An unresponsive holder is not
-   * asked again until all holders have been tried.
+   * Requests rights from one holder at a time, starting with the largest holder. If a holder does not respond, all
+   * other holders are tried before it is asked again.
    */
   #requestRights(amount: number): void {
     const { state, clock, replica: self } = this.context

@@ -14,7 +14,7 @@ export class HllRegisters implements CrdtState<HllRegisters> {
     return this.#ranks[register] as number
   }
 
-  /** Raises a register to at least `rank`. Returns whether it changed. */
+  /** Raises a register to at least `rank`. Returns whether the register changed. */
   raise(register: number, rank: number): boolean {
     const isLower = this.get(register) < rank
     if (isLower) this.#ranks[register] = rank

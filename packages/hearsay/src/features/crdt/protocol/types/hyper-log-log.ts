@@ -4,11 +4,11 @@ import type { ReplicaContext } from './crdt.ts'
 import { REGISTERS, HllRegisters } from './hll-registers.ts'
 
 /**
- * The hash function for values. Its key is fixed, because all replicas must hash alike. The key is public, so an
- * attacker can skew the count.
+ * The hash function for values. Its key is fixed, because all replicas must compute the same hashes. The key is public,
+ * so an attacker can skew the count.
  */
 const HASH = new SipHash(encodeUtf8('hearsay.distinct'))
-/** The number of hash bits left after the register has been selected. */
+/** The number of hash bits that are not used to select the register. */
 const RANK_BITS = 52
 
 /**
@@ -57,13 +57,13 @@ export class HyperLogLog {
   }
 }
 
-/** Returns the number of leading zeros in the upper 52 bits, plus one. */
+/** Returns the position of the first 1 bit in the upper 52 bits, counting from 1. */
 function rankOf(low: number, high: number): number {
   if (high !== 0) return Math.clz32(high) + 1
   return 32 + Math.clz32(Math.floor(low / REGISTERS)) - 12 + 1
 }
 
-/** @param ranks - The number of registers with each rank. */
+/** @param ranks - For each rank, the number of registers that hold it. */
 function estimate(ranks: readonly number[]): number {
   const m = REGISTERS
   let sum = m * tau(1 - (ranks[RANK_BITS + 1] as number) / m)

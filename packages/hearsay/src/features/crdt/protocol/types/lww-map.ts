@@ -5,8 +5,8 @@ import { LwwMapState, stampOf, winnerOf } from './lww-map-state.ts'
 import { checkKey } from './names.ts'
 
 /**
- * The size limit for tombstones, in bytes. A replica enforces it each time it has written this many bytes of new
- * tombstones. It deletes the oldest ones first.
+ * The size limit for tombstones, in bytes. After writing this many bytes of new tombstones, a replica deletes its
+ * oldest tombstones to get back within the limit.
  */
 const KEPT_TOMBSTONE_BYTES = 131_072
 /** The size of a tombstone, without its key. */
@@ -40,7 +40,7 @@ export class LwwMap {
 
   /**
    * Sets a key to a copy of `value`.
-   * @throws {PlainValueError} If it is not a plain value.
+   * @throws {PlainValueError} If `value` is not a plain value.
    * @throws {HearsayError} `ERR_TOO_LARGE` if the entries would exceed 8 MiB; `ERR_BAD_KEY` if the key has a lone
    *   surrogate.
    */
@@ -76,7 +76,7 @@ export class LwwMap {
   }
 
   /**
-   * Removes the oldest tombstones. The delta must also include all earlier tombstone removals. Otherwise, a replica
+   * Removes the oldest tombstones. The delta must also repeat all earlier tombstone removals. If it did not, a replica
    * that missed a deletion could lose the tombstone and show the deleted value again.
    */
   #sweep(): void {

@@ -7,10 +7,10 @@ import { ownerOf } from './ownership.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * A multi-value register: it keeps all concurrent writes for the application to resolve. A client can read the
- * properties `values` and `seen` on one replica, and later write on another replica. This works like dotted version
- * vectors (Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and accurate causality tracking for eventually
- * consistent stores", DAIS 2014).
+ * A multi-value register: it keeps all concurrent writes for the application to resolve. A client can read the `values`
+ * and `seen` properties on one replica, and later pass `seen` to `set()` on another replica. The mechanism is similar
+ * to dotted version vectors (Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and accurate causality tracking
+ * for eventually consistent stores", DAIS 2014).
  *
  * @example
  * const title = node.crdt('title', MvRegister).value
@@ -38,8 +38,8 @@ export class MvRegister {
 
   /**
    * The causal context: a token for the writes that this replica has seen. Pass the token to {@link set} to replace
-   * those writes. In a standalone register, the token covers all past writes. Inside a map, it covers only the current
-   * values.
+   * those writes. If the register is standalone, the token covers all past writes. If the register is inside a map, the
+   * token covers only the current values.
    */
   get seen(): CausalContext {
     this.#context.publish() // the caller keeps the dots, so they must be final
@@ -48,8 +48,8 @@ export class MvRegister {
   }
 
   /**
-   * Writes a value that replaces the values in `seen` (by default, all current values). In strict mode, it replaces
-   * only values that this replica has received.
+   * Writes a value that replaces the values in `seen` (by default, all current values). In strict mode, a value in
+   * `seen` is replaced only if this replica has received it.
    * @throws {PlainValueError} If `value` is not a plain value.
    */
   set(value: PlainValue, seen: CausalContext = this.#context.state.dotsUnder(this.#path)): void {

@@ -54,7 +54,7 @@ export class OrMap {
   }
 }
 
-/** A CRDT type that can be nested in an `OrMap`, because it keeps all of its state under a path. */
+/** A CRDT type that can be nested in an `OrMap`. Such a type keeps all of its state under a path. */
 export interface CausalType<Api> extends Crdt<DotStore, Api> {
   new (context: ReplicaContext<DotStore>, path?: Path): Api
 }

@@ -1,6 +1,6 @@
 /**
- * In strict mode, a replica id consists of the owner's member name, this separator and a token. Ids in any other form
- * have no owner.
+ * The separator in a strict-mode replica id, between the owner's member name and a token. An id in any other form has
+ * no owner.
  */
 export const OWNER_SEPARATOR = '/@'
 

@@ -8,7 +8,7 @@ export type Path = readonly PlainValue[]
 export interface Entry extends Dot {
   readonly path: Path
   readonly value: PlainValue
-  /** True if the entry holds a counter's total. Only `DotStore.rebase` reads this flag, and it is not sent to peers. */
+  /** True if the entry holds a counter's total. This flag is not sent to peers. Only `DotStore.rebase` reads it. */
   readonly isTotal?: true
 }
 

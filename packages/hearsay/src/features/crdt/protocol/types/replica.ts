@@ -40,8 +40,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly replica: string
   readonly clock: HybridClock
   /**
-   * The local state. It may hold updates under a temporary writer id, so do not send or persist it. Use {@link encode}
-   * for that.
+   * The local state. It may hold updates under a temporary writer id, so do not send or persist it directly. Use {@link
+   * encode} instead.
    */
   readonly state: S
   /** Always true, because a standalone replica has no first sync to wait for. */
@@ -98,7 +98,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   }
 
   /**
-   * Takes over the writer ids and the unsent updates of `previous`, which this replica replaces. See {@link
+   * Takes over the writer ids and the unsent updates from the replica that this one replaces. See {@link
    * WriterIds.inherit}.
    */
   inherit(previous: CrdtReplica<S, Api>): void {

@@ -4,13 +4,13 @@ import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from 
 /** The content size limit for local updates, in bytes. */
 const MAX_CONTENT_BYTES = 8 * 1024 * 1024
 /**
- * The maximum encoded size of a state after a peer's updates are merged, in bytes. This limit is higher than the limit
- * for local updates, because concurrent updates add up.
+ * The size limit for an encoded state after merging a peer's updates, in bytes. Local updates have a lower limit. The
+ * headroom is needed because concurrent updates add up.
  */
 export const MAX_STATE_BYTES: number = 4 * MAX_CONTENT_BYTES
 /**
- * How many bytes of deltas may arrive between two measurements of a state that is near {@link MAX_STATE_BYTES}.
- * Measuring the size is expensive.
+ * When a state is near {@link MAX_STATE_BYTES}, its size is measured again after this many bytes of deltas. Measuring
+ * after every delta would be too expensive.
  */
 const MEASURE_INTERVAL_BYTES = 1024 * 1024
 

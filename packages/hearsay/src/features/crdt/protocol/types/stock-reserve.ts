@@ -3,12 +3,15 @@ import type { EscrowLedger } from './escrow-ledger.ts'
 import { Tally } from './stock-votes.ts'
 
 /**
- * The fraction of its units that a replica can sell immediately. The rest form its reserve, which other replicas can
- * recover if it crashes.
+ * The fraction of a replica's units that it can spend immediately. The remaining units are its reserve. Other replicas
+ * can recover the reserve if the replica crashes.
  */
 const BALANCE_FRACTION = 1 / 4
 
-/** Returns the units left in a replica's reserve. Units that another replica has inherited do not count. */
+/**
+ * Returns the number of units that remain in a replica's reserve. Excludes any units that another replica has
+ * inherited.
+ */
 export function reserved(ledger: EscrowLedger, owner: string): number {
   const { reserve } = ledger.get(owner)
   return reserve === undefined ? 0 : remainder(reserve, new Tally(ledger, owner, reserve).inherited)
@@ -43,8 +46,8 @@ export function rebalance(ledger: EscrowLedger, owner: string, account: Account)
 }
 
 /**
- * Asks the witnesses to dissolve the reserve if its owner is leaving or needs new witnesses. If the owner only needs
- * new witnesses, `rebalance` opens a new reserve later.
+ * Asks the witnesses to dissolve the reserve if its owner is leaving or needs new witnesses. Unless the owner is
+ * leaving, `rebalance` opens a new reserve later.
  */
 export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Account): Account {
   const { reserve } = account
@@ -80,7 +83,8 @@ function deposit(ledger: EscrowLedger, owner: string, account: Account, excess: 
 }
 
 /**
- * Picks the witnesses for a reserve. They are the next active replicas after `owner`, sorted by id and wrapping around.
+ * Picks the witnesses for a reserve: the active replicas that follow `owner` in id order. The order wraps around at the
+ * end.
  */
 function chooseWitnesses(ledger: EscrowLedger, owner: string): string[] {
   return [...ledger.accounts.keys()]

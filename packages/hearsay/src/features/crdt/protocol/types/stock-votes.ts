@@ -1,7 +1,7 @@
 import { type Account, plus, type Reserve, UNLIMITED, type Vote, withEntry } from './escrow-account.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
 
-/** The locally known votes that the witnesses have cast on one reserve. */
+/** The witnesses' votes on one reserve, as far as this replica knows them. */
 export class Tally {
   readonly #ledger: EscrowLedger
   readonly #owner: string
@@ -23,12 +23,15 @@ export class Tally {
     return grants[(witnesses.length - 1) >> 1] as number
   }
 
-  /** The units that a successor has inherited from the reserve. Undefined if the reserve has not been inherited. */
+  /**
+   * The number of units that a successor has inherited from the reserve. Undefined if the reserve has not been
+   * inherited.
+   */
   get inherited(): number | undefined {
     return this.#reserve.witnesses.map((witness) => this.voteOf(witness)?.inherited).find((n) => n !== undefined)
   }
 
-  /** The first active witness that has voted for itself as the reserve's successor. */
+  /** The first active witness that has voted for itself to take over the reserve. */
   get candidate(): string | undefined {
     return this.#reserve.witnesses.find((name) => this.voteOf(name)?.successor === name && this.#ledger.isActive(name))
   }
@@ -45,8 +48,8 @@ export class Tally {
   }
 
   /**
-   * Returns the units that `candidate` may inherit, if more than half of the witnesses support the candidate. Otherwise
-   * returns undefined.
+   * Returns how many units `candidate` is allowed to inherit. Returns undefined unless a majority of the witnesses
+   * support the candidate.
    */
   inheritanceOf(candidate: string): number | undefined {
     const { witnesses, deposited } = this.#reserve
@@ -76,8 +79,8 @@ export class Tally {
 }
 
 /**
- * Updates the votes that this replica casts on the reserves of other replicas. If this replica has won the vote on a
- * stopped replica's reserve, it takes over that reserve.
+ * Updates this replica's votes on the reserves of other replicas. Also takes over a stopped replica's reserve if this
+ * replica has won that vote.
  */
 export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
@@ -97,13 +100,13 @@ export function castVotes(ledger: EscrowLedger, self: string, before: Account): 
   return account
 }
 
-/** Returns whether a vote is still needed, because its reserve may still exist. */
+/** Returns whether a vote is still needed. It is needed as long as its reserve might exist. */
 export function isVoteNeeded(ledger: EscrowLedger, owner: string, vote: Vote): boolean {
   const { version, reserve } = ledger.get(owner)
   return version < vote.reserve || reserve?.id === vote.reserve
 }
 
-/** Returns how `self` now votes on a reserve, or undefined if its vote is unchanged. */
+/** Returns the new vote of `self` on a reserve, or undefined if the vote is unchanged. */
 function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Reserve): Vote | undefined {
   const tally = new Tally(ledger, owner, reserve)
   const vote = tally.voteOf(self) ?? { reserve: reserve.id, granted: 0, successor: undefined, inherited: undefined }

@@ -2,7 +2,7 @@ import { type ByteReader, ByteWriter, toHex } from 'hearsay-common'
 import { sizeOfText } from '../../../../codec/plain-value.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
-/** The number of counters per replica. A count is off by at most 1/256 of the total. */
+/** The number of counters per replica. The error in an item's count is at most 1/256 of the sum of all counts. */
 export const CAPACITY = 256
 
 /** Bounds on an item's frequency: at most `count` and at least `count - error`. */

@@ -2,14 +2,14 @@ import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
 /**
- * How many of its previous replica ids this node remembers. A peer may still send a writer id to a replica that has
- * closed.
+ * How many of its previous replica ids this node remembers. They are needed because a peer might send a writer id to a
+ * replica that has already closed.
  */
 const MAX_PREDECESSORS = 64
 
 /** Enables a replica to reuse writer ids. */
 export interface WriterIdReuse {
-  /** The id for a new writer, used if no existing id can be reused. Like a replica id, it must be unique. */
+  /** The id that a new writer gets if no existing id can be reused. Like a replica id, it must be unique. */
   readonly newId: string
   /**
    * Called after each update while the replica has no writer id. The callback must either call `publish` or ask a peer
@@ -35,7 +35,7 @@ interface Draft<S> {
 }
 
 /**
- * Lets a replica reuse the writer id of a closed replica, so that restarts do not make the state grow.
+ * Lets a replica reuse the writer id of a closed replica, so that the state does not grow with each restart.
  *
  * An id has one holder at a time, and only the holder transfers it. Until a replica has an id, its updates form a local
  * draft that no peer can see. Once the replica has a reused or new id, it sends the draft under that id. The README in
@@ -46,8 +46,8 @@ export class WriterIds<S extends CrdtState<S>> {
   /** The replica's state, or undefined if ids are not reused. */
   readonly #state: WriterState<S> | undefined
   /**
-   * The fallback writer id, used if no existing id can be reused. Until that is decided, unsent updates are stored
-   * under this id.
+   * The writer id to use if no existing id can be reused. Unsent updates are stored under this id until an id is
+   * chosen.
    */
   #newId: string
   /**
@@ -58,7 +58,10 @@ export class WriterIds<S extends CrdtState<S>> {
   #id: string | undefined
   #draft: Draft<S> | undefined
   #updates = 0
-  /** Whether another replica has taken over this replica's unsent updates. If so, this replica must never send them. */
+  /**
+   * Whether another replica has taken over this replica's unsent updates. If so, this replica must never send those
+   * updates.
+   */
   #isReplaced = false
 
   constructor(owner: WriterIdsOwner<S>) {
@@ -98,8 +101,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * The state that may be sent to peers or persisted. It omits updates that are waiting for a writer id, because peers
-   * could count an update twice if its id changed.
+   * The state that is safe to send or persist. It omits updates that have no writer id yet. If an update's writer id
+   * changed after it was sent, peers could count the update twice.
    */
   get shared(): S {
     return this.#draft?.shared ?? this.#owner.state
@@ -143,8 +146,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Transfers a spare writer id to the replica `to`. Does nothing if `to` already has a spare id, or if this replica
-   * needs the spare id itself.
+   * Transfers a spare writer id to the replica `to`. Does nothing if that replica already has a spare id, or if this
+   * replica needs its own.
    */
   lend(to: string): void {
     const [spare] = this.#spares()
@@ -169,8 +172,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Takes over the writer ids and unsent updates of `previous`. Merge the state of `previous` first, and call this
-   * before the first local update. Never update `previous` afterward.
+   * Takes over the writer ids and unsent updates of `previous`. Call this method after merging the state of `previous`,
+   * and before the first local update. Never update `previous` afterward.
    */
   inherit(previous: WriterIds<S>): void {
     const [id, draft] = [previous.#id, previous.#draft]
@@ -196,8 +199,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Moves the unsent updates to a reusable writer id, and sends them. An id is reusable only after this replica has
-   * received all updates made with that id.
+   * Reassigns the unsent updates to a reusable writer id, and sends the updates. An id is reusable only after this
+   * replica has received all updates made with that id.
    */
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]

@@ -3,7 +3,10 @@ import type { CrdtState } from './crdt.ts'
 
 /** The latest transfer of a writer id. */
 export interface WriterTransfer {
-  /** The number of times that the id has been transferred. Only the current holder may increment it. */
+  /**
+   * The number of times that the id has been transferred. Only the id's current holder is allowed to increment this
+   * number.
+   */
   readonly generation: number
   /** The replica that may reuse this writer id. Empty while the id is in use. */
   readonly holder: string
@@ -18,8 +21,8 @@ export interface WriterTransfer {
 export interface WriterState<Self> extends CrdtState<Self> {
   readonly writers: WriterTable
   /**
-   * Returns a number that measures how many of `writer`'s updates this state has. A state that lacks any of those
-   * updates must return a lower number than a complete state.
+   * Returns a measure of how many updates this state has from `writer`. A state that is missing any of these updates
+   * must return a lower number than a complete state.
    */
   progressOf(writer: string): number
   /**
@@ -45,7 +48,8 @@ export function isWriterState<S extends CrdtState<S>>(state: S): state is S & Wr
  */
 export class WriterTable {
   /**
-   * The latest transfer of each writer id. The map is created on demand, because nearly every delta has an empty table.
+   * The latest transfer of each writer id. The map is created on demand, because it would be empty in nearly every
+   * delta.
    */
   #transfers: Map<string, WriterTransfer> | undefined
 
@@ -92,7 +96,7 @@ export class WriterTable {
     }
   }
 
-  /** Adds the output of {@link write} to this table, and returns the table. @throws {DecodeError} */
+  /** Reads data that {@link write} produced, and adds it to this table. Returns this table. @throws {DecodeError} */
   read(from: ByteReader): this {
     let writer: string | undefined
     for (let left = from.count('writer ids'); left > 0; left--) {
@@ -110,8 +114,8 @@ export class WriterTable {
 }
 
 /**
- * Returns whether transfer `a` wins over `b`. Only a faulty peer can cause a tie. Ties are still broken, so that
- * replicas converge.
+ * Returns whether transfer `a` wins over `b`. Ties are broken so that replicas converge, although only a faulty peer
+ * can cause a tie.
  */
 function isLater(a: WriterTransfer, b: WriterTransfer | undefined): boolean {
   if (b === undefined) return true

@@ -17,27 +17,27 @@ import type { RemoteRegions } from './regions.ts'
 const SUMMARY_TIMEOUT_MS = 4000
 const PAGE_TIMEOUT_MS = 60_000
 /**
- * A comparison is stalled after this long without a response. If all running comparisons are stalled, another one
- * starts.
+ * A comparison counts as stalled if it gets no response for this long. If all running comparisons are stalled, a new
+ * one starts.
  */
 const STALLED_MS = 1500
 /** If a comparison takes longer than this, the replica is assumed to be far behind its peer. */
 const BACKLOG_MS = 5000
 /** How often this node requests a peer's deletion history and clock. */
 const HISTORY_INTERVAL_MS = 30_000
-/** The number of anti-entropy periods between a coordinator's comparisons with another region. */
+/** How often a coordinator compares its records with another region, in anti-entropy periods. */
 const COORDINATOR_PERIODS = 3
 /**
- * The average number of anti-entropy periods between backup comparisons with another region. A random node of the
- * region runs each one, in case the region's coordinator has failed.
+ * The average number of anti-entropy periods between fallback comparisons with another region. A random node in this
+ * region runs each fallback comparison, in case this region's coordinator has failed.
  */
 const BACKUP_PERIODS = 30
-/** At most this many callbacks can wait for the next comparison with one peer. */
+/** The maximum number of callbacks that can wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
 /**
- * How long to avoid comparing with a peer after rejecting its records. A comparison would only fetch the rejected
- * records again.
+ * After rejecting a peer's records, this node does not sync with that peer for this long. A sync would only fetch the
+ * same records again.
  */
 const REJECTION_BACKOFF_MS = 15_000
 /**
@@ -93,7 +93,7 @@ interface Running {
 
 /**
  * Pull-based anti-entropy (Demers et al. 1987, section 1.3): regularly compares with a random peer, and fetches the
- * records that this node lacks. It runs at most one comparison per peer.
+ * records that this node lacks. At most one comparison per peer runs at a time.
  */
 export class StoreAntiEntropy {
   readonly #env: Env<StoreMessage>
@@ -103,10 +103,10 @@ export class StoreAntiEntropy {
   readonly #divergences = new BoundedMap<PeerId, Divergence>(MAX_PEERS)
   /** When each peer's deletion history was last merged. */
   readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
-  /** When to compare again with each peer whose records this replica has rejected. */
+  /** For each peer whose records were rejected, the time of the next comparison. */
   readonly #retryAt = new BoundedMap<PeerId, number>(MAX_PEERS)
   #last: StoreComparison | undefined
-  /** Of all completed comparisons, the newest one started at this time. */
+  /** The latest start time of any completed comparison. */
   #completeAsOf = Number.NEGATIVE_INFINITY
   #fetched: FetchStats = { records: 0, bytes: 0, movedBytes: 0 }
   #periods = 0
@@ -133,7 +133,7 @@ export class StoreAntiEntropy {
     return this.#fetched
   }
 
-  /** Returns whether this replica may still be missing records that existed on its peers at `time`. */
+  /** Returns whether this replica might still lack records that its peers had at `time`. */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
     if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true
@@ -258,7 +258,10 @@ export class StoreAntiEntropy {
     this.#continue(running)
   }
 
-  /** Merges a page of records. It requests the next page first, so that the peer and this node work in parallel. */
+  /**
+   * Merges a page of records. The next page is requested before the merge, so that the peer and this node work in
+   * parallel.
+   */
   #onPage(running: Running, { records }: RecordPage): void {
     const { exchange } = running
     let isMerged = false

@@ -5,8 +5,8 @@ import type { StoreOptions } from './options.ts'
 import type { RemoteRegions } from './regions.ts'
 
 /**
- * The minimum remaining bandwidth budget for each kind of traffic, in seconds of sending at the bandwidth limit.
- * Traffic is sent only while the budget is above its minimum, so a lower minimum means a higher priority.
+ * Each kind of traffic is sent only while the bandwidth budget is above its level here. A lower level therefore means a
+ * higher priority. A level of 1 is one second of traffic at the bandwidth limit.
  */
 export const MIN_LEVELS = { urgentPush: -1, repair: 0, push: 0.25 } as const
 
@@ -15,7 +15,7 @@ const MAX_PAGE_BYTES = 524_288
 const MAX_REGIONS = 256
 
 /**
- * Sends a store's messages, and charges each to two bandwidth budgets: the total budget and the budget of the
+ * Sends a store's messages. Each message counts against two bandwidth budgets: the total budget, and the budget for the
  * receiver's region.
  */
 export class Bandwidth {
@@ -32,17 +32,15 @@ export class Bandwidth {
     this.#total = new TokenBucket(options.bytesPerSecond)
   }
 
-  /**
-   * Returns the remaining bandwidth budget for a peer. The unit is seconds: how long the budget would last at the
-   * bandwidth limit.
-   */
+  /** Returns a peer's remaining bandwidth budget, as seconds of sending at the bandwidth limit. */
   levelFor(peer: PeerId): number {
     const now = this.#env.now()
     return Math.min(this.#total.level(now), this.#regionBucket(peer)?.level(now) ?? 1)
   }
 
   /**
-   * Returns the page size for a peer, in bytes. It is at most what the bandwidth limit allows in a quarter of a second.
+   * Returns the page size for a peer, in bytes. Under the bandwidth limit, a page takes at most a quarter of a second
+   * to send.
    */
   pageBytesFor(peer: PeerId): number {
     const { perSecond } = this.#regionBucket(peer) ?? this.#total

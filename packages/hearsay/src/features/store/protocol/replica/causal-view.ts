@@ -10,7 +10,7 @@ const MAX_SATISFIED = 10_000
 
 /** A stored record that is hidden from sessions because one of its dependencies has not arrived. */
 interface HiddenRecord {
-  /** The record that sessions see while `stored` is hidden. They see `stored` once its dependencies are satisfied. */
+  /** The record that sessions see instead of `stored`, until the dependencies of `stored` are satisfied. */
   shown: EncodedRecord | undefined
   readonly stored: EncodedRecord
   /** The missing dependency. Undefined while the record is being checked. */
@@ -30,9 +30,9 @@ export interface CausalViewOptions {
 }
 
 /**
- * The causally consistent view of the records, which sessions read. A record stays hidden until all of its dependencies
- * are visible, and sessions see its previous version meanwhile. Records that depend on each other become visible
- * together. See Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual", SOSP 2011.
+ * A causally consistent view of the records. Sessions read from this view. A record stays hidden until all of its
+ * dependencies are visible. Until then, sessions see the record's previous version. Records that depend on each other
+ * become visible together. See Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual", SOSP 2011.
  */
 export class CausalView {
   readonly #records: RecordTable
@@ -98,7 +98,7 @@ export class CausalView {
   }
 
   /**
-   * Returns the dependencies that make a new write depend on the given version. If that version expires within
+   * Returns the dependencies for a new write that depends on the given version. If that version expires within
    * `causalMs`, its own dependencies are included too.
    * @param keepsAll - Whether the key keeps all concurrent values. If so, the dependency is exact (see `isExact`).
    */
@@ -114,8 +114,8 @@ export class CausalView {
   }
 
   /**
-   * Returns a shorter but equivalent list of dependencies. Expired dependencies are dropped. If a key has several
-   * dependencies, the result refers to the key's visible versions instead.
+   * Returns a shorter but equivalent list of dependencies. Expired dependencies are dropped. Several dependencies on
+   * the same key are replaced with that key's visible versions, where possible.
    */
   compact(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
     const byKey = new Map<string, CausalDependency[]>()

@@ -25,8 +25,8 @@ export class ChangeFeed {
   #count = 0
 
   /**
-   * @param random - Picks this process's range of version numbers, so that a version from another process can be
-   * detected.
+   * @param random - Used to pick a random range of version numbers for this process. A version outside that range comes
+   *   from another process.
    */
   constructor(random: () => number) {
     this.#first = (1 + randomInt(random, 0x1fff0)) * MAX_CHANGES

@@ -4,9 +4,9 @@ import type { PeerId } from '../../../../core/env.ts'
 export interface FetchStats {
   /** The number of missing records fetched. */
   readonly records: number
-  /** The total size of the fetched records, in bytes. This is the minimum that had to be transferred. */
+  /** The total size of the fetched records, in bytes. Any sync would have had to transfer at least this much. */
   readonly bytes: number
-  /** The bytes actually sent and received to find and fetch the differing records. */
+  /** The number of bytes that were sent and received while finding and fetching the records that differ. */
   readonly movedBytes: number
 }
 
@@ -14,24 +14,22 @@ export interface FetchStats {
 export interface StoreComparison {
   readonly peer: PeerId
   /**
-   * When the comparison started, in milliseconds since the Unix epoch. After the comparison, this node has every record
-   * that the peer had at the start.
+   * When the comparison started, in milliseconds since the Unix epoch. Once the comparison ends, this node has every
+   * record that the peer had at that start time.
    */
   readonly startedAtMs: number
-  /** Records that only the peer had, including newer versions of existing keys. */
+  /** The number of records that only the peer had, including newer versions of existing keys. */
   readonly missingLocally: number
   /** The number of records that only this node had. The peer fetches them when it runs its own comparison. */
   readonly missingRemotely: number
 }
 
 /**
- * Describes a peer whose replica keeps differing from this node's replica. Holds the latest comparison. Every
- * comparison since `sinceMs` has found a difference.
+ * The latest comparison with a peer whose replica keeps differing from this node's replica. Every comparison since
+ * `sinceMs` has found a difference.
  */
 export interface Divergence extends StoreComparison {
-  /**
-   * The time when this replica started to differ from the peer's in comparisons, in milliseconds since the Unix epoch.
-   */
+  /** The time when comparisons with the peer started to find differences, in milliseconds since the Unix epoch. */
   readonly sinceMs: number
 }
 
@@ -43,11 +41,11 @@ export interface ReplicaDifference extends StoreComparison {
    * Whether the peer still serves a value that expired on this node long ago. If so, one of the two clocks is wrong.
    */
   readonly hasExpiredEarly: boolean
-  /** The keys that differed, sorted. Filled only on request, with at most 10,000 keys. */
+  /** The keys that differed, in sorted order (at most 10,000). The keys are collected only on request. */
   readonly keys: readonly KeyDifference[]
 }
 
-/** The last write of one key on each of two replicas. */
+/** A key that differs between two replicas, with its last write on each replica. */
 export interface KeyDifference {
   readonly key: string
   /** The key's last write on the local replica. Undefined if the local replica had neither a value nor a tombstone. */

@@ -14,7 +14,7 @@ const MAX_CLOCKS = 4096
  * it is older than the time stored for its clock.
  */
 class ClockVector {
-  /** The time that is assumed for a clock without an entry. It rises when entries are evicted. */
+  /** The default time for clocks that have no entry. Evicting entries raises it. */
   #floor = 0
   readonly #times = new Map<number, number>()
 
@@ -26,7 +26,7 @@ class ClockVector {
     return Math.max(this.#floor, this.#times.get(clock) ?? 0)
   }
 
-  /** Advances a clock's entry to `timeMs`, unless it is already that late. Returns whether the entry has changed. */
+  /** Advances a clock's entry to `timeMs`. The entry never moves backward. Returns whether the entry has changed. */
   raise(clock: number, timeMs: number): boolean {
     if (timeMs <= this.timeOf(clock)) return false
     this.#times.set(clock, timeMs)
@@ -34,7 +34,7 @@ class ClockVector {
     return true
   }
 
-  /** Finds the clocks on which this vector is behind `other`. Returns this vector's earliest time on those clocks. */
+  /** Returns this vector's earliest time among the clocks on which it is behind `other`. */
   earliestBehind(other: ClockVector): number {
     let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
     for (const [clock, timeMs] of other.#times)
@@ -95,8 +95,8 @@ export interface EncodedHistory {
  * replacement of all nodes. See "Deletions" in README.md.
  *
  * The history has one entry per writer's clock. The entry holds the latest write that was replaced or deleted, and
- * covers all earlier writes too. When a record arrives for an unknown key, it counts as possibly deleted if both
- * conditions hold: an entry covers the record, and a tombstone newer than the record has been purged.
+ * covers all earlier writes too. A record that arrives for an unknown key counts as possibly deleted if two conditions
+ * hold: an entry covers the record, and a tombstone newer than the record has been purged.
  *
  * A new entry takes effect only after two calls of {@link settle}. Otherwise, a replica that is still fetching the
  * covered writes would reject them as deleted.
@@ -108,8 +108,8 @@ export class DeletionHistory {
   /** The history entries that are in effect. `timeMs` is 1 ms after the timestamp of the newest purged tombstone. */
   readonly #settled: HistoryPart
   /**
-   * The history entries that are not in effect yet, as two batches, oldest first. `timeMs` is the time of a batch's
-   * earliest overwrite or deletion.
+   * The history entries that are not in effect yet. They form two batches, and the older batch comes first. `timeMs` is
+   * the time of a batch's earliest overwrite or deletion.
    */
   #recent: readonly [HistoryPart, HistoryPart]
   #isSettledDirty = false
@@ -128,7 +128,7 @@ export class DeletionHistory {
   }
 
   /**
-   * Adds to the history each value of `loser` that `winner` has replaced. Skips values whose TTL is at most
+   * Adds `loser`'s values to the history if `winner` has replaced them. Skips values whose TTL is at most
    * `tombstoneMs`.
    */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {
@@ -145,7 +145,7 @@ export class DeletionHistory {
   }
 
   /**
-   * Returns whether a tombstone may be purged. It must stay until the history entries for its deletion have taken
+   * Returns whether a tombstone can be purged. A tombstone must stay until the deletion's history entries have taken
    * effect.
    */
   mayPurge(tombstone: StoreRecord): boolean {
@@ -161,8 +161,8 @@ export class DeletionHistory {
   }
 
   /**
-   * Returns whether a version may have been deleted and its tombstone purged since. Call this method only for versions
-   * that this replica lacks.
+   * Returns whether a version might have been deleted by a tombstone that has since been purged. Call this method only
+   * for versions that this replica lacks.
    * @param hasKey - Whether this replica has a record of the key. If false, the write that created the key is
    *   checked too.
    */
@@ -203,7 +203,10 @@ export class DeletionHistory {
     return theirs !== undefined
   }
 
-  /** Adds the history entries that are in effect on a peer. Call it only after fetching all of the peer's records. */
+  /**
+   * Merges the settled part of a peer's history into this history. Call it only after fetching all of the peer's
+   * records.
+   */
   mergeSettled({ settled }: EncodedHistory): boolean {
     if (this.#isStrict) return true
     const theirs = decodePart(settled)

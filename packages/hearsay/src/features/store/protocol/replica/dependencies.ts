@@ -7,25 +7,25 @@ import {
 } from '../../../../replication/clocks/timestamp.ts'
 
 /**
- * The maximum number of dependencies in a record or token. That many take about 30 KB. Most records and tokens have one
- * to three.
+ * The maximum number of dependencies in a record or token. A full list takes about 30 KB. Most records and tokens have
+ * one to three dependencies.
  */
 export const MAX_DEPENDENCIES = 1000
 
-/** Identifies a write by its key and timestamp. That write must become visible before the write that depends on it. */
+/** Identifies a write that another write depends on, by key and timestamp. The dependency must become visible first. */
 export interface CausalDependency {
   readonly key: string
   readonly stamp: HybridTimestamp
   /** When the dependency expires, in milliseconds since the Unix epoch. Infinity means never. */
   readonly untilMs: number
   /**
-   * Whether the dependency requires this exact write, or a write that has seen it. If false, any later write to the key
-   * is enough, even a concurrent one.
+   * Whether only this write, or a write that has seen it, satisfies the dependency. If false, any later write to the
+   * key is enough, even a concurrent one.
    */
   readonly isExact: boolean
 }
 
-/** Sorts dependencies, and keeps only the latest one for each key and clock. */
+/** Sorts dependencies, and keeps only the latest one for each (key, clock) pair. */
 export function distinctDependencies(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
   const latest = new Map<string, CausalDependency>()
   for (const dependency of dependencies) {
@@ -41,7 +41,7 @@ export function dependencyKey({ key, stamp }: CausalDependency): string {
   return `${stamp.node} ${key}`
 }
 
-/** Writes a list of dependencies. Each takes 14 bytes plus its key. */
+/** Writes a list of dependencies. Each dependency takes 14 bytes plus the size of its key. */
 export function writeDependencies(dependencies: readonly CausalDependency[], out: ByteWriter): void {
   out.integer(dependencies.length)
   for (const { key, stamp, untilMs, isExact } of dependencies) {

@@ -19,8 +19,8 @@ export interface WriteOptions {
   /** Time to live in milliseconds. By default, the value does not expire. */
   readonly ttlMs?: number | undefined
   /**
-   * The `seen` field of an earlier read. If the key keeps concurrent values, the write replaces only the values from
-   * that read. Default: the write replaces all of the key's values on this node.
+   * The `seen` field of an earlier read. For a key that can hold concurrent values, the write then replaces only the
+   * values that the read returned. Default: the write replaces all of the key's values on this node.
    */
   readonly seen?: readonly HybridTimestamp[] | undefined
 }
@@ -41,14 +41,14 @@ export interface WriteCallbacks {
 }
 
 /**
- * Makes a write wait until peers have stored it durably. A peer also counts if it has stored a newer write to the same
- * keys.
+ * Makes a write wait until peers have stored it durably. A peer that has stored a newer write to the same keys counts
+ * as having stored this write.
  */
 export interface Replication {
   /** The number of peers that must store the write. */
   readonly others: number
   /**
-   * Called once the write is durable locally and starts to wait for peers. Receives a function that cancels the wait.
+   * Called when the write is durable locally and the wait for peers begins. Receives a function that cancels the wait.
    */
   readonly onWaiting: (cancel: () => void) => void
   /** Called once enough peers have stored the write. It is called at most once. */

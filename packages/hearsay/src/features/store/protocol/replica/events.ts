@@ -4,7 +4,7 @@ import type { LayerEvent } from '../../../../core/event.ts'
 /** Emitted when the replica rejects a message or a record. The record may come from a peer or from local storage. */
 export interface StoreRejectedEvent extends LayerEvent {
   readonly type: 'store-rejected'
-  /** The sender, or this node if its own storage is corrupt. */
+  /** The peer that sent the rejected data. It is this node if the data came from corrupt local storage. */
   readonly from: PeerId
   /**
    * The key of the rejected record. Undefined if no record is involved, or the key is unreadable. If the record is
@@ -17,7 +17,7 @@ export interface StoreRejectedEvent extends LayerEvent {
   readonly signature?: 'invalid' | 'untrusted' | undefined
 }
 
-/** Emitted when records are moved to the quarantine, because they may have been deleted while this node was away. */
+/** Emitted when records are quarantined because they might have been deleted while this node was offline. */
 export interface StoreQuarantinedEvent extends LayerEvent {
   readonly type: 'store-quarantined'
   readonly keys: readonly string[]

@@ -15,9 +15,9 @@ const MAX_LISTED_KEYS = 10_000
 
 /** The number of parts into which a differing range is divided. */
 const BRANCHING = 16
-/** A range that differs is not split further if it has at most this many local records. */
+/** A mismatched range with at most this many local records is not split further. */
 const LEAF_RECORDS = 64
-/** A fetch request takes no more ranges once it contains this many record ids. */
+/** Once a fetch request contains this many record ids, no more ranges are added to it. */
 const MAX_FETCH_IDS = 2048
 const MAX_FETCH_BYTES = 4_194_304
 /** How often a long comparison goes back to recheck the high-priority key ranges. */
@@ -32,8 +32,8 @@ export interface ExchangeOptions {
   readonly listsKeys: boolean
   readonly startedAtMs: number
   /**
-   * The fingerprint of this replica's records when the comparison started. A peer with this fingerprint has no new
-   * records, even if this replica has changed in the meantime.
+   * The fingerprint of this replica's records when the comparison started. A peer with the same fingerprint has nothing
+   * new to offer, even if this replica has changed since then.
    */
   readonly initial: Fingerprint | undefined
 }
@@ -130,8 +130,8 @@ export class Exchange {
   }
 
   /**
-   * Handles the page of records that answers a fetch request. The caller merges the records. Returns false if the page
-   * is invalid.
+   * Handles the response to a fetch request. The caller must merge the page's records. Returns false if the page is
+   * invalid.
    */
   onPage({ ranges }: FetchRequest, { records, missingIds, endKey }: RecordPage, now: number): boolean {
     const level = this.#level as RangeLevel
@@ -186,7 +186,10 @@ export class Exchange {
     level.toCompare = mergeRanges(toCompare, level.toCompare)
   }
 
-  /** Takes the next ranges from `level.toFetch`. Returns each range with the ids of its local records. */
+  /**
+   * Takes the next ranges from `level.toFetch`. Returns each range together with the ids of the local records in that
+   * range.
+   */
   #list(level: RangeLevel): FetchRange[] {
     const ranges: FetchRange[] = []
     let size = 0

@@ -21,8 +21,8 @@ export class FirstSync {
   }
 
   /**
-   * The deadline for completing the first sync, or 0 if no sync is incomplete. A sync gets at most `tombstoneMs` from
-   * the time that it is found to be incomplete.
+   * The deadline for completing a partial first sync, or 0 if there is no partial sync. The deadline is at most
+   * `tombstoneMs` after the {@link onPartial} call that set it.
    */
   get partialUntilMs(): number {
     return this.#partialUntilMs

@@ -30,8 +30,8 @@ function encodeOrReuse(record: StoreRecord, sources: readonly EncodedRecord[]): 
 }
 
 /**
- * Builds a record from signed versions. A version is dropped only if a later version replaces it and is itself kept.
- * The `seen` fields of `sources` are ignored, because they are not signed.
+ * Builds a record from signed versions. A version is dropped only if one of the kept versions replaces it. The `seen`
+ * fields of `sources` are ignored, because they are not signed.
  */
 export function joinSigned(key: string, candidates: readonly Version[], sources: readonly StoreRecord[]): StoreRecord {
   const replaced = new Map<number, HybridTimestamp>()
@@ -51,9 +51,9 @@ export function joinSigned(key: string, candidates: readonly Version[], sources:
 
 /**
  * Returns a copy of a record with a new write applied.
- * @param latest - The new version, which must be later than all existing ones.
- * @param keepsAll - Whether the key's conflict policy keeps concurrent values. Once a record keeps concurrent values,
- *   it continues to do so.
+ * @param latest - The new version, which must be later than all existing versions.
+ * @param keepsAll - Whether the key's conflict policy keeps concurrent values. A record that already keeps concurrent
+ *   values keeps them even if this is false.
  * @param seen - The writes that the new version replaces. Default: all existing ones.
  */
 export function applyWrite(
@@ -72,14 +72,17 @@ export function applyWrite(
 }
 
 /**
- * Returns the versions of `before` that a new write replaces. `seen` is the write's causal context; without it, the
- * write replaces all versions.
+ * Returns the versions in `before` that are replaced by a new write. `seen` is the write's causal context. If `seen` is
+ * omitted, the write replaces all versions.
  */
 export function replacedIn(before: StoreRecord, seen: readonly HybridTimestamp[] = before.seen): Version[] {
   return before.versions.filter(({ stamp }) => covers(seen, stamp))
 }
 
-/** Builds a record from `versions`, newest first. Its causal context also covers the writes in `sources`. */
+/**
+ * Builds a record from `versions`, which are ordered newest first. The record's causal context also covers the writes
+ * in `sources`.
+ */
 function recordOf(
   key: string,
   versions: readonly Version[],
@@ -122,8 +125,8 @@ function withStubs([latest, ...others]: readonly Version[]): Version[] {
 }
 
 /**
- * Returns the timestamps in `seen` that must survive a last-writer-wins merge. It omits the timestamps of versions that
- * have no dependencies.
+ * Returns the timestamps in `seen` that must survive a last-writer-wins merge. Versions without dependencies are left
+ * out.
  */
 function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   if (!hasDependencies({ versions })) return []

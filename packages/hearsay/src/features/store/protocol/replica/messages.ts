@@ -44,8 +44,8 @@ export interface RecordPush extends Exchange {
 }
 
 /**
- * Acknowledges a push or a {@link PullRequest}. For a push, it is sent once the records are durable. For a pull, it is
- * sent once the comparison is over.
+ * Acknowledges a push or a {@link PullRequest}. A push is acknowledged once its records are durable. A pull is
+ * acknowledged once the comparison is over.
  */
 export interface Confirmation extends Exchange {
   readonly tag: typeof STORE_TAGS.pushAck | typeof STORE_TAGS.pulled
@@ -89,21 +89,21 @@ export interface FetchRequest extends Exchange {
 export interface RecordPage extends Exchange {
   readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /** The ids in the request for which the responder has no record. Only keys before `endKey` are checked. */
+  /** The ids that the request lists but the responder has no record for. Only keys before `endKey` are checked. */
   readonly missingIds: readonly number[]
   /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
   readonly endKey: string
 }
 
 /**
- * Asks the receiver to start a comparison with the sender now. The receiver confirms once it has all of the sender's
- * records.
+ * Asks the receiver to start a comparison with the sender now. The receiver sends a confirmation when it has all of the
+ * sender's records.
  */
 export interface PullRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.pull
 }
 
-/** Tells a peer that some of its records may have been deleted long ago. The peer moves them to its quarantine. */
+/** Tells a peer that it holds records that might have been deleted long ago. The peer quarantines those records. */
 export interface ObsoleteNotice extends Message {
   readonly tag: typeof STORE_TAGS.obsolete
   readonly keys: readonly { readonly key: string; readonly id: number }[]

@@ -6,21 +6,24 @@ export interface StoreOptions {
   readonly periodMs: number
   /**
    * The number of peers to which a new record is forwarded. If a region has at most 8 × `fanout` replicas, the writer
-   * sends the record to all of them instead. 0 disables pushing. Default: 4. With the default, a push misses about 2%
-   * of the replicas. Anti-entropy delivers the record to those.
+   * sends the record to all of them instead. A value of 0 disables this push. Default: 4. With the default, the push
+   * misses about 2% of the replicas, which then get the record through anti-entropy.
    */
   readonly fanout: number
-  /** Average outbound bandwidth limit in bytes per second. Default: 128 MiB, about a gigabit link. */
+  /**
+   * The limit on the average outbound bandwidth, in bytes per second. Default: 128 MiB, about the speed of a gigabit
+   * link.
+   */
   readonly bytesPerSecond: number
   /**
-   * The limit on the average bandwidth for sending to another region, in bytes per second. It applies to each region
-   * separately. Default: 8 MiB.
+   * The maximum average rate at which data is sent to another region, in bytes per second. Each region has its own
+   * limit. Default: 8 MiB.
    */
   readonly regionBytesPerSecond: number
   /**
-   * How long a deletion is remembered, in milliseconds. If a replica is offline for longer than this, it quarantines
-   * the keys that may have been deleted. In strict mode there is no quarantine, so those keys reappear. Default: 31
-   * days, or ten years (the maximum) in strict mode.
+   * How long a deletion is remembered, in milliseconds. A replica that has been offline for longer quarantines the keys
+   * that may have been deleted. Strict mode has no quarantine, so deleted keys reappear. Default: 31 days. In strict
+   * mode, the default is ten years, which is also the maximum.
    */
   readonly tombstoneMs: number
   /** Maximum value size in bytes, up to 4 MiB. Default: 1 MiB. */
@@ -28,9 +31,9 @@ export interface StoreOptions {
   /** Maximum number of keys that have a value. Deleted and expired keys do not count. Default: ten million. */
   readonly maxKeys: number
   /**
-   * How long sessions enforce a causal dependency, in milliseconds. If a partition lasts longer, sessions may see a
-   * write before its dependencies. If a dependency is lost, the writes that depend on it stay hidden for this long.
-   * Default: ten minutes, which is longer than most partitions last.
+   * How long sessions enforce a causal dependency, in milliseconds. During a longer partition, sessions might see a
+   * write before its dependencies. If a write is lost, the writes that depend on it stay hidden for this long. Default:
+   * ten minutes, which is longer than most partitions last.
    */
   readonly causalMs: number
   /** A warning is emitted if two nodes' clocks differ by more than this many milliseconds. Default: 60,000. */
@@ -43,7 +46,7 @@ const DAY_MS = 86_400_000
 export const MAX_TOMBSTONE_MS: number = 3650 * DAY_MS
 /** The largest `maxValueBytes`. */
 export const MAX_VALUE_BYTES = 0x400000
-/** The maximum size of a record after a write, including all of its concurrent values. */
+/** A write must not make a record larger than this. The size includes all of the record's concurrent values. */
 export const MAX_RECORD_BYTES: number = 3 * MAX_VALUE_BYTES
 /** The maximum size of a merged record. A larger record could not be sent. */
 export const MAX_MERGED_BYTES: number = 2 * MAX_RECORD_BYTES

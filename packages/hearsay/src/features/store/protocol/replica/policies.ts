@@ -23,7 +23,10 @@ export class ConflictPolicies {
     this.#byPrefix = new PrefixMap(byPrefix)
   }
 
-  /** Returns whether a key keeps all its concurrent values. Reads then show either those values or a merge of them. */
+  /**
+   * Returns whether a key keeps all its concurrent values. If so, a read returns either those values or a merge of
+   * them.
+   */
   keepsAll(key: string): boolean {
     return !this.#byPrefix.isEmpty && this.#of(key) !== 'last-writer'
   }

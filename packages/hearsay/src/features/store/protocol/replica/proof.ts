@@ -4,7 +4,7 @@ import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../..
 /** The signature data of one write in strict mode. It lets each version of a record be verified on its own. */
 export interface WriteProof {
   readonly writer: string
-  /** Whether concurrent versions are kept, unless this write replaces them. */
+  /** Whether merging keeps the concurrent versions that this write does not replace. */
   readonly keepsAll: boolean
   /**
    * The earlier writes that this one replaces, directly or indirectly. The list has only the latest timestamp from each

@@ -26,8 +26,8 @@ export class PullRequests {
   }
 
   /**
-   * Asks a peer to fetch this replica's records. Calls `callback` with true once the peer has durably stored them. The
-   * request covers only writes that are already durable on this node.
+   * Asks a peer to fetch this replica's records. Calls `callback` with true once the peer has stored the records
+   * durably. The request covers only writes that are already durable on this node.
    */
   request(peer: PeerId, callback: (isStored: boolean) => void): void {
     const requestId = this.#env.random()
@@ -41,8 +41,8 @@ export class PullRequests {
   }
 
   /**
-   * Restarts the timeout for the pull requests that this node has sent to a peer. Call it whenever that peer sends a
-   * comparison request.
+   * Restarts the timeout of this node's pull requests to a peer. Call it whenever a comparison request arrives from
+   * that peer.
    */
   onActivity(peer: PeerId): void {
     for (const pending of this.#pending.values()) if (pending.peer === peer) pending.activeAt = this.#env.now()

@@ -9,7 +9,7 @@ const PREFIX = METADATA_KEYS.quarantine
 
 /**
  * Holds the records that may have been deleted while this replica was offline. Quarantined records are hidden from
- * reads and are not replicated. The methods only return storage writes, which the caller must apply.
+ * reads and are not replicated. The methods do not write to storage. They return the writes for the caller to apply.
  */
 export class Quarantine {
   readonly #storage: RecordStorage
@@ -24,7 +24,7 @@ export class Quarantine {
     return this.#size
   }
 
-  /** Yields the keys that start with `prefix`, in order. Rows may be written or removed during the iteration. */
+  /** Yields the keys that start with `prefix`, in order. It is safe to write or remove rows during the iteration. */
   *keys(prefix: string): Generator<string> {
     for (const key of storedKeys(this.#storage, PREFIX + prefix)) {
       if (!key.startsWith(PREFIX + prefix)) return

@@ -44,7 +44,7 @@ function addIds(a: number, b: number): number {
 /** The totals for a group of consecutive keys. */
 class Segment extends Totals {
   readonly from: string
-  /** A lower bound on the time when the next record in this segment expires or is purged. */
+  /** No record in this segment expires or is purged before this time. */
   deadline = Number.POSITIVE_INFINITY
   /** Whether the segment may need splitting, because it may contain a boundary record. */
   needsSplit = false
@@ -64,16 +64,16 @@ export interface RangeIndexHost {
 
 /** One key in 32 starts a segment. */
 const BOUNDARY_BITS = 5
-/** A record larger than this starts a new segment. This keeps a segment from holding many large records. */
+/** A record larger than this starts a new segment, so that no segment holds many large records. */
 const LARGE_RECORD_BYTES = 16_384
 /**
- * A pending split is delayed until the segment exceeds this many records or is queried. The delay lets one scan do
- * several splits.
+ * A segment that needs a split is split only when it is queried or exceeds this many records. This delay lets one scan
+ * do several splits.
  */
 const SPLIT_RECORDS = 128
 /**
- * A segment is always split when it reaches this many records. Otherwise, an attacker could grow it without limit by
- * choosing keys that never hash to a segment boundary.
+ * A segment is always split when it reaches this many records. Otherwise, an attacker could make a segment arbitrarily
+ * large by choosing keys that never hash to a segment boundary.
  */
 const MAX_SEGMENT_RECORDS = 512
 
@@ -108,7 +108,7 @@ export class RangeIndex {
     return key > this.#lastKey && this.isLoaded
   }
 
-  /** Indexes the next records, until about `budget` bytes have been read. Calls `visit` for each. */
+  /** Indexes the next records, and calls `visit` for each one. Stops after reading about `budget` bytes. */
   load(budget: number, visit: (record: EncodedRecord) => void): void {
     let left = budget
     for (const record of this.#host.scan({ from: this.#loadedTo, to: '' })) {
@@ -154,7 +154,7 @@ export class RangeIndex {
     this.#oversized.clear()
   }
 
-  /** Recomputes the segment that contains `key` by reading the storage. */
+  /** Rereads the storage to recompute the segment that contains `key`. */
   refresh(key: string): void {
     if (isBelow(key, this.#loadedTo)) this.#rebuild(this.#indexOf(key))
   }
@@ -228,7 +228,10 @@ export class RangeIndex {
     return low
   }
 
-  /** Returns the index of the segment that contains `key`. If that segment has a pending split, splits it first. */
+  /**
+   * Returns the index of the segment that contains `key`. If the segment is due to be split, this method splits it
+   * first.
+   */
   #splitAt(key: string): number {
     const index = this.#indexOf(key)
     if (!(this.#segments[index] as Segment).needsSplit) return index

@@ -1,16 +1,16 @@
 import { ALL_KEYS, FIRST_KEY, type KeyRange } from './keys.ts'
 import { PrefixMap } from './prefix-map.ts'
 
-/** The key ranges of one priority that a comparison has not processed yet. Each list is in key order. */
+/** The key ranges that a comparison has not processed yet, for one priority level. Each list is in key order. */
 export interface RangeLevel {
   readonly priority: number
   /** Ranges whose fingerprints are unknown. */
   toCompare: KeyRange[]
-  /** The ranges that differ and are small enough to fetch without further splitting. */
+  /** The differing ranges that are small enough to fetch without another split. */
   toFetch: KeyRange[]
 }
 
-/** The key ranges of each repair priority, highest priority first. */
+/** The key ranges, grouped by repair priority. The highest priority comes first. */
 export type PriorityRanges = readonly { readonly priority: number; readonly ranges: readonly KeyRange[] }[]
 
 /**
@@ -47,7 +47,7 @@ export class RangeQueue {
   }
 
   /**
-   * Queues all ranges with a higher priority than `priority` to be compared again. This keeps new high-priority writes
+   * Schedules another comparison of every range whose priority is above `priority`. This keeps new high-priority writes
    * from waiting behind a backlog.
    */
   repeatAbove(priority: number): void {

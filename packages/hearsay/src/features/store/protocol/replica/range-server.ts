@@ -17,7 +17,10 @@ import type { RecordTable } from './record-table.ts'
 export interface RangeServerHost {
   readonly records: RecordTable
   readonly bandwidth: Bandwidth
-  /** The timer kind. When such a timer fires, the owner must call {@link RangeServer.onTimer}. */
+  /**
+   * The timer kind that the server uses. When such a timer fires, the server's owner must call {@link
+   * RangeServer.onTimer}.
+   */
   readonly timer: number
   readonly wallMs: () => number
   /**

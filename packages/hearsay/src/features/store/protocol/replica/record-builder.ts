@@ -34,8 +34,8 @@ export class RecordBuilder {
   readonly #host: RecordBuilderHost
   readonly #clock: WriteClock
   /**
-   * The clock for session writes. Sessions need their own clock, because merging assumes that a write has seen all
-   * earlier writes from the same clock. A session may not have seen this node's other writes.
+   * The clock for session writes. Merging assumes that a write has seen all earlier writes from the same clock. A
+   * session might not have seen this node's other writes, so sessions need their own clock.
    */
   readonly #sessionClock: WriteClock
 
@@ -65,7 +65,7 @@ export class RecordBuilder {
 
   /**
    * Builds the changes for a session's batch. Each write depends on the session's reads and on the previous write. The
-   * first write also depends on the last one. This cycle makes the writes visible together.
+   * first write also depends on the last one. Because of this cycle, all of the writes become visible at the same time.
    * @throws {StoreError | RangeError} If a write is invalid.
    */
   buildSessionChanges(writes: readonly StoreWrite[], seen: readonly CausalDependency[]): SessionChange[] {
@@ -101,7 +101,7 @@ export class RecordBuilder {
   }
 
   /**
-   * If the key's stored record is still hidden from sessions, merges that record into a session's write. The write must
+   * Merges a session's write with the key's stored record, if that record is still hidden from sessions. A write must
    * not replace a record that the session could not see.
    */
   #withHidden(shown: EncodedRecord): EncodedRecord {
@@ -186,8 +186,8 @@ export class RecordBuilder {
   }
 
   /**
-   * Returns the dependencies of a write and of the versions that it replaces. The write inherits those versions'
-   * dependencies, so it must not become visible before them.
+   * Returns a write's own dependencies, plus the dependencies of the versions that it replaces. The write must not
+   * become visible before any of these dependencies.
    */
   #allDependencies(
     before: EncodedRecord | undefined,
@@ -214,8 +214,8 @@ function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefine
 
 /**
  * Issues the timestamps of local writes. The deletion history requires that timestamps with the same clock id always
- * increase. This class therefore switches to a new id if the wall clock is set back. It also uses a separate id when it
- * overwrites a key whose timestamp is in the future.
+ * increase. This class therefore switches to a new id if the wall clock is set back. It also uses a separate id for a
+ * write to a key whose current timestamp is in the future.
  */
 class WriteClock {
   readonly #wallMs: () => number

@@ -15,8 +15,8 @@ const LARGE = (1 << LENGTH_BITS) - 1
 const MIN_PAGE_BYTES = 2048
 const MAX_PAGE_BYTES = 16_384
 /**
- * If less than this fraction of a page is in use, its records are moved to another page. A higher value saves memory,
- * but causes more copying.
+ * If less than this fraction of a page is in use, the page's records are moved to another page. Raising the fraction
+ * saves memory, but causes more copying.
  */
 const MIN_LIVE_SHARE = 0.7
 

@@ -113,7 +113,8 @@ export class RecordPusher {
   }
 
   /**
-   * Forwards the records in a received push that were new to this node. `requested` is the push's `forwarding` mode.
+   * Forwards records from a received push. `records` holds only those that were new to this node. `requested` is the
+   * `forwarding` mode of the push.
    */
   forward(records: readonly EncodedRecord[], requested: number): void {
     if (records.length === 0 || requested === FORWARDING.none || this.#host.fanout === 0) return
@@ -147,8 +148,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes records to `peers`, and asks up to `wanted` of them for an acknowledgment. Returns how many more peers must
-   * still be asked.
+   * Pushes records to `peers`, and requests an acknowledgment from at most `wanted` peers. Returns `wanted` minus the
+   * number of peers asked.
    */
   #sendAll(
     peers: readonly PeerId[],

@@ -9,12 +9,12 @@ import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } fro
 import { hasSeen } from './version.ts'
 
 /**
- * A replica accepts keys from peers until it holds this many times `maxKeys`. Each side of a partition may reach
- * `maxKeys`, so the merged store can exceed that limit.
+ * A replica accepts keys from peers up to this multiple of `maxKeys`. Each side of a partition can reach `maxKeys`, so
+ * the merged store can exceed `maxKeys`.
  */
 const RECEIVED_KEYS_FACTOR = 4
 
-/** The changes that a batch of received records would make. Nothing has been written yet. */
+/** The changes that would result from storing a batch of received records. Nothing has been written yet. */
 export interface Reception {
   /** The records that were valid. */
   readonly received: readonly EncodedRecord[]
@@ -84,7 +84,7 @@ function merge(
   return table.asOf(merged, nowMs)
 }
 
-/** Returns whether a purged tombstone may have deleted any of the record's values. */
+/** Returns whether any of the record's values might have been deleted by a tombstone that has since been purged. */
 export function mayBeDeleted(
   table: RecordTable,
   ours: EncodedRecord | undefined,

@@ -56,7 +56,7 @@ export class RecordSignatures {
   }
 
   /**
-   * Makes this node the writer of a record's versions, without changing their timestamps. Pass the result to {@link
+   * Marks every version in a record as written by this node. The timestamps do not change. Pass the result to {@link
    * sign}.
    */
   adopt(record: StoreRecord): StoreRecord {
@@ -92,9 +92,9 @@ export class RecordSignatures {
   }
 
   /**
-   * Verifies the signatures of a record's versions. It then rebuilds the record from those versions, so that tampering
-   * with unsigned fields has no effect.
-   * @param expiredMs - A value may be missing only if it expires at or before this time.
+   * Verifies the signatures of a record's versions, and rebuilds the record from those versions. Tampering with
+   * unsigned fields therefore has no effect.
+   * @param expiredMs - A version without its value is accepted only if it expires at or before this time.
    */
   *verifyInSteps(record: StoreRecord, expiredMs: number = Number.MAX_SAFE_INTEGER): Steps<EncodedRecord | Rejection> {
     if (!isSigned(record)) return FORGED

@@ -55,9 +55,9 @@ export interface RecordTableOptions {
 /** The size limits for one page of results from {@link storedKeys}. */
 const PAGE_RECORDS = 64
 const PAGE_BYTES = 262_144
-/** How many records one call to {@link RecordTable.expire} reads, which takes about 10 ms. */
+/** The number of records that {@link RecordTable.expire} reads per call. Such a call takes about 10 ms. */
 const EXPIRY_BUDGET = 8192
-/** If the deletion history refuses to let a tombstone be purged, the purge is retried after this delay. */
+/** The delay before retrying a tombstone purge that the deletion history has refused. */
 const PURGE_RETRY_MS = 5000
 
 /** This node's records: their storage, their index and their deletion history. */
@@ -70,10 +70,10 @@ export class RecordTable {
   readonly #damaged: Set<string>
   /** Damaged keys that the index still counts. */
   readonly #newlyDamaged: string[] = []
-  /** The totals of all records. Each write saves them, so they are available before the index has loaded. */
+  /** The totals of all records. They are saved with each write, so they are available before the index has loaded. */
   #totals: Totals
   #unflushed = 0
-  /** When the most recently postponed tombstone purge will be retried. */
+  /** The retry time of the last tombstone purge that was postponed. */
   #retryAtMs = 0
 
   constructor(options: RecordTableOptions) {
@@ -102,13 +102,16 @@ export class RecordTable {
     return range.from <= FIRST_KEY && range.to === '' ? this.#totals : this.index.totalsOf(range)
   }
 
-  /** Indexes the next stored records, about `budget` bytes in total. Calls `visit` for each record. */
+  /**
+   * Adds the next batch of stored records to the index, and calls `visit` for each record. A batch is about `budget`
+   * bytes.
+   */
   load(budget: number, visit: (record: EncodedRecord) => void): void {
     this.index.load(budget, visit)
     if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
   }
 
-  /** Returns whether a key's stored record is corrupt. Anti-entropy may restore it. */
+  /** Returns whether a key's stored record is corrupt. Anti-entropy might repair the record later. */
   isDamaged(key: string): boolean {
     return this.#damaged.size > 0 && this.#damaged.has(key)
   }
@@ -119,7 +122,7 @@ export class RecordTable {
     return bytes && this.#decode(key, bytes)
   }
 
-  /** Yields the intact records in a range, in key order. Nothing may be written during the iteration. */
+  /** Yields the intact records in a range, in key order. Do not write to the table during the iteration. */
   *scan({ from, to }: KeyRange): Generator<EncodedRecord> {
     for (const [key, bytes] of this.#entries(from, to)) {
       if (!isBelow(key, to)) return
@@ -153,7 +156,7 @@ export class RecordTable {
   }
 
   /**
-   * Writes changes atomically. They can be read immediately.
+   * Writes changes atomically. The changes are readable immediately.
    * @param rows - Other rows to write in the same transaction.
    */
   write(changes: readonly Change[], onDurable: () => void, rows: StorageWrite[] = []): void {
@@ -199,7 +202,7 @@ export class RecordTable {
     return this.index.hasDue(nowMs)
   }
 
-  /** Returns a batch of changes for values that have expired and tombstones that are due to be purged. */
+  /** Finds expired values, and tombstones that are due to be purged. Returns one batch of the resulting changes. */
   expire(nowMs: number): Change[] {
     const changes: Change[] = []
     this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
@@ -247,7 +250,7 @@ export class RecordTable {
     if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
   }
 
-  /** Returns the storage's entries in a range. The iteration may continue past `to`. */
+  /** Returns the storage's entries in a range. The result can also include entries after `to`. */
   #entries(from: string, to: string): Iterable<readonly [key: string, bytes: Uint8Array]> {
     return this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from, to === '' ? undefined : to)
   }
@@ -309,7 +312,9 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
   )
 }
 
-/** Returns when the first of a record's values expires. For a tombstone, returns when it can be purged. */
+/**
+ * Returns the earliest expiry time of a record's values. For a tombstone, returns the time at which it can be purged.
+ */
 function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
   if (!hasValue(record)) return purgeTime(record, tombstoneMs)
   let first = Number.POSITIVE_INFINITY
@@ -318,8 +323,8 @@ function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
 }
 
 /**
- * Returns when a tombstone can be purged: after `tombstoneMs`, or once all replaced values have expired, whichever
- * comes first.
+ * Returns the time at which a tombstone can be purged. This is when it is `tombstoneMs` old, or earlier if all the
+ * values that it replaced have expired.
  */
 function purgeTime(record: StoreRecord, tombstoneMs: number): number {
   return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)

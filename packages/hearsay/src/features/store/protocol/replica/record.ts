@@ -26,8 +26,8 @@ export interface StoreRecord {
   /** The concurrent versions, newest first. There is at least one. */
   readonly versions: readonly Version[]
   /**
-   * The causal context: the latest timestamp from each clock that has written this key, even if the write was later
-   * replaced. Sorted by clock id.
+   * The causal context, sorted by clock id. It holds the latest timestamp of each clock that has ever written this key.
+   * Replaced writes count too.
    */
   readonly seen: readonly HybridTimestamp[]
   /**
@@ -36,15 +36,15 @@ export interface StoreRecord {
    */
   readonly keepsAll: boolean
   /**
-   * The latest expiry time of any replaced version, or 0 if none outlives `versions`. The record must be kept until
-   * then, or another replica could bring a replaced version back.
+   * The time at which the last of the replaced versions expires, or 0 if none of them outlives `versions`. The record
+   * must be kept until then. Otherwise another replica could bring a replaced version back.
    */
   readonly replacedUntilMs: number
 }
 
 /** A record together with its encoding and id. Each version's value shares memory with `bytes`. */
 export interface EncodedRecord extends StoreRecord {
-  /** The stored and transmitted form, which ends with a checksum. */
+  /** The record as it is stored and transmitted. It ends with a checksum. */
   readonly bytes: Uint8Array
   /** A 52-bit hash of `bytes`. Equal records have equal ids on every node. */
   readonly id: number
@@ -163,8 +163,8 @@ export function peekKey(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * Reads the expiry time from an encoded record without verifying the record. Returns 0 unless the record has exactly
- * one value.
+ * Reads the expiry time from an encoded record without verifying the record. Returns 0 if the record has no value or
+ * several values.
  */
 export function peekExpiry(bytes: Uint8Array): number {
   if (((bytes[0] as number) & (FLAGS.hasLists | FLAGS.hasReplaced)) !== 0) return 0

@@ -5,8 +5,8 @@ export interface RemoteRegions {
   /** All known live replicas in other regions. */
   readonly remotePeers: readonly PeerId[]
   /**
-   * The gateways: one replica in each remote region. A gateway receives this node's writes and forwards them within its
-   * region.
+   * One replica in each remote region. Each gateway receives this node's writes and forwards them to the rest of the
+   * gateway's region.
    */
   readonly gateways: readonly PeerId[]
   /** Whether this node is its region's coordinator. The coordinator regularly syncs with other regions. */

@@ -12,7 +12,10 @@ import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
 
-/** The limits of one backup page. They are small enough that reading or restoring a page takes a few milliseconds. */
+/**
+ * The size limits for one page of a backup. They are low, so that reading or restoring a page takes only a few
+ * milliseconds.
+ */
 const PAGE_RECORDS = 1024
 const PAGE_BYTES = 262_144
 
@@ -31,7 +34,7 @@ export interface ReplicaBackupsHost {
   readonly policies: ConflictPolicies
   readonly options: StoreOptions
   readonly wallMs: () => number
-  /** Removes expired keys if the store has no room for new keys. `keys` is the number of new keys. */
+  /** Removes expired keys if the store lacks room for the given number of new keys. */
   readonly makeRoom: (keys: number) => void
   readonly write: (writes: readonly StoreWrite[], callbacks: WriteCallbacks) => void
   /** Stores changes, and pushes them to peers. */
@@ -114,8 +117,8 @@ export class ReplicaBackups {
   }
 
   /**
-   * Restores records, which must have distinct keys. @throws {StoreError} If they exceed a limit, in which case nothing
-   * is written.
+   * Restores records, which must have distinct keys. @throws {StoreError} If the records exceed a limit. Nothing is
+   * written in that case.
    */
   restore(records: readonly EncodedRecord[], mode: RestoreMode, callbacks: WriteCallbacks): void {
     this.checkLimits(records, mode)
@@ -123,7 +126,7 @@ export class ReplicaBackups {
     else this.#overwrite(records, callbacks)
   }
 
-  /** Adds a backup's deletion history. Call it only once all records of the backup have been merged. */
+  /** Adds a backup's deletion history. Call this method after all of the backup's records have been merged. */
   adoptHistory(history: EncodedHistory, callbacks: WriteCallbacks): void {
     this.#host.records.history.mergeRecent(history)
     this.#host.records.history.mergeSettled(history)
@@ -140,9 +143,7 @@ export class ReplicaBackups {
     host.commit(changes, callbacks)
   }
 
-  /**
-   * Stores records as new writes. If a key has concurrent values, all of them are kept. The oldest is written first.
-   */
+  /** Stores records as new writes. If a key has concurrent values, keeps them all and writes the oldest value first. */
   #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const nowMs = this.#host.wallMs()
     const writes = records.flatMap((record) =>
@@ -169,7 +170,7 @@ export class ReplicaBackups {
     return this.#liveVersions(record, this.#host.policies.keepsAll(record.key) ? undefined : 1)
   }
 
-  /** @param count - Only this many versions are considered, newest first. */
+  /** @param count - How many of the newest versions to consider. */
   #liveVersions({ versions }: EncodedRecord, count?: number): Version[] {
     const nowMs = this.#host.wallMs()
     return versions.slice(0, count).filter(({ value, untilMs }) => value !== undefined && untilMs > nowMs)

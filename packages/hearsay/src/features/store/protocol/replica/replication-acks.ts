@@ -26,8 +26,8 @@ const RETRY_MS = 400
 const MAX_PUSHES = 4096
 
 /**
- * Tracks writes that wait for acknowledgments from peers. If too few peers acknowledge a write in time, it asks more
- * peers to pull that write.
+ * Tracks writes that are waiting for acknowledgments from peers. If too few peers acknowledge a write in time, more
+ * peers are asked to pull it.
  */
 export class ReplicationAcks {
   readonly #env: Pick<Env, 'now' | 'random' | 'setTimer'>
@@ -42,7 +42,7 @@ export class ReplicationAcks {
     this.#host = host
   }
 
-  /** Waits for acknowledgments of a locally durable write. `others` is the number of peers that must acknowledge it. */
+  /** Waits until `others` peers have acknowledged a write. The write is already durable on this node. */
   wait(others: number, callback: () => void): AckWaiter {
     const waiter = { others, peers: new Set<PeerId>(), startedAt: this.#env.now(), callback }
     this.#waiting.add(waiter)

@@ -47,11 +47,14 @@ export interface CausalSessionHost {
  */
 export class CausalSession {
   readonly #host: CausalSessionHost
-  /** The dependencies of the session's next write: its last write, and everything that it has read since. */
+  /**
+   * The dependencies of the session's next write. They are its previous write and everything that it has read since
+   * then.
+   */
   readonly #dependencies = new Map<string, CausalDependency>()
-  /** The writes that this node must still receive to satisfy the session's token. */
+  /** The writes that the session's token requires, but that this node has not received yet. */
   #awaited: readonly CausalDependency[]
-  /** The newest of the dependencies that were dropped to stay within the session's limit. */
+  /** The newest dependency that was dropped because the session reached its limit. */
   #overflow: CausalDependency | undefined
 
   /** @throws {DecodeError} If the token is invalid. */
@@ -81,8 +84,8 @@ export class CausalSession {
 
   /**
    * An encoding of the session's dependencies. Pass it to `StoreReplica.session` to resume the session on another node.
-   * Right after a write, the token holds 16 bytes plus one key. It grows as the session reads. Do not get the token
-   * until the last write is durable.
+   * Right after a write, the token's size is 16 bytes plus the length of one key. The session's reads make the token
+   * larger. Wait until the last write is durable before you access this property.
    * @throws {StoreError} `ERR_TOO_MANY_DEPENDENCIES`.
    */
   get token(): Uint8Array {
@@ -114,7 +117,7 @@ export class CausalSession {
   /**
    * Like `StoreReplica.set`.
    * @throws {StoreError} The errors of `StoreReplica.set`, and also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`.
-   *   With these two errors, nothing is written.
+   *   If one of the last two is thrown, nothing is written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
     this.batch([{ ...options, key, value }], { onDurable })

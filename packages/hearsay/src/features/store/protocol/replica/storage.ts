@@ -96,8 +96,8 @@ export class MemoryStorage implements RecordStorage {
 }
 
 /**
- * Returns the index of the last element that is at most `key`, or -1 if there is none. `keys` must be sorted. Lookups
- * at the end of the array take a fast path.
+ * Returns the index of the last element that is less than or equal to `key`, or -1 if there is none. `keys` must be
+ * sorted. Lookups at the end of the array take a fast path.
  */
 function floorIndex(keys: readonly string[], key: string): number {
   let low = 0

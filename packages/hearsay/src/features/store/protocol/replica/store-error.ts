@@ -6,7 +6,8 @@
  * - `ERR_STORE_FULL`: the store has reached `maxKeys`.
  * - `ERR_CORRUPT`: the key's stored record is corrupt and is being fetched from peers.
  * - `ERR_NOT_CAUGHT_UP`: the session saw writes on another node that this node does not have yet.
- * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on too many recent writes to list in one record.
+ * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on so many recent writes that one record cannot list them
+ *   all.
  */
 export type StoreErrorCode =
   | 'ERR_BAD_KEY'

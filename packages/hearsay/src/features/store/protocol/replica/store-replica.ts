@@ -35,14 +35,16 @@ import type { SignedVersion, Version } from './version.ts'
 const TIMER = { period: 0, comparison: 1, server: 2, pull: 3, acks: 4, load: 5, expiry: 6, flush: 7 } as const
 
 /**
- * On opening, the store indexes this many bytes of records at once, which takes about 100 ms. It indexes the rest
- * later, in steps of `LOAD_BYTES` (about 10 ms each).
+ * How many bytes of records the store indexes while it opens. This takes about 100 ms. The rest is indexed later, in
+ * steps of `LOAD_BYTES` (about 10 ms each).
  */
 const FIRST_LOAD_BYTES = 16_777_216
 const LOAD_BYTES = 1_048_576
-/** The maximum number of records per page in strict mode, where each record takes longer to merge. */
+/**
+ * The maximum number of records per page in strict mode. Pages are limited because signed records take longer to merge.
+ */
 const MAX_SIGNED_PAGE_RECORDS = 512
-/** How often the deletion history puts its older pending entries into effect. */
+/** How often to call `settle()` on the deletion history. */
 const SETTLE_MS = 30_000
 
 /** The dependencies and per-prefix configuration of a {@link StoreReplica}. */
@@ -55,7 +57,9 @@ export interface StoreReplicaSetup {
   readonly defer?: (action: () => void) => void
   /** Conflict resolution, per key prefix. Should be the same on all nodes. Default: last writer wins. */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
-  /** Repair priority, per key prefix. Keys with a higher priority are fetched first from a backlog. Default: 0. */
+  /**
+   * Repair priority, per key prefix. When the replica has a backlog, it fetches high-priority keys first. Default: 0.
+   */
   readonly priorities?: Readonly<Record<string, number>>
   /** The replicas in other regions. Default: none. */
   readonly regions?: RemoteRegions
@@ -76,7 +80,9 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly backups: ReplicaBackups
   /** Signs and verifies records. Present only in strict mode. */
   readonly signatures: RecordSignatures | undefined
-  /** Whether the storage is failing. If so, the replica keeps serving records, although they may not be durable. */
+  /**
+   * Whether the storage is failing. The replica still serves its records in this state, but they might not be durable.
+   */
   isStorageFailing = false
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
@@ -201,8 +207,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * False if this replica may lack records. That happens if it received only part of a peer's records, or synced only
-   * with an incomplete peer.
+   * False if this replica might be missing records. That is the case if it received only some of a peer's records, or
+   * if it synced only with an incomplete peer.
    */
   get isComplete(): boolean {
     return this.#records.firstSync.partialUntilMs <= this.#wallMs()
@@ -255,8 +261,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Writes a value. It is readable locally at once and is pushed to peers when it is durable.
-   * @param onDurable - Called when the write would survive a crash of this node, possibly synchronously.
+   * Writes a value. Local reads see the value immediately. The value is pushed to peers once it is durable.
+   * @param onDurable - Called once the write would survive a crash of this node. The call can be synchronous.
    * @throws {StoreError | RangeError} If the write or its `ttlMs` is invalid. Nothing is written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
@@ -281,7 +287,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Starts a causally consistent session. Its writes take a few more bytes, because they list their dependencies.
+   * Starts a causally consistent session. Writes in a session include their dependencies, which adds a few bytes to
+   * each.
    * @param token - The token of an earlier session on any node. See `CausalSession.isCaughtUp`.
    * @throws {DecodeError} If the token is invalid.
    */
@@ -311,7 +318,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Yields the quarantined keys under `prefix` in order, with their entries. The entry of an expired key is undefined.
+   * Yields each quarantined key that starts with `prefix`, in key order, together with its entry. The entry of an
+   * expired key is undefined.
    */
   *quarantined(prefix: string): Generator<[key: string, entry: StoreEntry | undefined]> {
     for (const key of this.#quarantine.keys(prefix)) {
@@ -331,20 +339,20 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#commitLocal(changes, callbacks, rows)
   }
 
-  /** Compares with one peer as soon as possible, and fetches what this replica lacks. */
+  /** Compares this replica with one peer's as soon as possible, and fetches the records that this replica lacks. */
   compareWith(peer: PeerId, callback: OnCompared, options: { readonly listsKeys?: boolean } = {}): void {
     this.#antiEntropy.compareWith(peer, callback, options.listsKeys)
   }
 
   /**
-   * Asks a peer to fetch its missing records. `callback` gets true once the peer has durably stored all writes made
-   * before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
+   * Asks a peer to pull the records that the peer lacks. `callback` gets true once the peer has durably stored all
+   * writes made before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
     this.#afterPushes(() => this.#pulls.request(peer, callback))
   }
 
-  /** Stops confirming to peers that their writes are stored, because this replica is about to go away. */
+  /** Stops acknowledging writes from peers, because this replica is about to go away. */
   leave(): void {
     this.#isLeaving = true
   }
@@ -447,7 +455,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.#env.isOverloaded !== true || this.#env.random() % 2 === 0) this.#antiEntropy.onPeriod()
   }
 
-  /** Expires values and purges tombstones, in steps if there are many. */
+  /** Removes expired values and tombstones. If there are many, the work is split into steps. */
   #expire(): void {
     const nowMs = this.#wallMs()
     if (this.#isExpiring || !this.#records.hasDue(nowMs)) return
@@ -624,13 +632,11 @@ function recordsOf(changes: readonly Change[]): EncodedRecord[] {
   return records
 }
 
-/** Callbacks that wait for a condition. Call `check` whenever a condition may have changed. */
+/** Callbacks that wait for a condition. Call `check` whenever a condition might have changed. */
 class ConditionWaiters {
   readonly #open = new Map<() => boolean, () => void>()
 
-  /**
-   * Calls `callback` once the condition is true. The call may be synchronous. Returns a function that cancels the wait.
-   */
+  /** Calls `callback` once the condition is true, possibly synchronously. Returns a function that cancels the wait. */
   once(condition: () => boolean, callback: () => void): () => void {
     if (condition()) callback()
     else this.#open.set(condition, callback)

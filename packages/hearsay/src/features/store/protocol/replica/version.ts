@@ -18,7 +18,9 @@ export interface Version {
    * this timestamp to recognize updates to a key that it has already deleted.
    */
   readonly origin?: HybridTimestamp | undefined
-  /** The write's causal dependencies. Present if it was made through a session, or replaced a session's write. */
+  /**
+   * The write's causal dependencies. Present if the write was made through a session, or if it replaced such a write.
+   */
   readonly dependencies?: readonly CausalDependency[] | undefined
   readonly proof?: WriteProof | undefined
 }
@@ -27,8 +29,8 @@ export interface Version {
 export type SignedVersion = Version & { readonly proof: WriteProof }
 
 /**
- * Returns a version's timestamp, plus the timestamps of the writes that it replaced. Those come from its signature
- * proof.
+ * Returns a version's timestamp, plus the timestamps of the writes that the version replaced. The version's signature
+ * proof lists the replaced writes.
  */
 export function contextOf({ stamp, proof }: Version): HybridTimestamp[] {
   return [stamp, ...(proof?.replaces ?? [])]

@@ -17,8 +17,9 @@ const MAX_TOPICS = 1000
 const MAX_SUBSCRIBERS = 1000
 
 /**
- * Backpressure for topics. A subscriber that falls behind asks the publishers directly to pause for a limited time. The
- * requests work like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still relays other nodes' messages.
+ * Backpressure for topics. A subscriber that falls behind sends pause requests directly to the publishers. Each pause
+ * lasts for a limited time. The requests work like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still
+ * relays other nodes' messages.
  */
 export class TopicFlowControl implements Layer<Pause> {
   readonly eventTypes: readonly string[] = []
@@ -36,7 +37,7 @@ export class TopicFlowControl implements Layer<Pause> {
     this.#env = env
   }
 
-  /** Returns whether this node must not publish on a topic. */
+  /** Returns whether this node has to pause publishing on a topic. */
   isPaused(topic: string): boolean {
     return this.#pausedBy.has(topic)
   }
@@ -103,7 +104,7 @@ export class TopicFlowControl implements Layer<Pause> {
     this.#env.emit(event)
   }
 
-  /** If this node has been paused for too long in total, ends all pauses that other members have requested. */
+  /** Ends all pauses that other members have requested, once this node's total pause time exceeds the limit. */
   #limitPauses(): void {
     if (this.#stalls === undefined) return
     const { self } = this.#env

@@ -17,7 +17,7 @@ export interface SequenceRange {
 export interface Arrival {
   /** The arrival time on the recording node's clock, in milliseconds. */
   readonly at: number
-  /** The peer that delivered the message. If this node published the message, it is this node's own id. */
+  /** The peer that delivered the message, or this node's own id if this node is the publisher. */
   readonly from: PeerId
   /** The hop count, or `undefined` if the message was retransmitted. */
   readonly hops: number | undefined
@@ -28,8 +28,8 @@ export interface Arrival {
 /** The capacity of the log, in batches (560 KB when full). */
 export const MAX_ARRIVALS = 10_000
 /**
- * How many recent entries are searched when a duplicate arrives. A duplicate follows its original closely, so a short
- * search finds the original.
+ * How many recent entries to search for the original of a duplicate. A short search is enough, because duplicates
+ * arrive soon after the original.
  */
 const MAX_LOOKBACK = 1000
 const REPAIRED = -1

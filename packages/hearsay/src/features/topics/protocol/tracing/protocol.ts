@@ -56,7 +56,7 @@ export const TRACE_PROTOCOL: Protocol<TraceMessage, TracedEvent> = {
   trafficClass: () => 'control',
 }
 
-/** The tracing node's estimate of how a publication arrived at one node. */
+/** How a publication arrived at one node, as estimated by the node that runs the trace. */
 export interface TracedArrival {
   readonly peer: PeerId
   /** The time from the message's arrival to this event, in milliseconds. */

@@ -70,7 +70,8 @@ export class Tracer implements Layer<TraceMessage> {
   }
 
   /**
-   * Asks all nodes, including this one, about a published message. Returns the id of the resulting {@link TracedEvent}.
+   * Asks all nodes, including this one, about a published message. Returns the id that the resulting {@link
+   * TracedEvent} will have.
    */
   trace(publication: MessageId, timeoutMs: number): number {
     const id = ++this.#lastNumber
@@ -179,7 +180,10 @@ export class Tracer implements Layer<TraceMessage> {
   }
 }
 
-/** The number of trace requests sent at a time. With more, responses would queue up and inflate the measured times. */
+/**
+ * The number of trace requests sent at a time. With a larger batch, responses would queue up and inflate the measured
+ * times.
+ */
 const BATCH_SIZE = 16
 const BATCH_INTERVAL_MS = 5
 const RETRY_MS = 500

@@ -16,8 +16,8 @@ export interface ProbeMeasurements {
  * The φ threshold at which this node suspects a member. The threshold is multiplied by (1 + local health score), so an
  * unhealthy node is slower to suspect others (Lifeguard, section IV-A).
  *
- * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}. Poor network quality can raise
- * that value by a factor of up to 2.
+ * With the `adaptive` option, the base value comes from an {@link AdaptiveThreshold}. A poor network can at most double
+ * the base value.
  */
 export class AccrualLevel implements AdaptiveLevel {
   /**

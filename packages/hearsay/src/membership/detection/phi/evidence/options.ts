@@ -19,8 +19,8 @@ export interface AccrualOptions {
    */
   readonly intervalMs: number
   /**
-   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. Akka uses 3000, but
-   * in hearsay a late heartbeat causes only a suspicion, not a failure.
+   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. This is lower than
+   * Akka's 3000, because in hearsay a late heartbeat causes only a suspicion, not a failure.
    */
   readonly acceptablePauseMs: number
   /**
@@ -35,8 +35,8 @@ export interface AccrualOptions {
   readonly watchers: number
   /**
    * Whether the threshold adapts, starting from `threshold`. False suspicions raise the threshold. Confirmed failures
-   * and quiet periods lower it. On a network with probe loss or round-trip jitter, the threshold is also scaled up, to
-   * at most twice its value. Default: `false`.
+   * and quiet periods lower it. Lost probes and round-trip jitter also raise the threshold, by a factor of at most 2.
+   * Default: `false`.
    */
   readonly adaptive: boolean | Overrides<AdaptiveAccrualOptions>
 }
@@ -95,7 +95,7 @@ export function adaptiveSettings({ threshold, adaptive }: AccrualOptions): Adapt
   return { ...limits, start: threshold }
 }
 
-/** Returns all {@link Heartbeats} options except `levels`, derived from the accrual options. */
+/** Derives the {@link Heartbeats} options from the accrual options. The result omits `levels`. */
 export function heartbeatSettings(options: AccrualOptions): Omit<HeartbeatOptions, 'levels'> {
   const { threshold, intervalMs, acceptablePauseMs, minDeviationMs, watchers } = options
   const detector = { threshold, acceptablePauseMs, minDeviationMs, firstIntervalMs: intervalMs }

@@ -18,8 +18,8 @@ export interface MemberSource {
 }
 
 /**
- * The source of the peers that exchange heartbeats: either a cluster's members or a fixed list. In a fixed list, all
- * peers monitor each other, and the caller must keep them pinned in the address book.
+ * The peers that exchange heartbeats: either a cluster's members or a fixed list. With a fixed list, all peers monitor
+ * each other, and the caller must keep the peers pinned in the address book.
  */
 export type PeerSource = MemberSource | readonly PeerId[]
 

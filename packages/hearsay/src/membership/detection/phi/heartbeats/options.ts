@@ -7,12 +7,15 @@ import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'
 export interface HeartbeatNumericOptions {
   /** The heartbeat interval, in milliseconds. Default: 1000, the same as Akka's `heartbeat-interval`. */
   readonly intervalMs: number
-  /** How often φ is evaluated, in milliseconds. Default: 100. This interval adds little to the detection time. */
+  /**
+   * How often φ is evaluated, in milliseconds. Default: 100. The wait for the next evaluation adds little to the
+   * detection time.
+   */
   readonly checkIntervalMs: number
   /**
-   * How long to wait for a peer's first heartbeat, in milliseconds. After this time the detector acts as if a heartbeat
-   * had arrived, so that a peer that never sends one is still suspected. Default: 1000, the same as Akka's
-   * `expected-response-after`.
+   * How long to wait for a peer's first heartbeat, in milliseconds. After this time, the detector acts as if a
+   * heartbeat had arrived. Otherwise it could never suspect a peer that sends no heartbeats at all. Default: 1000, the
+   * same as Akka's `expected-response-after`.
    */
   readonly firstHeartbeatWithinMs: number
   /**

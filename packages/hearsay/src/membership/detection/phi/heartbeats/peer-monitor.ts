@@ -2,8 +2,8 @@ import type { AccrualDetector } from '../accrual-detector.ts'
 import type { Heartbeat } from './protocol.ts'
 
 /**
- * The maximum number of consecutive heartbeats that are ignored as outdated. The next heartbeat is accepted anyway,
- * because the stored instance id or sequence number may be wrong.
+ * The maximum number of consecutive heartbeats that are ignored as outdated. After that many, the next heartbeat is
+ * accepted even if it looks outdated, because the stored instance id or sequence number might be wrong.
  */
 const MAX_IGNORED = 8
 

@@ -37,7 +37,7 @@ export interface AccrualSuspectEvent extends LayerEvent {
   readonly peer: PeerId
   /** The current φ, which is at least `threshold`. */
   readonly phi: number
-  /** The threshold that was reached. If the level is adaptive, this is the threshold's current value. */
+  /** The threshold that was reached. For an adaptive suspicion level, this is the threshold's current value. */
   readonly threshold: number
 }
 

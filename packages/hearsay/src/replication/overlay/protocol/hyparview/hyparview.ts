@@ -31,7 +31,7 @@ export interface HyParViewViews {
  * Broadcast", DSN 2007, sections 4.1–4.4).
  *
  * Each node has two views. The small, symmetric active view holds its neighbors. Connections to neighbors carry
- * broadcasts and detect failures. The larger passive view holds backup peers, and random walks refresh it. See
+ * broadcasts and detect failures. The larger passive view holds backup peers and is refreshed by random walks. See
  * README.md for deviations from the paper.
  *
  * @example
@@ -66,7 +66,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   #newMembers: Set<PeerId> | undefined
 
   /**
-   * @param views - Saved views that replace the join. The neighbors in these views are used without being checked.
+   * @param views - The initial views. With these views, the node does not need to join. Their neighbors are used
+   *   without being checked.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
@@ -207,8 +208,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   /**
    * Probes all neighbors when there is evidence that a node has failed.
    *
-   * After a mass failure, this node may not notice that idle neighbors are dead. A node with a membership layer skips
-   * the probes, because that layer detects failures.
+   * Otherwise, dead idle neighbors could go unnoticed after a mass failure. A node with a membership layer skips the
+   * probes, because that layer detects failures.
    */
   #probeNeighbors(): void {
     if (this.#hasProbed || this.#contacts !== undefined) return
@@ -272,7 +273,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#shuffleTimer = this.#env.setTimer(randomFloat(this.#random) * this.#intervalMs, TIMER.shuffle, 0)
   }
 
-  /** Resets the shuffle interval after a neighbor is added or removed. */
+  /** Restores the configured shuffle interval. Called when a neighbor is added or removed. */
   #resetShuffleInterval(): void {
     if (this.#intervalMs === this.#options.shuffleIntervalMs) return
     this.#intervalMs = this.#options.shuffleIntervalMs
@@ -372,8 +373,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Makes a newly joined member a neighbor, with a small probability. After a partition, this reconnects the two halves
-   * of the overlay, even if no node needs more neighbors.
+   * With a small probability, adds a newly joined member as a neighbor. After a partition, such links reconnect the two
+   * halves of the overlay, even if no node needs more neighbors.
    *
    * The probability falls as the cluster grows, so the decision waits until a whole batch of joins has been reported.
    * Otherwise this node would underestimate the cluster size and open too many connections.
@@ -435,7 +436,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#env.emit(event)
   }
 
-  /** Sends a message over a connection, so that a broken connection can reveal a dead neighbor. */
+  /** Sends a message over a connection. If the neighbor is dead, the connection breaks and reveals the failure. */
   #send(to: PeerId, message: HyParViewMessage): void {
     this.#env.send(to, message, 'connection')
   }

@@ -29,8 +29,8 @@ export interface ForwardJoin extends Message {
 export interface NeighborRequest extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.neighbor
   /**
-   * Whether this is a high-priority request, which is never rejected. For example, the sender sets this flag when it
-   * has no other neighbor.
+   * Whether this is a high-priority request, which is never rejected. For example, a sender with no neighbors sets this
+   * flag.
    */
   readonly isUrgent: boolean
 }

@@ -4,8 +4,8 @@ import { SequenceWindow } from 'hearsay-common'
 const IDS_PER_SOURCE = 0x20000
 
 /**
- * Generates message ids that are unique in practice: a random 36-bit source id, then a 17-bit counter. The ids are
- * consecutive, so that receivers can track them compactly.
+ * Generates message ids that are unique in practice. An id consists of a random 36-bit source id and a 17-bit counter.
+ * The ids are consecutive, so that receivers can track them compactly.
  */
 export class MessageIds {
   readonly #random: () => number

@@ -1,16 +1,19 @@
 import { choices, COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 import type { Channel } from '../../../../core/env.ts'
 
-/** Options for Plumtree. A default comes from the Plumtree paper only where its description says so. */
+/** Options for Plumtree. The defaults are not taken from the Plumtree paper, unless an option says so. */
 export interface PlumtreeOptions {
   /**
-   * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, all nodes
-   * choose the same message. Only duplicates of that message cause prunes (see {@link PruneScheduler}). With 0, every
-   * duplicate causes an immediate prune, as in the paper. Use 0 only with a single sender, or with one message at a
-   * time. Default: 200.
+   * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, each node
+   * picks one of the messages in flight, and all nodes pick the same one. Only duplicates of that message cause prunes
+   * (see {@link PruneScheduler}). With 0, every duplicate causes an immediate prune, as in the paper. Use 0 only with a
+   * single sender, or with one message at a time. Default: 200.
    */
   readonly settleMs: number
-  /** How long announcements are batched (the paper's lazy push policy), in milliseconds. Default: 50. */
+  /**
+   * How long to collect announcements into one batch, in milliseconds. This is the lazy push policy of the Plumtree
+   * paper. Default: 50.
+   */
   readonly announceDelayMs: number
   /**
    * How long to wait for an announced message before requesting it from the announcer, in milliseconds. Default: 300.
@@ -22,13 +25,14 @@ export interface PlumtreeOptions {
    */
   readonly graftRetryMs: number
   /**
-   * Another link replaces a tree link if it saves at least this many hops (section 3.8). Default: 7, as in the paper.
+   * The minimum number of hops that a link must save in order to replace a tree link (section 3.8). Default: 7, as in
+   * the paper.
    */
   readonly optimizationThreshold: number
   /**
-   * How long a node remembers a sender's message ids, in milliseconds. The time counts from the sender's last message.
-   * After that, a duplicate is delivered as a new message. This option also limits how long outgoing messages stay
-   * queued on a node without neighbors. Default: 120000.
+   * How long a node remembers a sender's message ids, in milliseconds. The time is measured from the sender's last
+   * message. Once it has passed, a duplicate is delivered as a new message. This option also limits how long outgoing
+   * messages stay queued on a node without neighbors. Default: 120000.
    */
   readonly seenTtlMs: number
   /**
@@ -57,8 +61,8 @@ export interface PlumtreeOptions {
   readonly announces: 'all' | 'few'
   /**
    * When to rebuild the tree after new neighbors appear. `'always'` (default) rebuilds every time. `'once-used'` skips
-   * rebuilds until the tree has carried a message. This saves traffic while the tree is unused, but the first messages
-   * then flood every link.
+   * rebuilds until the tree has carried a message. Skipping them saves traffic while the tree is unused, but the first
+   * messages then flood every link.
    */
   readonly rebuilds: 'always' | 'once-used'
 }

@@ -11,9 +11,7 @@ import { PruneScheduler } from './prune-scheduler.ts'
 
 /** The minimum interval between tree rebuilds, in milliseconds. More frequent rebuilds would undo each other. */
 const MIN_MS = 1000
-/**
- * The maximum interval between tree rebuilds, in milliseconds. The interval grows to this value under constant churn.
- */
+/** The cap on the backoff between tree rebuilds, in milliseconds. The backoff reaches it under constant churn. */
 const MAX_MS = 300_000
 /** The rebuild backoff resets after this many intervals without a rebuild. */
 const RESET_INTERVALS = 3
@@ -46,12 +44,12 @@ const TIMER = { announce: 0, missing: 1, prune: 2, rebuild: 3 } as const
 
 /** A message that was announced but has not arrived. */
 interface Missing {
-  /** Peers that announced the message and have not been asked for it yet. */
+  /** The peers that announced the message. A peer is removed when the message is requested from it. */
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
   /**
-   * Whether this node has received an older message from the same source after this message was announced. If so, the
-   * tree is slow but not broken.
+   * True if an older message from the same source arrived after this message was announced. In that case the tree is
+   * slow, but not broken.
    */
   isBehindBacklog: boolean
 }
@@ -109,7 +107,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   readonly #missing = new Map<number, Missing>()
   /** Queued announcements, by neighbor. */
   readonly #announcements = new Map<PeerId, Announcement[]>()
-  /** This node's own messages that are waiting for a first neighbor. */
+  /** This node's own messages, held until the node has a neighbor. */
   readonly #unsent: MessageHistory
   readonly #counters: PlumtreeCounters = { payloads: 0, duplicates: 0, announcements: 0, grafts: 0, prunes: 0 }
 
@@ -229,7 +227,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Schedules a tree rebuild after a message has taken too many hops. Does nothing unless every member is a direct
+   * Schedules a tree rebuild because a message has taken too many hops. Applies only if every member is a direct
    * neighbor of this node.
    */
   #onLongPath(): void {
@@ -266,7 +264,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Call when a message arrives, to stop waiting for it. Returns a peer that announced a much shorter route, if any.
+   * Stops waiting for a message that has arrived. If a peer announced a much shorter route for it, returns that peer.
    */
   #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
@@ -383,8 +381,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Asks a neighbor to prune its tree link to this node. Asks even if this node has already pruned the link, because
-   * the neighbor may still use it.
+   * Asks a neighbor to prune its tree link to this node. Sends the request even if this node has already pruned the
+   * link, because the neighbor might still be using it.
    */
   #pruneIfNeighbor(peer: PeerId): void {
     if (this.#isNeighbor(peer)) this.#prune(peer)
@@ -481,8 +479,8 @@ function rankOf(id: number, payload: Uint8Array): number {
 }
 
 /**
- * The maximum random delay before a rebuild, in milliseconds. Without it, all nodes with new links would rebuild at
- * once.
+ * The maximum random delay before a rebuild, in milliseconds. Without the delay, all nodes with new links would rebuild
+ * at once.
  */
 const REBUILD_JITTER_MS = 2000
 /** The longest path in a star-shaped tree, in hops. */
@@ -493,7 +491,7 @@ const LAZY_FANOUT = 3
 const MAX_ANNOUNCED = 64
 /** Maximum announcers tracked per missing message. */
 const MAX_ANNOUNCERS = 16
-/** The maximum number of messages to buffer until this node has a neighbor. */
+/** The maximum number of messages to buffer while this node waits for a neighbor. */
 const MAX_UNSENT = 1000
 /** Maximum missing messages tracked at once. */
 const MAX_MISSING = 10_000

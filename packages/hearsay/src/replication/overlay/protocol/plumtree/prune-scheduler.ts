@@ -16,12 +16,12 @@ export class PruneScheduler {
   #since = 0
   readonly #duplicateSenders = new Set<PeerId>()
 
-  /** @param settleMs - How long to wait for a lower-ranked message. */
+  /** @param settleMs - How long the choice of message must stay unchanged before it is final. */
   constructor(settleMs: number) {
     this.#settleMs = settleMs
   }
 
-  /** The id of the chosen message. Links that deliver duplicates of it are pruned. */
+  /** The id of the message chosen for pruning. A link is pruned if it delivers a duplicate of this message. */
   get id(): number {
     return this.#id
   }
@@ -36,7 +36,7 @@ export class PruneScheduler {
     return this.#from
   }
 
-  /** Records a new message. Returns whether it has become the message on which pruning is based. */
+  /** Records a new message. Returns true if pruning is now based on this message. */
   add(rank: number, id: number, from: PeerId, now: number): boolean {
     if (rank >= this.#rank) return false
     this.#rank = rank
@@ -57,7 +57,7 @@ export class PruneScheduler {
     return this.#since + this.#settleMs - now
   }
 
-  /** Finalizes the chosen message, and returns the peers that sent duplicates of it. */
+  /** Makes the choice of message final. Returns the peers that sent duplicates of the chosen message. */
   settle(): readonly PeerId[] {
     this.#rank = Number.POSITIVE_INFINITY
     const senders = [...this.#duplicateSenders]
