@@ -14,7 +14,7 @@ const MAX_WITNESSES = 4
 /** One member's view of the member being diagnosed. */
 export interface Opinion extends OpinionResponse {
   readonly from: string
-  /** The `entries` in words. */
+  /** A human-readable version of `entries`. */
   readonly timeline: readonly TimelineEntry[]
 }
 

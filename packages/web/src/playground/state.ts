@@ -32,8 +32,8 @@ class Pacer {
   }
 
   /**
-   * Plans one step of the simulation. `toMs` is the virtual time to reach by `realMs`. `budgetMs` is the real time
-   * available for the step.
+   * Plans one step of the simulation. Returns the virtual time to advance to (`toMs`), and the real time that the step
+   * may take (`budgetMs`).
    */
   tick(realMs: number, virtualMs: number): { readonly toMs: number; readonly budgetMs: number } {
     const elapsedMs = realMs - this.#lastRealMs

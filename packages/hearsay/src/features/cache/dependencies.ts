@@ -7,7 +7,7 @@ const MAX_SHARED_DEPENDENCIES = 1000
 const MAX_TTL_MS = 1e12
 
 /**
- * Describes one load of a key. The load's dependencies are the cached values that the loader read. Times come from
+ * Records when a cached value was loaded, and which other cached values its loader read. Times come from
  * `host.elapsed()`.
  */
 export interface Origin {

@@ -162,7 +162,9 @@ export const CALL: PayloadCodec<Call> = codecOf(
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
   record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
 )
-/** The response to `list`. The local datacenter comes first. Its state is `syncing` if the list might be incomplete. */
+/**
+ * The response to `list`. The local datacenter comes first, and is marked `syncing` while the list may be incomplete.
+ */
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({

@@ -136,8 +136,7 @@ export interface BalanceOptions {
  * A ring that this node has joined.
  *
  * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
- * `ready()` has up to two more conditions. It waits for a majority. If this node owns keys, it also waits for every
- * member that may still hold a lease.
+ * it also waits for a majority and, if this node owns keys, for every member that may still hold a lease.
  *
  * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */

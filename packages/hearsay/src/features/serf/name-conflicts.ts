@@ -14,7 +14,7 @@ const CONFLICT_QUERY = '_serf_conflict'
 const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
  * How long to wait before voting on a name conflict. After a member restarts, peers may remember its old instance for
- * up to 60 seconds. The two instances look like a conflict, so an earlier vote could shut down the restarted member.
+ * up to 60 seconds. The two instances look like a conflict, so voting too soon could shut down the restarted member.
  */
 const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */

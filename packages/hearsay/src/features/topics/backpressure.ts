@@ -49,7 +49,7 @@ export class Backpressure {
     return [...this.#slow.values()].reduce((sum, subscribers) => sum + subscribers.size, 0)
   }
 
-  /** Whether no publish is waiting. */
+  /** Whether the queue of waiting `publish()` calls is empty. */
   get isEmpty(): boolean {
     return this.#queued.size === 0
   }

@@ -28,7 +28,7 @@ const MAX_HOPS = 16
  * `repeated` is used if the path fails again soon afterward.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/** A reply uses the sender's relay only if the sender will keep that relay for at least this long. */
+/** This node replies through a peer's relay only if the peer will keep using that relay for at least this long. */
 const MIN_ROUTE_MS = 1000
 
 /**

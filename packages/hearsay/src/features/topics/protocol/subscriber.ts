@@ -35,8 +35,8 @@ const MAX_STEP = 0x100_0000
  */
 const MAX_EARLY_MS = 500
 /**
- * How far a batch's publication time can be ahead of the publisher's clock, as this node estimates that clock. Times
- * beyond the limit are capped. The limit does not apply when signatures are enabled.
+ * The most by which a batch's timestamp may exceed this node's estimate of the publisher's clock. Later timestamps are
+ * capped, unless signatures are enabled.
  */
 const MAX_FUTURE_MS = 1000
 /**
@@ -64,7 +64,7 @@ interface Subscription {
   readonly topic: string
   /** The time of the subscription. Messages published after it must be delivered. */
   readonly since: number
-  /** The version of this node's subscription list in which this subscription first appeared. */
+  /** The first version of this node's subscription list that includes this subscription. */
   readonly version: number
   isCausal: boolean
   readonly streams: Map<RemotePublisher, Stream>
@@ -555,7 +555,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Returns whether a batch fits in the buffer. A stream's next expected batch is accepted even if the buffer is full.
+   * Returns whether a batch fits in the buffer. A stream's next expected batch always fits, unless the application is
+   * more than `WINDOW` behind.
    */
   #hasRoomFor(stream: Stream, { first }: Batch): boolean {
     if (stream.unconsumedCost > MAX_BUFFERED.stream) return false
