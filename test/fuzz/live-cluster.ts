@@ -39,7 +39,7 @@ export class LiveCluster {
 
   /**
    * Starts the nodes and waits until they see each other.
-   * @param onPacket - Called with the sender of each packet that the target receives.
+   * @param onPacket - Called with the sender of each datagram that the target receives.
    */
   static async open(name: string, options: NodeOptions, onPacket: (from: string) => void): Promise<LiveCluster> {
     const outOfBounds = new Map<string, number>()
@@ -51,8 +51,9 @@ export class LiveCluster {
       },
     }
     const own = { ...SETTINGS, ...options, name: `healthy-${name}-0`, plugins: [counter] }
-    const target = await openNode(own, (address, direction) => {
-      if (direction === 'in') onPacket(address)
+    const target = await openNode(own, (address, direction, transport) => {
+      // A TCP connection can come from the same port number as the flood's datagrams.
+      if (direction === 'in' && transport === 'datagram') onPacket(address)
       return true
     })
     const peers = await Promise.all(

@@ -20,9 +20,10 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     2,
     `aggregation consistency determinism documents endpoints ledger operation-counts overlays override-rules
     partition pubsub reconcile relay rolling-restart rumors scuttlebutt shrink stock store-regions store
-    topic-routing values fuzz fuzz-structure maelstrom ownership-model api-types vectors consistent-hash-vectors
+    topic-routing values fuzz-structure maelstrom ownership-model api-types vectors consistent-hash-vectors
     crdt-vectors gossipsub-vectors maelstrom-vectors negentropy-vectors phi-vectors riblt-vectors siphash-vectors`,
   ),
+  'bad-input': shard(1, 'fuzz'),
   'real-faults': shard(1, 'chaos large-payload broadcast-churn'),
   processes: shard(
     2,

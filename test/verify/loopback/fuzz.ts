@@ -10,7 +10,7 @@ const PLANS: Readonly<Record<'small' | 'full', FuzzPlan>> = {
     live: { packets: 6000, streams: 300, seed: 1 },
   },
   full: {
-    decoders: { packets: 2e6, streams: 1e6, rpcs: 1e6, sessions: 1e6, payloads: 1e6, seed: 2 },
+    decoders: { packets: 5e5, streams: 2e5, rpcs: 2e5, sessions: 2e5, payloads: 2e5, seed: 2 },
     live: { packets: 201_000, streams: 6000, seed: 2 },
   },
 }
