@@ -41,8 +41,8 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     'dashboard-heap consumer platforms runbooks package site quick-starts plugins playground dashboard sweep',
   ),
   load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start plan'),
-  speed: shard(1, 'versus-serf evidence versus-brokers versus-gossipsub packet-path idle-cost population scale'),
-  papers: shard(1, 'experiments'),
+  speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
+  papers: shard(3, 'experiments versus-serf evidence'), // the last two mostly wait
   'case-studies': shard(1, 'studies studies-real'),
   'large-studies': shard(2, 'studies-full crashes lab-commands'),
 }

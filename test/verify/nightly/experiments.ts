@@ -1,3 +1,4 @@
+import { constants, setPriority } from 'node:os'
 import { ExperimentPool } from '../../../packages/lab/src/experiments/experiment-pool.ts'
 import {
   type ExperimentResult,
@@ -19,6 +20,7 @@ export const check: Check = {
     const onProgress = ({ experiment, done }: RunProgress): void => {
       if (done === 0) report.progress(experiment.id)
     }
+    setPriority(constants.priority.PRIORITY_LOW) // other checks of the shard measure time
     await using pool = new ExperimentPool(signal)
     for (const seed of SEEDS) {
       const options = { seed, scale: 1, runs: 1, signal, onProgress, measure: pool.measure }
