@@ -40,7 +40,8 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     2,
     'dashboard-heap consumer platforms runbooks package site quick-starts plugins playground dashboard sweep',
   ),
-  load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start plan'),
+  load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start'),
+  planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
   papers: shard(3, 'experiments versus-serf evidence'), // the last two mostly wait
   'case-studies': shard(1, 'studies studies-real'),

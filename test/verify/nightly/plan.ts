@@ -13,7 +13,8 @@ export const check: Check = {
   title: 'a plan is the same with one worker or two, real nodes behave as it predicts, and SIGINT cancels it',
   async run(_size, report, signal) {
     const progress = (text: string): void => report.progress(text)
-    const figures = await measurePlan({ ...PLAN_TRIAL, createHost: forkedHost, progress, signal })
+    const plannedNodes = 50 // the benchmark's 500 take over ten minutes
+    const figures = await measurePlan({ ...PLAN_TRIAL, plannedNodes, createHost: forkedHost, progress, signal })
     report.note(figures.command)
     report.note(JSON.stringify(figures.settings))
     report.figure('one hop', figures.latencyMs, 'ms')
