@@ -45,5 +45,6 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
   papers: shard(3, 'experiments versus-serf evidence'), // the last two mostly wait
   'case-studies': shard(1, 'studies studies-real'),
-  'large-studies': shard(2, 'studies-full crashes lab-commands'),
+  'large-studies': shard(2, 'studies-full crashes'),
+  'lab-examples': shard(1, 'lab-commands'),
 }
