@@ -138,8 +138,7 @@ export class LoopbackCluster implements AsyncDisposable {
   async #startNodes({ host, endpoints }: HostProcess): Promise<void> {
     const { swim, loss } = this.#options
     const seeds = this.#processes.flatMap((other) => other.endpoints.slice(0, 1)).slice(-3)
-    const join = seeds.filter(({ name }) => !endpoints.some((endpoint) => endpoint.name === name))
-    await host.request({ type: 'open', endpoints, join: join.map(({ name }) => this.addressOf(name)), swim, loss })
+    await host.request({ type: 'open', endpoints, join: seeds.map(({ name }) => this.addressOf(name)), swim, loss })
   }
 
   /** Resolves with the time at which the last node reported the event, or with the deadline on timeout. */

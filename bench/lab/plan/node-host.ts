@@ -82,7 +82,6 @@ export class NodeHost {
     for (const { name, port } of endpoints) {
       const others = [...join, ...this.#nodes.map((node) => node.address)]
       const bind = `127.0.0.1:${port}`
-      // The planner covers membership only, so the broadcast overlay is disabled.
       const options = { name, bind, join: others, profile: 'lan', swim } as const
       const node = await openNode(options, (address, direction, transport) => {
         if (this.#blocked.has(address)) return false

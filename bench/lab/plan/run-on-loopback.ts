@@ -36,7 +36,7 @@ export interface LoopbackStats extends Samples {
 }
 
 /** Time for the gossip from startup to die down. */
-const SETTLE_MS = 5000
+const SETTLE_MS = 15_000
 const EVENT_TIMEOUT_MS = 20_000
 const DETECTION_TIMEOUT_MS = 120_000
 

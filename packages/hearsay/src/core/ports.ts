@@ -68,8 +68,9 @@ export interface Membership {
    * Piggybacks a message on membership gossip until the retransmit limit is reached. A message larger than a packet is
    * not sent.
    * @param onSent - Called once, after the last transmission.
+   * @param name - The message replaces any queued message that has the same name and lane.
    */
-  broadcast(message: Message, lane: Lane, onSent?: () => void): void
+  broadcast(message: Message, lane: Lane, onSent?: () => void, name?: string): void
   /**
    * Sends a message to every other live member, immediately and only once. If there are more than `maxPeers` members, a
    * random sample of that size gets the message.

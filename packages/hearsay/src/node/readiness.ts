@@ -15,8 +15,11 @@ const MAX_LISTED_SEEDS = 5
  * cycle.
  */
 const MAX_CHAIN = 8
-/** When a node's {@link Readiness.distance} rises, the node polls its seeds `count` times, `intervalMs` apart. */
-const POLLS = { count: 10, intervalMs: 100 }
+/**
+ * While distances keep rising, a node polls one seed every `intervalMs`. It stops after `count` polls without a rise.
+ * Each poll transfers the whole member list, so polling all seeds at once would overload a large cluster.
+ */
+const POLLS = { count: 10, intervalMs: 50 }
 /** The maximum number of peers that this node notifies when it becomes ready. */
 const MAX_WAITING_PEERS = 1024
 const ADVICE = 'check that a seed is running and reachable, with the same key and label, or remove it from the seeds'
@@ -63,11 +66,9 @@ export class Readiness {
   readonly #waiting = new Map<PeerId, number>()
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
-  /**
-   * The highest {@link distance} so far. A new maximum triggers a check for a cycle of seeds. The initial value is 2,
-   * because distances up to 2 are normal.
-   */
-  #maxDistance = 2
+  #pollsLeft = 0
+  /** The seed that has not answered the latest poll yet. */
+  #polled: PeerId | undefined
   #cancelPoll: (() => void) | undefined
   #resolveReady: () => void = () => {}
   #resolveSeedsTried: () => void = () => {}
@@ -119,7 +120,9 @@ export class Readiness {
    */
   onMemberList(peer: PeerId, distance: number): void {
     if (this.distance === 0) return
+    if (peer === this.#polled) this.#polled = undefined
     if (distance > 0) {
+      if (distance > (this.#waiting.get(peer) ?? 1)) this.#pollsLeft = POLLS.count
       if (this.#waiting.size < MAX_WAITING_PEERS || this.#waiting.has(peer)) this.#waiting.set(peer, distance)
       return this.#decide()
     }
@@ -143,6 +146,7 @@ export class Readiness {
     if (outcomes.length === 0) return this.resolve()
     const { host, graceMs, warn } = this.#context
     this.#outcomes = outcomes
+    this.#polled = undefined
     const responded = Math.min(1, this.#count('self')) + this.#count('member')
     this.#isBlocked = responded === 0 || this.#count('unreachable') >= (isReturning ? responded : 1)
     this.#resolveSeedsTried()
@@ -179,23 +183,23 @@ export class Readiness {
       this.#cancelStarting?.()
       this.#cancelStarting = undefined
     }
-    if (this.distance <= this.#maxDistance) return
-    this.#maxDistance = this.distance
-    this.#pollSeeds(POLLS.count)
+    this.#pollSeeds()
   }
 
   /**
-   * Polls the seeds for their {@link distance}, up to `count` times. Polling quickly reveals a cycle of seeds that are
-   * waiting for each other.
+   * Polls a seed with the lowest {@link distance}, which quickly reveals a cycle of seeds that wait for each other.
+   * Distances up to 2 are normal, and need no polls.
    */
-  #pollSeeds(count: number): void {
-    const { host, syncWith } = this.#context
-    this.#cancelPoll?.()
-    this.#cancelPoll = host.schedule(POLLS.intervalMs, () => {
-      if (this.distance === 0) return
-      for (const outcome of this.#outcomes)
-        if ('peer' in outcome && (this.#waiting.get(outcome.peer) ?? 1) < this.distance) syncWith(outcome.peer)
-      if (count > 1 && !this.#mayStart) this.#pollSeeds(count - 1)
+  #pollSeeds(): void {
+    if (this.#cancelPoll !== undefined || this.#polled !== undefined) return
+    if (this.distance <= 2 || this.#pollsLeft === 0 || this.#mayStart) return
+    this.#cancelPoll = this.#context.host.schedule(POLLS.intervalMs, () => {
+      this.#cancelPoll = undefined
+      const { distance } = this
+      const seeds = this.#outcomes.flatMap((outcome) => ('peer' in outcome ? outcome.peer : []))
+      const lowest = seeds.filter((peer) => (this.#waiting.get(peer) ?? 1) < distance)
+      this.#polled = lowest[this.#pollsLeft-- % lowest.length]
+      if (this.#polled !== undefined) this.#context.syncWith(this.#polled)
     })
   }
 

@@ -204,6 +204,27 @@ describe('new nodes that find only each other', () => {
     await net.settle(Promise.all(net.nodes.map((node) => node.ready())), size < 4 ? 5000 : 20_000)
   })
 
+  it('start a cluster without a storm of exchanges if each lists all the others', async () => {
+    const net = dataNetwork()
+    const names = Array.from({ length: 20 }, (_, i) => `n${i}`)
+    for (const name of names) await net.createNode({ name, join: names.filter((other) => other !== name) })
+    const received = (): number =>
+      net.nodes.flatMap((node) => Object.values(node.stats().messagesReceived.stream ?? {})).reduce((a, b) => a + b, 0)
+    let isReady = false
+    void Promise.all(net.nodes.map((node) => node.ready())).then(() => (isReady = true))
+    const perSecond: number[] = []
+    while (!isReady && net.now < 20_000) {
+      const before = received()
+      await net.advance(1000)
+      perSecond.push((received() - before) / names.length)
+    }
+    expect(isReady).toBe(true)
+    expect(Math.max(...perSecond)).toBeLessThan(8 * names.length)
+    await net.advance(10_000)
+    const intents = net.nodes.map((node) => node.stats().messagesReceived.datagram?.['serf_join_intent'] ?? 0)
+    expect(Math.max(...intents)).toBeLessThan(50 * names.length)
+  })
+
   it('start the cluster again without one seed, if most seeds return with a snapshot', async () => {
     const net = dataNetwork()
     const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, join: ['n0', 'n1', 'n2'], snapshot: 'snapshot' }))

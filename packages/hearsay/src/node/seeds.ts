@@ -103,8 +103,11 @@ export class Seeds implements RejoinTarget {
     const { readiness, membership, syncWith } = this.#context
     const live = this.#livePeers()
     const replay = this.#shouldReplay
-    const isForced = force || readiness.dependsOnSeeds
-    const join: JoinPeer = (peer) => this.#joinPeer(peer, !isForced && live.has(peer), replay)
+    const join: JoinPeer = (peer) => {
+      const isMember = !force && live.has(peer)
+      if (isMember && readiness.dependsOnSeeds) syncWith(peer) // a join would also be announced to the whole cluster
+      return this.#joinPeer(peer, isMember, replay)
+    }
     const joinExtras = (hosts: readonly HostPort[]) => Promise.all(hosts.map((host) => this.#joinHost(host, join)))
     const member = readiness.isReady ? undefined : membership.randomLive()
     if (member !== undefined) syncWith(member) // it may have reached the cluster meanwhile

@@ -483,7 +483,9 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #broadcast(message: SerfMessage, lane: 1 | 3): void {
-    if (this.#options.enabled) this.#membership.broadcast(message, lane)
+    // A node announces a join for each of its seeds. Only the latest one matters, and the others would delay all gossip.
+    const name = message.tag === SERF_TAGS.joinIntent ? message.node : undefined
+    if (this.#options.enabled) this.#membership.broadcast(message, lane, undefined, name)
   }
 
   #state(): SerfState {

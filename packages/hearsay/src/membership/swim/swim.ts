@@ -327,8 +327,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (row !== NO_ROW) this.#notifier.onActive(row)
   }
 
-  broadcast(message: Message, lane: Lane, onSent?: () => void): void {
-    this.#gossip.broadcast(message, lane, undefined, onSent)
+  broadcast(message: Message, lane: Lane, onSent?: () => void, name?: string): void {
+    this.#gossip.broadcast(message, lane, name, onSent)
   }
 
   sendToAll(message: Message, maxPeers: number): void {
