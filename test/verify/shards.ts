@@ -43,7 +43,8 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start'),
   planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
-  papers: shard(3, 'experiments versus-serf evidence'), // the last two mostly wait
+  serf: shard(1, 'versus-serf'),
+  papers: shard(2, 'experiments evidence'), // the second one mostly waits
   'case-studies': shard(1, 'studies studies-real'),
   'large-studies': shard(2, 'studies-full crashes'),
   'lab-examples': shard(1, 'lab-commands'),

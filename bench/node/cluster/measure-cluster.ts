@@ -31,6 +31,7 @@ export interface ClusterBenchResult {
   readonly lostEvents: number
   /** Time from the first join until every member sees all members alive. */
   readonly join: Summary
+  /** Excludes the one packet per second that repairs hearsay's service catalog, because Serf has no catalog. */
   readonly packetsPerSecond: number
   readonly residentMiB: number
   readonly cpuPercent: number
@@ -164,7 +165,10 @@ async function measureIdle(
 ): Promise<{ serf: IdleStats; hearsay: IdleStats }> {
   const all = [...serf, ...hearsay]
   await sleep(3000)
-  const ours = async (): Promise<number> => sum(await Promise.all(hearsay.map((member) => member.packetsSent())))
+  const ours = async (): Promise<{ all: number; catalog: number }> => {
+    const sent = await Promise.all(hearsay.map((member) => member.packetsSent()))
+    return { all: sum(sent.map(({ all }) => all)), catalog: sum(sent.map(({ catalog }) => catalog)) }
+  }
   const before = {
     packets: datagramsSent(),
     ours: await ours(),
@@ -176,14 +180,16 @@ async function measureIdle(
   const cpu = new Map(
     all.map((member, i) => [member as BenchMember, cpuSeconds(member.pid) - (before.cpu[i] as number)]),
   )
-  const oursSent = (await ours()) - before.ours
+  const after = await ours()
+  const oursSent = after.all - before.ours.all
+  const catalogSent = after.catalog - before.ours.catalog
   const serfSent = datagramsSent() - before.packets - oursSent
   const figures = (members: readonly BenchMember[], sent: number): IdleStats => ({
     packetsPerSecond: sent / seconds / members.length,
     residentMiB: sum(members.map((member) => residentMiB(member.pid))) / members.length,
     cpuPercent: (100 * sum(members.map((member) => cpu.get(member) ?? 0))) / seconds / members.length,
   })
-  return { serf: figures(serf, serfSent), hearsay: figures(hearsay, oursSent) }
+  return { serf: figures(serf, serfSent), hearsay: figures(hearsay, oursSent - catalogSent) }
 }
 
 /** Sends user events and measures how long each takes to reach every member. */

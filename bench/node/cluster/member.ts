@@ -96,9 +96,10 @@ export class HearsayMember implements BenchMember {
     return this.#agent.process.pid
   }
 
-  /** Returns the agent's own count of packets sent. */
-  async packetsSent(): Promise<number> {
-    return (await this.#agent.stats()).packetsSent
+  /** Returns the agent's own count of packets sent, and how many of them were the catalog's periodic checksums. */
+  async packetsSent(): Promise<{ all: number; catalog: number }> {
+    const { packetsSent, messagesSent } = await this.#agent.stats()
+    return { all: packetsSent, catalog: messagesSent.datagram?.['catalog_checksums'] ?? 0 }
   }
 
   async start(join?: string): Promise<void> {

@@ -48,7 +48,7 @@ export function compareClusters(serf: ClusterBenchResult, hearsay: ClusterBenchR
       ratios: ratio('median', hearsay.join.median, serf.join.median, 1.0),
     },
     {
-      metric: 'packets per second, idle',
+      metric: 'idle packets/s, no catalog',
       ...numbers('packetsPerSecond'),
       ratios: ratio('mean', hearsay.packetsPerSecond, serf.packetsPerSecond, 1.1),
     },
