@@ -167,7 +167,7 @@ async function measureIdle(
   await sleep(3000)
   const ours = async (): Promise<{ all: number; catalog: number }> => {
     const sent = await Promise.all(hearsay.map((member) => member.packetsSent()))
-    return { all: sum(sent.map(({ all }) => all)), catalog: sum(sent.map(({ catalog }) => catalog)) }
+    return { all: sum(sent.map((one) => one.all)), catalog: sum(sent.map((one) => one.catalog)) }
   }
   const before = {
     packets: datagramsSent(),

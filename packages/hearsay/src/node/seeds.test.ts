@@ -210,15 +210,15 @@ describe('new nodes that find only each other', () => {
     for (const name of names) await net.createNode({ name, join: names.filter((other) => other !== name) })
     const received = (): number =>
       net.nodes.flatMap((node) => Object.values(node.stats().messagesReceived.stream ?? {})).reduce((a, b) => a + b, 0)
-    let isReady = false
-    void Promise.all(net.nodes.map((node) => node.ready())).then(() => (isReady = true))
+    const watched = net.nodes.map(watch)
+    const areReady = (): boolean => watched.every(({ isReady }) => isReady)
     const perSecond: number[] = []
-    while (!isReady && net.now < 20_000) {
+    while (!areReady() && net.now < 20_000) {
       const before = received()
       await net.advance(1000)
       perSecond.push((received() - before) / names.length)
     }
-    expect(isReady).toBe(true)
+    expect(areReady()).toBe(true)
     expect(Math.max(...perSecond)).toBeLessThan(8 * names.length)
     await net.advance(10_000)
     const intents = net.nodes.map((node) => node.stats().messagesReceived.datagram?.['serf_join_intent'] ?? 0)
