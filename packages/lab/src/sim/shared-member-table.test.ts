@@ -6,8 +6,11 @@ import type { MemberView } from '../../../hearsay/src/core/ports.ts'
 import { MemberBase } from './member-base.ts'
 import { MemberTable } from '../../../hearsay/src/membership/swim/member-table.ts'
 import { type Members, NO_ROW, type Row } from '../../../hearsay/src/membership/swim/members.ts'
-import { MEMBER_STATES } from '../../../hearsay/src/membership/swim/messages.ts'
+import { MEMBER_STATES, SWIM_TAGS } from '../../../hearsay/src/membership/swim/messages.ts'
 import { SharedMemberTable } from './shared-member-table.ts'
+import { swimOptions } from '../../../hearsay/src/membership/swim/options.ts'
+import { Swim } from '../../../hearsay/src/membership/swim/swim.ts'
+import { LayerCluster } from '../layers/layer-cluster.ts'
 import { SERF_VERSIONS } from '../../../hearsay/src/membership/swim/versions.ts'
 
 const BASE = 12
@@ -139,6 +142,27 @@ describe('SharedMemberTable', () => {
   it("shares the base's views while nothing has changed", () => {
     const base = new MemberBase(VIEWS)
     expect(new SharedMemberTable(base).views()).toBe(new SharedMemberTable(base).views())
+  })
+
+  it('lets nodes exchange their tables without scanning them', () => {
+    const nodes = 500
+    let reads = 0
+    const counted = (index: number): MemberView => ({
+      ...viewOf(index),
+      get node() {
+        reads++
+        return nameOf(index)
+      },
+    })
+    const base = new MemberBase(Array.from({ length: nodes }, (_, index) => counted(index)))
+    const { sim } = new LayerCluster({ seed: 1, nodes }, (stack, { self }) => {
+      const identity = { node: nameOf(self), members: new SharedMemberTable(base) }
+      return stack.add(SWIM_TAGS, (env) => new Swim(env, swimOptions('lan'), identity))
+    }).start()
+    reads = 0
+    sim.run(3000) // a tenth of the nodes start an exchange
+    expect(reads).toBeGreaterThan(0)
+    expect(reads).toBeLessThan(10 * nodes)
   })
 
   it('rejects a base with duplicate names or dead members', () => {

@@ -9,7 +9,7 @@ import { checkUpdate } from './limits.ts'
 import { NO_ROW } from './members.ts'
 import { type MemberRecord, type PushPull, type PushPullReply, type Refusal, SWIM_TAGS } from './messages.ts'
 import type { StateRules } from './rules.ts'
-import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
+import { differingIndexes, findRecord, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
 
 /** The minimum interval between push-pulls that are triggered by rejected input. */
@@ -211,11 +211,11 @@ export class PushPullExchange {
     ours: readonly MemberRecord[] = this.#members(),
   ): string | undefined {
     const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
-    this.wasAbsent ??= !theirs.members.some(({ node, state }) => node === this.#context.node && state !== 'dead')
-    const { node: self, table, selfRow } = this.#context
+    const { node, table, selfRow } = this.#context
+    const self = findRecord(theirs.members, node, selfRow)
+    this.wasAbsent ??= self === undefined || self.state === 'dead'
     // the metadata holds the instance id, so no replayed message from an earlier run has it
-    const mayBeReplay =
-      !isSolicited && !theirs.members.some(({ node, meta }) => node === self && sameBytes(meta, table.meta(selfRow)))
+    const mayBeReplay = !isSolicited && !(self !== undefined && sameBytes(self.meta, table.meta(selfRow)))
     const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited, mayBeReplay)
     if (rejection !== undefined) {
       emit(this.#context, { type: 'incompatible', peer: from, reason: rejection })

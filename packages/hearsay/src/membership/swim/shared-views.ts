@@ -61,6 +61,11 @@ export function haveVersionsOfBase(a: readonly MemberRecord[], b: readonly Membe
   return originOf(a).base === originOf(b).base && [a, b].every(keepsVersions)
 }
 
+/** Finds a member's record. Tries `row` first, because lists that derive from one base list have the same order. */
+export function findRecord(list: readonly MemberRecord[], node: string, row: Row): MemberRecord | undefined {
+  return list[row]?.node === node ? list[row] : list.find((record) => record.node === node)
+}
+
 function keepsVersions(list: readonly MemberRecord[]): boolean {
   const { base, changed } = originOf(list)
   return changed.every((row) => list[row]?.versions === base[row]?.versions)
