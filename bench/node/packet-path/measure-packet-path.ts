@@ -122,7 +122,7 @@ async function measureCpuPerPing(
 ): Promise<number> {
   const source = await PingSource.open(port)
   try {
-    await source.run(rate, 1) // warms up the JIT compiler and the caches
+    await source.run(rate, plan.seconds / 2) // warms up the JIT compiler and the caches
     const before = { cpu: cpuSeconds(target.pid), answered: source.answered, sent: source.sent }
     await source.run(rate, plan.seconds)
     const microseconds = (cpuSeconds(target.pid) - before.cpu) * 1e6

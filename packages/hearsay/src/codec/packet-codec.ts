@@ -187,6 +187,8 @@ export class PacketCodec {
     const start = writer.length
     if (message.tag === PACKET) this.#writeParts((message as Packet).parts)
     else this.#writePart(message)
+    const last = message.tag === PACKET ? (message as Packet).parts.at(-1) : message
+    if (last?.tag === SWIM_TAGS.ack) return // an ack without gossip is mostly a coordinate, whose floats do not compress
     if (this.#compresses && writer.length - start >= MIN_COMPRESSED) compressIfSmaller(writer, start)
   }
 

@@ -24,6 +24,8 @@ export class AddressBook {
   readonly #hosts: string[] = []
   readonly #pins: number[] = []
   readonly #transient = new Set<PeerId>()
+  /** The id that was last added to `#transient`. A burst of packets from one address needs no reordering. */
+  #newest: PeerId | undefined
   readonly #maxTransient: number
 
   constructor(maxTransient = 4096) {
@@ -114,12 +116,13 @@ export class AddressBook {
 
   /** Marks the id as most recently used. */
   #refresh(peer: PeerId): PeerId {
-    if (this.#transient.delete(peer)) this.#transient.add(peer)
+    if (peer !== this.#newest && this.#transient.delete(peer)) this.#addTransient(peer)
     return peer
   }
 
   #addTransient(peer: PeerId): void {
     this.#transient.add(peer)
+    this.#newest = peer
   }
 
   #recycle(): PeerId {

@@ -76,6 +76,8 @@ export class Coordinates implements Layer {
    */
   readonly #others = new MemberRows(SAMPLES + 3 + DIMENSIONS)
   readonly #latencies = new LatencyFilter(this.#others)
+  /** This node's coordinate as an ack payload. Cached, because a node may answer many pings between two probes. */
+  #encoded: Uint8Array | undefined
   #rejected = 0
 
   constructor(
@@ -87,7 +89,7 @@ export class Coordinates implements Layer {
     this.#node = membership.node
     this.#codec = codec
     this.#own = new Vivaldi(() => env.random())
-    membership.provideAckPayload(() => codec.encode(this.#own.coordinate))
+    membership.provideAckPayload(() => (this.#encoded ??= codec.encode(this.#own.coordinate)))
   }
 
   /** The number of acks with an invalid coordinate or round-trip time. */
@@ -139,6 +141,7 @@ export class Coordinates implements Layer {
       return this.#env.emit({ type: 'coordinate-rejected' })
     }
     this.#own.update(coordinate, this.#latencies.filter(member.node, rttMs / 1000))
+    this.#encoded = undefined
     const { height, adjustment, error, vec } = coordinate
     this.#others.getOrAdd(member.node).set([height, adjustment, error, ...vec], SAMPLES)
   }
