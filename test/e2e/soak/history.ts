@@ -79,14 +79,11 @@ const RETENTION_MS = 60_000
 const SHOP_FAILURES: readonly FaultKind[] = ['kill of a shop', 'partition of a shop', 'long pause']
 const FAILURES: readonly FaultKind[] = [...SHOP_FAILURES, 'kill of an agent', 'partition of an agent']
 
-const PARTITIONS: readonly FaultKind[] = ['partition of a shop', 'partition of an agent']
-
 /** The warnings that a fault explains while it lasts. One about a member must be from or about the victim. */
 const EXPLAINED: Readonly<Record<string, readonly FaultKind[]>> = {
   ERR_HANDOFF_CONFLICT: ['partition of a shop', 'long pause'],
   ERR_MEMBER_LOST: SHOP_FAILURES, // the shop logs each failed request
   ERR_SOCKET_IO_GAP: ['kill of a shop'],
-  ERR_TRANSPORT_DOWN: PARTITIONS, // the partition ended between a probe's UDP ping and its TCP ping
   'member failed': FAILURES,
 }
 

@@ -252,3 +252,17 @@ it('blames no firewall for a stream that began while its member was off', async 
   await net.advance(20_000)
   expect(codes).not.toContain('ERR_TRANSPORT_DOWN')
 })
+
+it('blames no firewall for a partition that heals during a probe', async () => {
+  for (let partitionMs = 1000; partitionMs <= 3000; partitionMs += 100) {
+    const net = virtualNetwork()
+    const [a, b] = (await net.createCluster(2)) as [HearsayNode, HearsayNode]
+    const codes: string[] = []
+    for (const node of [a, b]) node.on('warning', ({ code }) => codes.push(code))
+    net.partition([a], [b])
+    await net.advance(partitionMs)
+    net.heal()
+    await net.advance(15_000)
+    expect(codes, `a partition of ${partitionMs} ms`).not.toContain('ERR_TRANSPORT_DOWN')
+  }
+})

@@ -253,3 +253,16 @@ it('a node without seeds tries all members of its snapshot before it is ready al
     expect(restarted.member(survivor?.name ?? '')?.status).toBe('alive')
   }
 })
+
+it('does not report a seed as refusing if it started while another seed was timing out', async () => {
+  const net = dataNetwork()
+  const late = await createIdleMachine(net, 'late', true)
+  await createIdleMachine(net, 'off', false)
+  const node = await net.createNode({ name: 'first', join: ['first', 'late', 'off'] })
+  const { warnings } = watch(node)
+  await net.advance(2000)
+  await net.restart(late, { join: ['first', 'late', 'off'] })
+  await net.advance(60_000)
+  expect(warnings.join()).toContain('ERR_NO_SEED')
+  expect(warnings.join()).not.toContain('ECONNREFUSED')
+})

@@ -116,7 +116,18 @@ export class Seeds implements RejoinTarget {
       joinExtras(this.#extraHosts(live)),
     ])
     if (this.sources.length === 0 && !readiness.isReady && this.isAlone()) await joinExtras(this.#allExtraHosts())
-    if (!this.#isClosed) readiness.onSeedsTried(outcomes.flat(), this.#extras.length > 0)
+    if (!this.#isClosed) readiness.onSeedsTried(this.#refresh(outcomes.flat()), this.#extras.length > 0)
+  }
+
+  /** An attempt lasts until its slowest seed times out. A seed that refused the connection may have joined meanwhile. */
+  #refresh(outcomes: readonly SeedOutcome[]): readonly SeedOutcome[] {
+    const { book } = this.#host.network
+    if (outcomes.every(({ status }) => status !== 'absent')) return outcomes
+    const live = new Map([...this.#livePeers()].map((peer) => [book.describe(peer), peer]))
+    return outcomes.map((outcome) => {
+      const peer = outcome.status === 'absent' ? live.get(outcome.seed) : undefined
+      return peer === undefined ? outcome : { seed: outcome.seed, status: 'member', peer }
+    })
   }
 
   /** Call when this node learns of another member. */

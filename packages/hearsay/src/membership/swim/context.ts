@@ -191,6 +191,7 @@ export const TIMER = {
   finalCheck: 10,
   reclaim: 11,
   poll: 12,
+  recheck: 13,
 } as const
 
 /**

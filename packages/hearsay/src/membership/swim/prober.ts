@@ -50,6 +50,8 @@ export class Prober {
   readonly #latest = new Probe()
   /** The target of the latest probe. Set only if the target answered over a connection but not by datagram. */
   #unanswered: PingTarget | undefined
+  /** The unanswered pings of {@link #recheck}, by the sequence number of their probe. */
+  #rechecks: Map<number, PingTarget> | undefined
   /** The ack callbacks of recent {@link ping} calls, by sequence number. */
   #extraPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
@@ -79,6 +81,7 @@ export class Prober {
     else if (kind === TIMER.probeTimeout) this.#probeIndirectly(key)
     else if (kind === TIMER.probeEnd) this.#end(key)
     else if (kind === TIMER.probeLate) this.#onLate(key)
+    else if (kind === TIMER.recheck) this.#endRecheck(key)
     else if (kind === TIMER.relayNack) this.#relays.sendNack(key)
     else if (kind === TIMER.relayTimeout) this.#relays.end(key)
   }
@@ -360,8 +363,33 @@ export class Prober {
     const probe = this.#probe
     if (probe?.sequence !== sequence) return
     if (!probe.streamAnswered) return this.#fail(probe)
-    this.#observe(this.#targetOf(probe), 'datagram', false)
+    this.#recheck(probe)
     this.#succeed(probe)
+  }
+
+  /**
+   * Pings a member that answered only over TCP once more, before its datagrams count as blocked. The first ping may have
+   * been lost in a partition that has just healed.
+   */
+  #recheck(probe: Probe): void {
+    const { env, options, table } = this.#context
+    const { sequence, node } = probe
+    const row = this.#targetOf(probe)
+    if (!table.isLive(row)) return
+    const target = { sequence, row, node }
+    this.#rechecks ??= new Map()
+    this.#rechecks.set(sequence, target)
+    this.ping(table.peer(row), node, () => {
+      this.#rechecks?.delete(sequence)
+      this.#observe(this.#targetOf(target), 'datagram', true)
+    })
+    env.setTimer(options.probeTimeoutMs, TIMER.recheck, sequence)
+  }
+
+  #endRecheck(sequence: number): void {
+    const target = this.#rechecks?.get(sequence)
+    this.#rechecks?.delete(sequence)
+    if (target !== undefined) this.#observe(this.#targetOf(target), 'datagram', false)
   }
 
   #succeed(probe: Probe): void {
