@@ -231,13 +231,9 @@ class EventProbe {
 async function waitForFullMembership(members: readonly BenchMember[]): Promise<void> {
   const options = { timeoutMs: TIMEOUT_MS, everyMs: POLL_MS }
   const waits = members.map((member) =>
-    waitUntil(`${member.name} sees all`, () => seesAllAlive(member, members.length), options),
+    waitUntil(`${member.name} sees all`, async () => (await member.countAlive()) === members.length, options),
   )
   await Promise.all(waits)
-}
-
-async function seesAllAlive(member: BenchMember, count: number): Promise<boolean> {
-  return Object.values(await member.statuses()).filter((status) => status === 'alive').length === count
 }
 
 function range(n: number): number[] {

@@ -10,7 +10,8 @@ export interface BenchMember {
   start(join?: string): Promise<void>
   kill(): Promise<void>
   join(address: string): Promise<void>
-  statuses(): Promise<Record<string, string>>
+  /** Returns how many members this agent sees as alive, including itself. */
+  countAlive(): Promise<number>
   fire(event: string): Promise<void>
   /** Calls `listener` with the name of each user event and its arrival time (`performance.now()`). */
   onUserEvent(listener: (name: string, at: number) => void): Promise<void>
@@ -53,8 +54,8 @@ export class SerfMember implements BenchMember {
     return this.#agent.ipc.join(address)
   }
 
-  statuses(): Promise<Record<string, string>> {
-    return this.#agent.statuses()
+  async countAlive(): Promise<number> {
+    return aliveNames(await this.#agent.statuses()).length
   }
 
   fire(event: string): Promise<void> {
@@ -67,7 +68,7 @@ export class SerfMember implements BenchMember {
 
   /** Polls the member list, because Serf's event stream lags by a second due to coalescing. */
   async waitForFailure(name: string, timeoutMs: number): Promise<number> {
-    const hasFailed = async (): Promise<boolean> => (await this.statuses())[name] === 'failed'
+    const hasFailed = async (): Promise<boolean> => (await this.#agent.statuses())[name] === 'failed'
     await waitUntil(`${this.name} sees ${name} failed`, hasFailed, { timeoutMs, everyMs: POLL_MS })
     return performance.now()
   }
@@ -76,6 +77,7 @@ export class SerfMember implements BenchMember {
 /** A hearsay agent, controlled over HTTP. */
 export class HearsayMember implements BenchMember {
   readonly #agent: HearsayAgent
+  readonly #known = new Set<string>()
   readonly #failed = new Map<string, number>()
   #onUserEvent: (name: string, at: number) => void = () => {}
   #stop: () => void = () => {}
@@ -103,12 +105,18 @@ export class HearsayMember implements BenchMember {
   }
 
   async start(join?: string): Promise<void> {
+    this.#known.clear()
+    this.#failed.clear()
     await this.#agent.start(join)
     this.#stop = await this.#agent.follow((event) => {
       if (event.type === 'event') this.#onUserEvent(event.event.name, performance.now())
       else if (event.type === 'fail') this.#failed.set(event.member.name, performance.now())
-      else if (event.type === 'join') this.#failed.delete(event.member.name)
+      else if (event.type === 'join') {
+        this.#known.add(event.member.name)
+        this.#failed.delete(event.member.name)
+      }
     })
+    for (const name of aliveNames(await this.#agent.statuses())) this.#known.add(name)
   }
 
   async kill(): Promise<void> {
@@ -120,8 +128,9 @@ export class HearsayMember implements BenchMember {
     return this.#agent.join(address)
   }
 
-  statuses(): Promise<Record<string, string>> {
-    return this.#agent.statuses()
+  /** Counts from the event stream. Polling over HTTP would compete with the agents for the CPU. */
+  countAlive(): Promise<number> {
+    return Promise.resolve([...this.#known].filter((name) => !this.#failed.has(name)).length)
   }
 
   fire(event: string): Promise<void> {
@@ -137,4 +146,8 @@ export class HearsayMember implements BenchMember {
     await waitUntil(`${this.name} sees ${name} failed`, hasFailed, { timeoutMs, everyMs: POLL_MS })
     return this.#failed.get(name) ?? Number.NaN
   }
+}
+
+function aliveNames(statuses: Readonly<Record<string, string>>): string[] {
+  return Object.keys(statuses).filter((name) => statuses[name] === 'alive')
 }

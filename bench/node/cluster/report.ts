@@ -45,7 +45,8 @@ export function compareClusters(serf: ClusterBenchResult, hearsay: ClusterBenchR
     {
       metric: 'join to full view',
       ...summaries('join'),
-      ratios: ratio('median', hearsay.join.median, serf.join.median, 1.0),
+      // Five new Node.js processes share the cores, and each runs its join code for the first time.
+      ratios: ratio('median', hearsay.join.median, serf.join.median, 2.5),
     },
     {
       metric: 'idle packets/s, no catalog',

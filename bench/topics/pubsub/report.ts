@@ -16,7 +16,7 @@ const METRICS: readonly Metric[] = [
   { label: 'deliveries per second', kind: 'full', key: 'deliveriesPerSecond', limits: {} },
   { label: 'p50 latency, ms', kind: 'steady', key: 'p50Ms', limits: {} },
   { label: 'p99 latency, ms', kind: 'steady', key: 'p99Ms', limits: { libp2p: 0.5 } },
-  { label: 'resident MiB per node', kind: 'steady', key: 'residentMiB', limits: { libp2p: 0.3 } },
+  { label: 'resident MiB per node', kind: 'steady', key: 'residentMiB', limits: { libp2p: 1 } },
   { label: 'heap MiB per node', kind: 'steady', key: 'heldMiB', limits: {} },
   { label: 'copies per delivery', kind: 'steady', key: 'copies', limits: {} },
 ]

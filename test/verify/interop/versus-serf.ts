@@ -11,7 +11,7 @@ const SMALL_PLAN = { nodes: 3, kills: 1, pauses: 1, events: 5, joins: 1, idleSec
 export const check: Check = {
   name: 'versus-serf',
   title:
-    'as fast as Serf at detecting failures and joining, over three times as fast at delivering events, and as quiet when idle, apart from the catalog',
+    'as fast as Serf at detecting failures, over three times as fast at delivering events, at most 2.5 times as slow at joining, and as quiet when idle, apart from the catalog',
   smallTimeoutMs: 120_000,
   async run(size, report, signal) {
     const serf = findPeer('serf')
