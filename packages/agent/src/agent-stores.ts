@@ -35,13 +35,14 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 /**
- * The codec of the agent's stores. It passes bytes through unchanged. Peers compare codec names, so this codec is
- * passed as an unnamed object. If it were passed as `'bytes'`, a peer with another codec would report a mismatch.
+ * The codec of the agent's stores. It passes bytes through unchanged. It is an unnamed object because peers compare
+ * codec names: the name `'bytes'` would make a peer with another codec report a mismatch.
  */
 const ANY_CODEC = resolveCodec('bytes') as Codec<Uint8Array>
 
 /**
- * An open store, with a promise for its first sync. The promise resolves to true on success, and to false on timeout.
+ * An open store and a promise for the store's first sync. The promise resolves to true on success, and to false on
+ * timeout.
  */
 interface OpenedStore {
   readonly store: ReplicatedStore
@@ -86,7 +87,7 @@ export class AgentStores {
   }
 
   /**
-   * The name of the default store. If exactly one store is configured, it is the default. Otherwise, the name is
+   * The name of the default store. If exactly one store is configured, this is that store's name. Otherwise, it is
    * "default".
    */
   get defaultName(): string {
@@ -114,7 +115,7 @@ export class AgentStores {
   }
 
   /**
-   * Returns a store, after waiting briefly for its first sync. If necessary, opens the store, which then stays open
+   * Returns a store, opening it if necessary. Waits briefly for the store's first sync. The store stays open
    * permanently.
    * @throws {HearsayError}
    */
@@ -125,7 +126,7 @@ export class AgentStores {
     })
   }
 
-  /** Returns a store only if it is already open. Does not wait for a sync. */
+  /** Returns a store if it is already open, and otherwise undefined. Does not wait for a sync. */
   async peek(name: string): Promise<ReplicatedStore | undefined> {
     this.#refuseInternal(name, 404, 'ERR_NO_SUCH_STORE')
     const opened = await this.#opened.get(name)?.opening
@@ -147,7 +148,8 @@ export class AgentStores {
 
   /**
    * Runs `action` on a store. The store must already exist, on this agent or on another member.
-   * @throws {RequestError} `ERR_NO_SUCH_STORE`, or `ERR_UNAVAILABLE` if the other members could not be asked.
+   * @throws {RequestError} `ERR_NO_SUCH_STORE` if the store does not exist; `ERR_UNAVAILABLE` if the other members
+   *   could not be asked.
    */
   useExisting<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
     return this.#use(name ?? this.defaultName, (store, slot, isSynced) => {
@@ -212,7 +214,7 @@ export class AgentStores {
   }
 
   /**
-   * Closes and deletes a store. The store stops acknowledging records, so that peers do not count this agent as a
+   * Closes and deletes a store. Once closed, the store acknowledges no records, so peers do not count this agent as a
    * replica.
    */
   async #remove(store: ReplicatedStore): Promise<void> {

@@ -438,9 +438,9 @@ const RESPONSE_GRACE_MS = 50
 /**
  * Starts an agent, and resolves once it has bound its ports.
  *
- * @throws {HearsayError} The errors of `createNode()` and `node.store()`; `ERR_BAD_OPTION` for an invalid handler
- *   or token; `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP, DNS or RPC address; `ERR_FILE` if
- *   the generated token cannot be saved; `ERR_ABORTED` if `signal` aborts during startup.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid handler or token; `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or
+ *   `ERR_PORT_IN_USE` for the HTTP, DNS or RPC address; `ERR_FILE` if the generated token cannot be saved;
+ *   `ERR_ABORTED` if `signal` aborts during startup. Also throws the errors of `createNode()` and `node.store()`.
  * @example
  * const agent = await createAgent({ name: 'web-1', bind: '127.0.0.1:7946', http: '127.0.0.1:8500' })
  * console.log(agent.node.members())

@@ -6,8 +6,8 @@ import { fileError } from 'hearsay-common/io'
 import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
- * Returns the path of the keyring file in a data directory. The file name depends on the configured keys. When those
- * keys change, an existing keyring is carried over to the new name, but only if it has ever held one of the new keys.
+ * Returns the path of the keyring file in a data directory. The file name depends on the configured keys, so new keys
+ * give a new name. If an existing keyring has ever held one of the new keys, it is carried over to the new name.
  */
 export async function defaultKeyring(
   dataDir: string | undefined,
@@ -55,8 +55,8 @@ function hasHeld(path: string, keys: readonly Uint8Array[]): boolean {
 }
 
 /**
- * Adds the configured keys to the keyring file at `from`, skipping retired keys. Then renames the file to the path in
- * `to`. The rename is crash-safe.
+ * Adds the configured keys to the keyring file at `from`, skipping retired keys. Then moves the file to the path `to`.
+ * The move is crash-safe.
  */
 async function carryOver(from: string, to: string, configured: Uint8Array[], files: readonly string[]): Promise<void> {
   const { keys: ring, retired } = readKeyring(from)

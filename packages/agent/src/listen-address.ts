@@ -4,8 +4,8 @@ import { DEFAULT_PORTS, type ListenSetting } from './default-address.ts'
 
 /**
  * Parses and validates a listen address.
- * @throws {HearsayError} `ERR_BAD_ADDRESS`; `ERR_INSECURE_BIND` for a non-loopback address, unless `isRemoteAllowed` is
- *   true.
+ * @throws {HearsayError} `ERR_BAD_ADDRESS` for an invalid address; `ERR_INSECURE_BIND` for a non-loopback address,
+ *   unless `isRemoteAllowed` is true.
  */
 export function checkListenAddress(setting: ListenSetting, address: string, isRemoteAllowed: boolean): HostPort {
   const { host, port } = parseAddress(address, DEFAULT_PORTS[setting])

@@ -67,9 +67,9 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    */
   readonly insecureRpc?: boolean | undefined
   /**
-   * A token that clients may present instead of the generated `agent.token`. It must be 22 to 1024 random ASCII
-   * characters. Setting this token allows a non-loopback address in the `http` option. The HTTP traffic is still
-   * unencrypted. Default: none.
+   * A token that clients can present instead of the generated `agent.token`. It must be 22 to 1024 random ASCII
+   * characters. If this token is set, the `http` option can be a non-loopback address. The token does not encrypt the
+   * HTTP traffic. Default: none.
    */
   readonly token?: string | undefined
   /**

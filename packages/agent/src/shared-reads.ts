@@ -1,6 +1,6 @@
 /**
- * Wraps a read function so that concurrent callers share one call. A read that is already running could miss a recent
- * write, so new callers wait and share the next read.
+ * Wraps a read function so that concurrent callers share one read. A caller never joins a read that is already running,
+ * because that read could miss a recent write. Instead, the caller waits for the next read.
  */
 export function shareReads<Subject, T>(read: (subject: Subject) => Promise<T>): (subject: Subject) => Promise<T> {
   const latest = new Map<string, { result: Promise<T>; hasStarted: boolean }>()

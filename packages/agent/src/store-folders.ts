@@ -24,7 +24,8 @@ export function storeFolder(dataDir: string, store: string): string {
 }
 
 /**
- * Writes a file with the store's name into the store's folder, unless the folder is already named after the store.
+ * Records the store's name in a file in the store's folder. Does nothing if the folder is already named after the
+ * store.
  * @throws {HearsayError}
  */
 export async function labelStoreFolder(dataDir: string, store: string): Promise<void> {

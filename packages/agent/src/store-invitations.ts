@@ -78,8 +78,8 @@ export class StoreInvitations {
   }
 
   /**
-   * Marks `store` to be offered to other agents when this agent leaves. Does nothing if another agent has the store
-   * open.
+   * Marks `store`, so that this agent offers it to other agents when leaving. Does nothing if another agent already has
+   * the store open.
    */
   offer(store: string): void {
     if (this.peers(store).length === 0) this.#offered.add(store)

@@ -4,8 +4,8 @@ const MIN_WINDOW = 32
 export const MAX_WINDOW = 4096
 
 /**
- * Tracks which sequence numbers have arrived from one source. The numbers start at 0. They are kept in a sliding
- * bitmap, which grows rather than sliding past a missing number.
+ * Tracks which sequence numbers have arrived from one source. The numbers start at 0. They are kept in a bitmap that
+ * slides forward. If sliding would drop a missing number, the bitmap grows instead.
  */
 export class SequenceWindow {
   #latest = -1

@@ -1,6 +1,6 @@
 import type { LeaveResult } from 'hearsay'
 
-/** The time that a leaving agent gets to notify the cluster and stop. The notification takes up to 15 s. */
+/** How long a leaving agent has to notify the cluster and then stop. Notifying the cluster takes up to 15 s. */
 const ANNOUNCE_MS = 17_000
 /** The longest delay of a Node.js timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1

@@ -32,7 +32,7 @@ function throwInsteadOfExit(command: Command): void {
 }
 
 /**
- * Removes an option's value from an error message of the commander package. A misspelled option's value might be a
+ * Removes the value from commander's "unknown option" error message. The value of a misspelled option might be a
  * secret.
  */
 function withoutValue(message: string): string {

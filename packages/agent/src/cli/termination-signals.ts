@@ -4,9 +4,9 @@ export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SI
 const TERMINATION_SIGNALS = [...STOP_SIGNALS, 'SIGHUP'] as const
 
 /**
- * Makes the process ignore SIGUSR1 and SIGUSR2, because by default SIGUSR1 opens the inspector and SIGUSR2 kills the
- * process. If `isAgent` is true, the process also ignores SIGHUP, and a stop signal during early startup makes it exit
- * with code 0.
+ * Makes the process ignore SIGUSR1, which would open the inspector, and SIGUSR2, which would kill the process. If
+ * `isAgent` is true, SIGHUP is ignored too. An agent also exits with code 0 if a stop signal arrives before it has
+ * installed its own handlers.
  */
 export function guardSignals(isAgent: boolean): void {
   for (const signal of ['SIGUSR1', 'SIGUSR2', ...(isAgent ? ['SIGHUP'] : [])]) process.on(signal, () => {})

@@ -10,13 +10,13 @@ const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
 const PIECE_BYTES = 4096
 /**
- * The most that one request is charged against the memory budget, in bytes. A larger request is streamed, so it is
- * never fully in memory.
+ * One request counts as at most this many bytes in the memory budget. A larger request is streamed, so it is never
+ * fully in memory.
  */
 const MAX_INPUT_CHARGE = MIB
 /**
- * The maximum number of bytes that one response is charged against the memory budget. The cap keeps a single large
- * response from exceeding the whole budget.
+ * One response counts as at most this many bytes in the memory budget. Otherwise, a single large response could exceed
+ * the whole budget.
  */
 const MAX_OUTPUT_CHARGE = 24 * MIB
 
@@ -48,8 +48,8 @@ export function logEvictions(logger: Logger | undefined): OnEvicted {
 }
 
 /**
- * Wraps a client's socket and tracks its memory use. When sockets or memory run out, the client that uses the most
- * loses one connection.
+ * Wraps a client's socket and tracks its memory use. When the agent runs out of sockets or memory, it closes one
+ * connection of the client with the highest usage.
  */
 export class ClientConnection {
   /** Identifies the client, either by its address or by the name of its token. */
@@ -103,7 +103,7 @@ export class ClientConnection {
     this.#charge()
   }
 
-  /** Waits for the client's turn, and returns whether the connection is still open. */
+  /** Waits until the scheduler lets this client run. Returns whether the connection is still open. */
   async takeTurn(isQuick = false): Promise<boolean> {
     await takeTurn(isQuick && !this.isAuthenticated ? QUICK : this.client, this.#closed.signal)
     return !this.#socket.destroyed

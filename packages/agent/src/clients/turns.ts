@@ -21,8 +21,8 @@ interface Queue {
 
 const queues = new Map<string, Queue>()
 /**
- * The running total of the average CPU time per active client. A new client's `usedMs` starts at this value instead of
- * 0, so that the new client cannot starve existing clients.
+ * The CPU time that a client would have used so far, if it had always received an equal share. A new client's `usedMs`
+ * starts at this value instead of 0, so that the new client cannot starve existing clients.
  */
 let fairShareMs = 0
 let isRunning = false

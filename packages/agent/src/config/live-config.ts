@@ -73,7 +73,7 @@ function changedKeys(before: SettingsMap, after: SettingsMap): string[] {
   return [...keys].filter((key) => serialize(before, key) !== serialize(after, key)).sort()
 }
 
-/** Returns a copy of the old settings (`before`). The settings listed in `keys` get their new values from `after`. */
+/** Returns a copy of the old settings, in which only `keys` have their new values. */
 function withKeys(before: SettingsMap, after: SettingsMap, keys: readonly string[]): SettingsMap {
   const kept = [...before].filter(([key]) => !keys.includes(key))
   return new Map([...kept, ...[...after].filter(([key]) => keys.includes(key))])

@@ -9,7 +9,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 }
 const TERM = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/gy
-/** The longest duration that Go can represent, as an int64 of nanoseconds. */
+/** The longest duration that Go can represent, in milliseconds. Go stores durations as int64 nanoseconds. */
 const MAX_MS = 9_223_372_036_854
 
 /** Parses a duration in Go's format, such as `1m30s` or `-1.5h`, to milliseconds. Returns undefined for other text. */

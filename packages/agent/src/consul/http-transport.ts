@@ -12,7 +12,7 @@ import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMat
 
 /** Authorizes requests. */
 export interface Authorizer {
-  /** The host names that a request may use if it has no token. */
+  /** The host names that are allowed in a request without a token. */
   hosts(): readonly string[]
   permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>): Permissions
 }

@@ -30,7 +30,7 @@ type View = ReadonlyMap<string, ViewEntry>
 
 /** The maximum number of distinct membership views to fetch. If there are more, the least common views are skipped. */
 const MAX_VIEWS = 16
-/** How many members to try when fetching a view that they all share. */
+/** Several members can report the same membership view. To fetch that view, at most this many of them are tried. */
 const MAX_ATTEMPTS = 3
 /** The maximum number of pages to fetch for one membership view. The limit is enough for over 100,000 members. */
 const MAX_PAGES = 4096

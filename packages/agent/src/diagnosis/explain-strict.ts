@@ -25,8 +25,8 @@ export function explainRevocation(name: string): Conclusion {
 }
 
 /**
- * Explains why this node has refused other nodes. Gives one sentence of advice per reason. The refused nodes' names are
- * not recorded, so the advice can only say that `name` might be among them.
+ * Returns one sentence of advice for each reason why this node has refused other nodes. This node does not record which
+ * nodes it refused, so the advice can only say that `name` might be one of them.
  */
 export function describeRefusals(node: HearsayNode, name: string): string[] {
   const { dropped } = node.stats()

@@ -51,11 +51,13 @@ export interface ReportResponse {
   readonly at: number
   readonly members: readonly (Pick<OpinionResponse, 'status'> &
     Pick<MemberHistory, 'lastAck'> & { readonly via?: readonly string[] | undefined })[]
-  /** The member's latest probes that got a direct ack, newest first. */
+  /** The reporting member's latest probes that got a direct ack, newest first. */
   readonly probes: readonly { readonly name: string; readonly at: number; readonly rttMs: number }[]
 }
 
-/** An upper bound on the size of a response. Every response must fit in a datagram. */
+/**
+ * A response is rejected if it is larger than this. No valid response is that large, because it must fit in a datagram.
+ */
 const MAX_BYTES = 65_536
 const name = v.pipe(v.string(), v.maxLength(512))
 const word = v.pipe(v.string(), v.maxLength(64))

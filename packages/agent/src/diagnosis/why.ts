@@ -105,7 +105,7 @@ async function fetchOpinions(node: HearsayNode, name: string, filter: QueryOptio
   return opinions.toSorted((a, b) => (a.from < b.from ? -1 : 1))
 }
 
-/** Asks the member how long it has been up, and when it suspected this node. */
+/** Asks the member for its uptime, and for the periods in which it suspected this node. */
 async function fetchSelfReport(
   node: HearsayNode,
   member: Member | undefined,
@@ -136,8 +136,8 @@ function suspectedSpans(entries: readonly HistoryEntry[]): readonly Span[] {
 }
 
 /**
- * Finds the members that failed at about the same time as `name`. Also returns how many members were checked
- * (`others`).
+ * Finds the members that failed at about the same time as `name`. In the result, `others` is the number of members
+ * checked.
  */
 function concurrentFailures(
   node: HearsayNode,

@@ -11,7 +11,8 @@ const PRIVATE_UDP_BYTES = 8192
  */
 const MAX_NETWORKS = 10_000
 /**
- * The largest ratio of response size to query size that does not count as traffic amplification (RFC 9000, section 8).
+ * A response may be up to this many times larger than its query without counting as traffic amplification (RFC 9000,
+ * section 8).
  */
 const HARMLESS_FACTOR = 3
 

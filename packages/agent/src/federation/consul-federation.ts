@@ -9,7 +9,7 @@ import type { AgentNode } from '../options.ts'
 import { forward, serveForwarded, toConsulError } from './forwarding.ts'
 
 /**
- * The routes that this agent can answer on behalf of another datacenter. The agent needs a local copy of the requested
+ * The routes that this agent can answer on behalf of another datacenter, if it has a local copy of the requested
  * service.
  */
 const SERVICE_PATHS: ReadonlySet<string> = new Set([

@@ -53,8 +53,8 @@ export class HandlerQueue {
   }
 
   /**
-   * Removes and returns the oldest event. If it is a member change, all queued changes of the same type are merged into
-   * it.
+   * Removes and returns the oldest event. If that event is a member change, the result also includes all other queued
+   * changes of the same type.
    */
   shift(): HandlerEvent | undefined {
     const [first] = this.#waiting

@@ -9,7 +9,7 @@ export interface HandlerStats {
   readonly timeouts: number
   /** The number of runs that were killed for producing too much output. */
   readonly floods: number
-  /** The exit code of the last run. Null if it was killed by a signal or there was no run. */
+  /** The exit code of the last run. Null if a signal killed that run, or if the handler has never run. */
   readonly lastExitCode: number | null
   readonly lastMs: number
   /** The total duration of all runs, in milliseconds. */

@@ -4,7 +4,7 @@ import { revokeBody } from './bodies.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
 
-/** `GET evidence`. All fields are empty unless strict mode is on. */
+/** The response to `GET evidence`. All fields are empty unless strict mode is on. */
 export interface EvidenceResponse extends Versioned {
   readonly proofs: readonly EquivocationProof[]
   readonly revocations: readonly Revocation[]

@@ -15,7 +15,7 @@ interface StoreSelector {
   readonly store?: string | undefined
 }
 
-/** How many replicas must acknowledge a write, and how long to wait for them. */
+/** The number of replicas that must acknowledge a write, and the timeout for their acknowledgments. */
 interface WriteAck {
   readonly replicas?: number | undefined
   readonly timeoutMs?: number | undefined

@@ -28,8 +28,8 @@ export interface EntryLine extends PayloadLine, Pick<StoredEntry, 'writtenAt' | 
   /** The values of concurrent writes. Only the `all` conflict policy keeps them. */
   readonly others: readonly PayloadLine[]
   /**
-   * When the last completed sync with a peer started, in milliseconds since the Unix epoch. This replica has all data
-   * that the peer had at that time. Null before the first sync.
+   * The start time of the last completed sync with a peer, in milliseconds since the Unix epoch. This replica has all
+   * data that the peer had at that time. Null before the first sync.
    */
   readonly syncedAt: number | null
 }

@@ -66,8 +66,8 @@ export class Controller {
   })
   readonly #rivals: Rivals
   /**
-   * For each import source, the time from which its service list is trusted. An empty list is trusted only after a
-   * delay, because the catalog might still be syncing.
+   * For each import source, the time when this agent starts to trust the source's service list. An empty list is
+   * trusted only after a delay, because the catalog might still be syncing.
    */
   readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
@@ -106,8 +106,8 @@ export class Controller {
   }
 
   /**
-   * Lets another agent take over exporting this Kubernetes cluster. If there is no such agent, the exported services
-   * are removed from the catalog when this agent leaves. A restart of the agent does not remove them.
+   * Hands the export of this Kubernetes cluster's services over to another agent. If there is no such agent, the
+   * exported services are removed from the catalog when this agent leaves. A restart of the agent does not remove them.
    */
   async leave(): Promise<void> {
     this.#node.catalog.deregister(AGENTS)

@@ -6,8 +6,8 @@ import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
- * How long an agent that cannot reach the API server keeps its exports before it yields to another agent. The delay
- * gives the other agent time to notice if it has lost the server too.
+ * If an agent cannot reach the API server, it keeps its exports for this long, and then lets another agent take over.
+ * During the delay, the other agent can find out whether it has lost the server too.
  */
 const WITHDRAW_AFTER_MS = 40_000
 
@@ -51,8 +51,8 @@ export class Exporter {
   }
 
   /**
-   * Keeps the previous exports in the catalog when they cannot be updated. They are marked as stale at first, and as
-   * expired later.
+   * Keeps this agent's last exported services in the catalog while they cannot be updated. They are marked as stale at
+   * first, and as expired later.
    * @param isReplaced - Whether another agent is now exporting the same Kubernetes cluster. If so, this agent removes
    *   its exports after a delay.
    */

@@ -41,11 +41,11 @@ export interface ImportInput extends ClusterState {
 export interface ImportPlan {
   readonly writes: Write[]
   readonly problems: Finding[]
-  /** For each source name, when this importer first noticed that the source was out of sync. */
+  /** Maps a source's name to the time when this importer first noticed that the source was out of sync. */
   readonly staleSince: Map<string, number>
 }
 
-/** Plans the writes that import services from the sources into Kubernetes. */
+/** Plans the Kubernetes writes that are needed to import the services of `input.sources`. */
 export function planImports(input: ImportInput): ImportPlan {
   const { sources, now, expireAfterMs } = input
   const plan: ImportPlan = { writes: [], problems: [], staleSince: new Map() }

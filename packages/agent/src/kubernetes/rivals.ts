@@ -4,8 +4,8 @@ import type { KubeSlice } from './objects.ts'
 import { SYNCED_AT } from './slices.ts'
 
 /**
- * The annotation that identifies a slice's last writer, as `COUNT NAME`. `NAME` is the importing agent, and `COUNT` is
- * the number of live members that the agent sees.
+ * An annotation that identifies the agent that last wrote a slice. Its value is `COUNT NAME`: the number of live
+ * members that the agent sees, then the agent's name.
  */
 const IMPORTER = 'hearsay/importer'
 

@@ -7,7 +7,7 @@ import type { Endpoint, Offer } from './sources.ts'
 
 /** The annotation that records where a slice came from. */
 export const SOURCE = 'hearsay/source'
-/** The annotation that holds the source's definition of the Service. */
+/** The annotation that holds the Service's definition, as JSON. The definition comes from the slice's source. */
 export const DEFINITION = 'hearsay/definition'
 /** The annotation that records when an importer last checked the slice against its source. */
 export const SYNCED_AT = 'hearsay/synced-at'
@@ -68,8 +68,8 @@ export function buildSlices(
 }
 
 /**
- * Packs endpoints into slices. An existing endpoint stays in its slice, because during a move it could briefly be in
- * neither the old slice nor the new one.
+ * Packs endpoints into slices. An endpoint never moves to another slice, because it could briefly be missing from both
+ * slices.
  */
 function pack(endpoints: readonly Endpoint[], prefix: string, existing: readonly KubeSlice[]): Map<string, Endpoint[]> {
   const order = (a: Endpoint, b: Endpoint): number => Number(a.ready) - Number(b.ready)

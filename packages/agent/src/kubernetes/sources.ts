@@ -29,8 +29,8 @@ export interface Offer {
 
 /**
  * A source of endpoints to import. It is either a Kubernetes cluster (named `DATACENTER/NODE`) or a datacenter's tagged
- * services (named `DATACENTER/catalog`). Incomplete and outdated sources are not listed, so a source can exist without
- * being listed.
+ * services (named `DATACENTER/catalog`). A source that is missing from a list might still exist, because lists omit
+ * incomplete and outdated sources.
  */
 export interface Source {
   readonly name: string

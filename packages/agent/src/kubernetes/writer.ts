@@ -45,10 +45,10 @@ export class Writer {
   }
 
   /**
-   * Replaces the plan, and starts the writes that are due.
+   * Replaces the pending writes with `writes`, and starts those that are due.
    *
-   * @param isStandby - Whether to let another importer write first. This avoids simultaneous writes, in which the
-   *   importer with the older catalog would undo the other's changes.
+   * @param isStandby - Whether to let another importer write first. If two importers wrote at once, the one with the
+   *   older catalog would undo the other's changes.
    */
   submit(writes: readonly Write[], isStandby: boolean, now: number): void {
     const previous = this.#pending

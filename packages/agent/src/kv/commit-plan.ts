@@ -60,8 +60,8 @@ function moveLock(key: string, from: string, to: string): StrongOperation[] {
 }
 
 /**
- * Returns operations that delete the keys in `deleted`, by prefix where possible. No prefix matches a key in `kept`,
- * because an etcd transaction cannot both delete and write a key.
+ * Returns operations that delete the keys in `deleted`, by prefix where possible. A prefix must not match any key in
+ * `kept`, because an etcd transaction cannot both delete and write a key.
  */
 function deleteAround(deleted: readonly string[], kept: readonly string[]): StrongOperation[] {
   const operations = new Map<string, StrongOperation>()

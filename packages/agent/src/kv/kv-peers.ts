@@ -12,15 +12,13 @@ const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Warns when agents keep their KV data in different stores. The agents are sorted by name. Each agent that has a strong
- * store compares its store id with those of its two neighbors.
+ * Warns when agents keep their KV data in different stores. Each agent that has a strong store compares store ids with
+ * the previous agent and the next agent, in name order.
  */
 class KvPeers {
   readonly #context: PluginContext
   readonly #request: (member: string, identity: string) => Promise<Uint8Array>
-  /**
-   * The members that are known to be something other than a hearsay agent. Examples are Serf agents and applications.
-   */
+  /** The members that are known not to be hearsay agents, such as Serf agents and applications. */
   readonly #notAgents = new Set<string>()
   readonly #mismatches = new Map<string, string>()
   #timer: NodeJS.Timeout | undefined

@@ -51,7 +51,7 @@ export class SessionMonitor {
   readonly #known = new Map<string, Session>()
   readonly #keys = new Set<string>()
   readonly #ending = new Set<string>()
-  /** The sessions whose node this agent has seen in the catalog. */
+  /** A session is added to this set once this agent has seen the session's node in the catalog. */
   readonly #seen = new WeakSet<Session>()
   /**
    * For each node, how long it has been absent from the strong store, in milliseconds. Negative if the node is present.

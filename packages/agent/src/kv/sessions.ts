@@ -104,8 +104,8 @@ export class Sessions implements Watchable<Session> {
   }
 
   /**
-   * Releases every lock in `entries` whose session is invalid. Returns true if it found such a lock. The caller must
-   * then read the entries again.
+   * Releases every lock in `entries` whose session is invalid. Returns true if it found such a lock, in which case the
+   * caller must read the entries again.
    */
   async releaseInvalid(entries: readonly { readonly key: string; readonly session: string }[]): Promise<boolean> {
     const ids = [...new Set(entries.flatMap(({ session }) => (session === '' ? [] : session)))]
@@ -202,7 +202,7 @@ interface ReleaseRules {
   readonly delayMs: number
 }
 
-/** Returns the key that exists while a session is valid. */
+/** Returns the key that marks a session as valid. */
 export function validKey(id: string): string {
   return `${FOLDERS.session}${id}/valid`
 }

@@ -61,8 +61,8 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #reader: StrongReader
   readonly #limit = new ConcurrencyLimit()
   /**
-   * The last queued transaction for each key. Transactions with the same first key run one at a time, to avoid
-   * conflicts.
+   * The last queued transaction for each key. A transaction is queued under the first of its keys. Each queue runs one
+   * transaction at a time, to avoid conflicts.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 

@@ -13,15 +13,16 @@ export const FOLDERS = {
    * that session is invalidated. For the key `@AGENT`, see {@link judgeKey}.
    */
   session: 'consul/session/',
-  /**
-   * The folder that lists each session's locks. `ID/KEY` means that session `ID` might be holding the lock on `KEY`.
-   */
+  /** The folder for the locks of each session. `ID/KEY` means that session `ID` might be holding the lock on `KEY`. */
   held: 'consul/held/',
   /** The key prefix for lock delays. The entry `consul/delay/KEY` exists until the lock delay of `KEY` ends. */
   delay: 'consul/delay/',
 } as const
 
-/** The maximum number of operations in one strong store transaction. Guards have the same limit. */
+/**
+ * The maximum number of operations in one strong store transaction. The number of guards (preconditions) has the same
+ * limit.
+ */
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
@@ -68,8 +69,8 @@ export class StrongReader {
   }
 
   /**
-   * Periodically checks that the store is reachable, because a watch does not report outages. During an outage, wakes
-   * the blocking queries so that a waiting client cannot lose its lock without noticing.
+   * Periodically checks that the store is reachable, because a watch does not report outages. During an outage, it
+   * wakes the blocking queries. Otherwise, a waiting client could lose its lock without noticing.
    */
   async #probe(): Promise<void> {
     this.#isProbing = true

@@ -6,7 +6,7 @@ import type { AdjustableLogger } from '../log/log-level.ts'
 import { memberlistMetrics, ownMetrics } from './own-metrics.ts'
 import { RequestTimer } from './request-times.ts'
 
-/** The additional naming schemes in which the agent can export its metrics. */
+/** Other tools' naming schemes, which the agent can export alongside its own metric names. */
 export const COMPATIBLE_METRICS = ['memberlist_client'] as const
 
 /** One of {@link COMPATIBLE_METRICS}. */

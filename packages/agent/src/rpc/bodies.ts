@@ -127,7 +127,7 @@ export const USER_RECORD: Struct<UserRecord> = struct<UserRecord>([
 /** A query in an event stream. */
 export interface QueryRecord {
   Event: string
-  /** The id to pass to `respond`, on the same connection. */
+  /** The query's id. The client passes it to the `respond` command on the same connection. */
   ID: number
   LTime: number
   Name: string

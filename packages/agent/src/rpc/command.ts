@@ -27,7 +27,9 @@ export interface RpcClient {
 export interface RpcResponse<Body> {
   /** An error message. Default: none. */
   readonly error?: string
-  /** The response body. Default: an empty body (Go's zero value), because clients expect a body even after an error. */
+  /**
+   * The response body. Clients expect a body even after an error, so the default is an empty body (Go's zero value).
+   */
   readonly body?: Body
   /** Runs after the response has been written. Start a stream here, so that its records follow the response. */
   readonly after?: () => void

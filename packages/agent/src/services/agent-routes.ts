@@ -176,8 +176,9 @@ export class ServiceRoutes {
   }
 
   /**
-   * Authorizes an alias check: the client must have read access to the target. If the client cannot read all services,
-   * the returned check stores the client's ACL rules. Those rules then still apply if the target changes.
+   * Authorizes an alias check. The client must have read access to the check's target. If the client's access is
+   * limited to some services, the returned check stores the client's ACL rules. The rules then still apply if the
+   * target changes.
    */
   #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
     const { aliasService, aliasNode } = check

@@ -116,8 +116,8 @@ export class AgentServices {
   /**
    * Adds a check to the node or to a registered service. It replaces any check with the same id.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`; `ERR_UNSUPPORTED` if the check runs a script and `scriptChecks` is
-   *   not `'all'`.
+   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE` if the check's service is not registered; `ERR_UNSUPPORTED` if the
+   *   check runs a script and `scriptChecks` is not `'all'`.
    * @example
    * await agent.services.registerCheck({ name: 'ssh', tcp: '127.0.0.1:22', intervalMs: 10_000 })
    */

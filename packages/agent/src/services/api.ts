@@ -50,8 +50,8 @@ export interface CheckDefinition {
   /** The id of a service. The check mirrors that service's health. */
   readonly aliasService?: string | undefined
   /**
-   * The target node of an alias check. The check reports that node's health. If `aliasService` is set, the check
-   * instead reports the health of that service on the node. Default: the local node.
+   * The node whose health an alias check reports. If `aliasService` is set, the check reports only the health of that
+   * service on that node. Default: the local node.
    */
   readonly aliasNode?: string | undefined
   /**

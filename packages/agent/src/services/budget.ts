@@ -9,8 +9,8 @@ import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 /** The catalog space that one service, or the node itself, needs. */
 export interface Reservation {
   /**
-   * The size in bytes in the worst case: all checks are critical, and maintenance mode is on. Check outputs and notes
-   * are not counted.
+   * The worst-case size in bytes. It assumes that all checks are critical, and maintenance mode is on. Check outputs
+   * and notes are not counted.
    */
   readonly bytes: number
   readonly services: number

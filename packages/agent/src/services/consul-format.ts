@@ -4,8 +4,8 @@ import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 
 /**
- * Where a service or check definition came from. Unknown fields are an error in a file. They are allowed in a request,
- * because the client can be newer than the agent.
+ * Where a service or check definition came from. A definition from a file must not have unknown fields. A definition
+ * from a request may have them, because the client can be newer than the agent.
  */
 export type Source = 'request' | 'file'
 

@@ -59,8 +59,8 @@ export class ExternalNodes {
   }
 
   /**
-   * Changes an external node. Resolves once the change is durable on this agent and on a second one. If no second agent
-   * confirms in time, this agent alone is enough.
+   * Changes an external node. Resolves once the change is durable on this agent and on a second agent. If no second
+   * agent confirms in time, resolves anyway.
    * @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, and the errors of `catalog.registerNode()` and `store.batch()`.
    */
   async update(name: string, edit: (parts: ExternalParts) => void): Promise<void> {

@@ -22,7 +22,7 @@ export interface RegistryContext {
   readonly log: Logger
   readonly warn: (warning: NodeWarning) => void
   readonly faults?: Faults
-  /** Resolves when the strong store has received all changes. Applies only if there is a strong store. */
+  /** If there is a strong store, resolves when that store has received all changes. */
   readonly confirmed?: () => Promise<void> | undefined
   /** The file that stores registrations: its path, and the records that it held at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined

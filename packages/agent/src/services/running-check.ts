@@ -12,8 +12,8 @@ export interface SavedState extends CheckResult {
   readonly bootId?: string | undefined
   readonly ttlEndsAt?: number | undefined
   /**
-   * The time at which the check's service will disappear from the other members' catalogs. Set only if this agent left
-   * the cluster.
+   * When the other members will drop the checked service from their catalogs. Set only if this agent has left the
+   * cluster.
    */
   readonly listedUntil?: number | undefined
 }
@@ -50,8 +50,8 @@ export class RunningCheck {
   #publishedAt = performance.now()
   #ttlEndsAt: number | undefined
   /**
-   * True while the status is the one that was saved before the agent crashed. A heartbeat or a successful probe
-   * replaces that status.
+   * Whether the current status was restored after an agent crash. A heartbeat or a successful probe replaces the
+   * restored status.
    */
   #isFromCrash: boolean
   /** The number of consecutive successes. */

@@ -137,7 +137,10 @@ export class CatalogReader {
     stale.add(name)
   }
 
-  /** Updates one node in the local catalog. If several owners registered the node, `rank` picks one of them. */
+  /**
+   * Updates one node in the local catalog. If several owners registered the node, only one owner's registration is
+   * used.
+   */
   #list(name: string): void {
     const rank = (owner: string): number =>
       owner === name ? 0 : owner === EXTERNAL ? 1 : this.#alive.has(owner) ? 2 : 3

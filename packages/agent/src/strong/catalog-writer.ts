@@ -12,8 +12,8 @@ import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, restartPolicy, textO
 
 const PRESENCE_TTL_MS = 10_000
 /**
- * The maximum number of entries written in one transaction. An entry is at most 64 KiB, so the transaction stays within
- * the store's limits.
+ * The maximum number of entries written in one transaction. This many entries fit within the store's limits, because an
+ * entry is at most 64 KiB.
  */
 const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432

@@ -12,7 +12,8 @@ import { copyExternalNodes, writeExternalNode } from './external-writer.ts'
 
 const TICK_MS = 2500
 /**
- * How many agents, on average, scan the store on each timer tick. The scan looks for agents that have failed or left.
+ * How many agents, on average, scan the store on each timer tick. A scan finds the entries of failed or departed
+ * agents.
  */
 const SWEEPERS = 3
 const LEAVE_TIMEOUT_MS = 1000
@@ -92,8 +93,8 @@ export class StrongCatalog {
   }
 
   /**
-   * Marks an agent as failed if its lease has expired. Removes the agent once it is no longer a cluster member. Also
-   * copies the external nodes into the strong store, if they have not been copied yet.
+   * Marks agents with expired leases as failed, and removes them once they are no longer cluster members. Also copies
+   * the external nodes into the strong store, if they have not been copied yet.
    */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return

@@ -11,7 +11,7 @@ export interface LatestDoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
-  /** True if a member's status or a network partition has changed since this `doctor` run started. */
+  /** True if a member's status or a network partition has changed since these checks started. */
   readonly isOutdated: boolean
   readonly isRunning: boolean
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { HearsayNode, Member, MemberStatus } from 'hearsay'
 
-/** A change of a member, as this node saw it. */
+/** A change in a member's status, as this node saw it. */
 export interface MemberTransition {
   /**
    * The sequence number of this transition, counted from the agent's start. A gap in the numbers means that transitions

@@ -21,7 +21,7 @@ export const UNAUTHENTICATED_LIMITS: SocketLimits = {
   maxBytes: 48 * 2 ** 20,
 }
 
-/** When choosing a host to evict, the memory use of a previously authenticated host is divided by this factor. */
+/** A host that has authenticated before is less likely to be evicted: its memory use is divided by this factor. */
 const KNOWN_HOST_DISCOUNT = 1024
 const MAX_KNOWN_HOSTS = 4096
 
@@ -34,9 +34,9 @@ export interface Slot {
 }
 
 /**
- * Limits the number and memory use of client sockets. When a limit is reached, the budget finds the host with the
- * highest usage and closes one of its sockets. New sockets are never refused, so an attacker cannot lock members out by
- * using up the budget.
+ * Limits how many client sockets are open and how much memory they use. When a limit is reached, the budget finds the
+ * host with the highest usage and closes one of its sockets. New sockets are never refused, so an attacker cannot lock
+ * members out by using up the budget.
  */
 export class SocketBudget {
   readonly #limits: SocketLimits

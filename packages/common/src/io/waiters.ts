@@ -55,7 +55,7 @@ export class Waiters {
   /**
    * Waits until `condition` returns something other than `false` or `undefined`, and resolves with that value. Resolves
    * with `undefined` on timeout. The condition is checked immediately, and again at each {@link notify}.
-   * @throws {HearsayError} `ERR_ABORTED`. Also rejects with any error that `condition` throws, or that is passed to
+   * @throws {HearsayError} `ERR_ABORTED`. The wait also rejects if `condition` throws, or if an error is passed to
    *   {@link rejectAll} or {@link close}.
    */
   wait<T>(condition: () => T | false | undefined, options: WaitOptions = {}): Promise<T | undefined> {
@@ -197,7 +197,8 @@ export interface ReadyCheck {
  * The shared implementation of all `ready()` methods.
  *
  * @param subject - Names the object in the error, such as `store "flags"`.
- * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TIMEOUT`; `ERR_ABORTED`; the error that closes the waiters.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TIMEOUT` or `ERR_ABORTED`. If `waiters` is closed, throws the error
+ *   that it was closed with.
  */
 export async function awaitReady(
   waiters: Waiters,

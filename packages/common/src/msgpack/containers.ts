@@ -2,7 +2,10 @@ import { WireError } from '../error-classes.ts'
 import type { GoCodec } from './go-codecs.ts'
 import { isMap, type MsgpackReader, truncated } from './reader.ts'
 
-/** Represents Go's nil slice. Only this empty list is encoded as nil. An absent or nil field decodes to this list. */
+/**
+ * Represents Go's nil slice. Only this instance is encoded as nil; other empty lists are not. A field that is absent or
+ * nil decodes to this instance.
+ */
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**

@@ -11,7 +11,7 @@ export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation'
 
 /**
  * Converts the node's settings to options for `createNode()`. The order of the returned keys matters, because
- * `optionsFromEnv()` validates them one by one. List each option after the options that it depends on.
+ * `optionsFromEnv()` validates them one by one. Each option must come after the options that it depends on.
  * @throws {ConfigError}
  */
 export function readNodeSettings(settings: SettingsMap, known: KnownValues): Record<string, unknown> {

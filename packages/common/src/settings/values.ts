@@ -31,7 +31,7 @@ export type SettingValue =
 /** The value of a `sections` setting: sections by name. */
 export type Sections = Readonly<Record<string, Section>>
 
-/** The contents of one named section within a setting of the kind `sections`. */
+/** One named section of a setting. Only settings of the kind `sections` have sections. */
 export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
 
 /**

@@ -41,7 +41,7 @@ export function unknownVariableWarnings(variables: readonly string[], environmen
     .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known)}?`)
 }
 
-/** The environment variables that the CLI client, the lab and the project's tests read. */
+/** The environment variables used by the CLI client, the lab and the project's tests. */
 const OTHER_VARIABLES = [
   'HEARSAY_DATA',
   'HEARSAY_HTTP_ADDR',

@@ -19,7 +19,9 @@ export interface ClockOptions {
   readonly minMembers: number
 }
 
-/** This node sends time requests `SPEEDUP` times as often until it has read the clock of every reference member. */
+/**
+ * Until this node has read the clock of every reference member, it multiplies its rate of time requests by this factor.
+ */
 const SPEEDUP = 5
 const MAX_FAST_ROUNDS = 50
 /** The resolution of `Date.now()`, which counts whole milliseconds. */
@@ -29,8 +31,8 @@ const MAX_TIME_MS = 8.64e15
 
 /**
  * Estimates the cluster time, which is the median of the reference members' wall clocks. The reference members are the
- * live members with the lowest name hashes. Nodes normally relay their clock readings to each other. In strict mode,
- * nodes ask the reference members directly, because a relayed reading could be forged.
+ * live members with the lowest name hashes. Nodes normally pass their readings of those clocks on to each other. In
+ * strict mode, nodes ask the reference members directly, because a relayed reading could be forged.
  */
 export class ClockLayer implements Layer<ClockMessage> {
   /** The members whose clocks define the cluster time, as a map from name hash to name. */

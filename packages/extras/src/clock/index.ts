@@ -19,8 +19,9 @@ import { betterReading, type ClockReading, errorAt } from './reading.ts'
 export type { ClockOptions }
 
 /**
- * The tolerated clock error. If this node's wall clock is off by more, a diagnostic finding is reported. When the
- * cluster time must be corrected backward, it pauses for a correction up to this size, and jumps back for a larger one.
+ * The tolerated clock error. If this node's wall clock is off by more, a diagnostic finding is reported. The value also
+ * decides how the cluster time is corrected backward. For a correction up to this size, the time stands still. For a
+ * larger one, it jumps back.
  */
 const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -122,8 +123,8 @@ export class ClusterClock {
 
   /**
    * Returns the cluster time in milliseconds since the Unix epoch. Until {@link ready} resolves, it returns this node's
-   * wall clock. Once ready, the result goes backward only if the cluster time is set back by more than a second. After
-   * a smaller step back, the result stays constant until the cluster time catches up.
+   * wall clock. After that, the result normally never goes backward. If the cluster time is set back by up to a second,
+   * the result stays constant until the cluster time catches up. Only a larger correction makes the result go backward.
    *
    * @example
    * const deadline = node.clock.now() + 5000
@@ -133,7 +134,7 @@ export class ClusterClock {
   }
 
   /**
-   * Returns {@link now} with its error bound, and its offset from this node's wall clock.
+   * Returns the cluster time (see {@link now}), its error bound, and its offset from this node's wall clock.
    *
    * @example
    * const { offsetMs, errorMs } = node.clock.read()

@@ -7,7 +7,10 @@ export const MAX_REFERENCES = 31
 /** The message types of the clock protocol. */
 export const CLOCK_TAGS = { request: 0, response: 1 } as const
 
-/** A reference member's wall-clock time, relayed in a response. It gives the time at which the response is sent. */
+/**
+ * A reference member's wall-clock time, relayed in a response. `timeMs` is the reference's time at the moment the
+ * response is sent.
+ */
 export interface RelayedReading {
   /** The hash of the reference's name. */
   readonly key: number
@@ -29,7 +32,7 @@ export interface ClockResponse {
   readonly readings: readonly RelayedReading[]
 }
 
-/** A message of the clock protocol. `sentAt` is on the requester's monotonic clock. */
+/** A message of the clock protocol. `sentAt` is a reading of the requester's monotonic clock. */
 export type ClockMessage = { readonly tag: typeof CLOCK_TAGS.request; readonly sentAt: number } | ClockResponse
 
 /**

@@ -39,7 +39,10 @@ import { topicQueue } from './protocol/protocol.ts'
 import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
 
 const MAX_PUBLISHERS = 4096
-/** Received sequence numbers are stored as ranges. If a publisher has more ranges than this, they are cleared. */
+/**
+ * The maximum number of ranges of received sequence numbers to store per publisher. Above this limit, the publisher's
+ * ranges are cleared.
+ */
 const MAX_RUNS = 256
 /**
  * The size of the counter at the end of a message id, in bytes. The bytes before it identify the publisher's instance.
@@ -193,9 +196,9 @@ export class Gossipsub {
   }
 
   /**
-   * Returns this node's scores for the other members, keyed by member name. Only members with the plugin are included.
-   * Scores start at 0. A member with a negative score is removed from the meshes. A member whose score is below
-   * `score.graylistThreshold` (default: -80) is ignored.
+   * Returns this node's scores for the other members, keyed by member name. Only members that run the GossipSub plugin
+   * are included. Scores start at 0. A member with a negative score is removed from the meshes. A member whose score is
+   * below `score.graylistThreshold` (default: -80) is ignored.
    *
    * @example
    * for (const [name, score] of node.gossipsub.scores()) if (score < 0) console.warn(`${name} misbehaves`)

@@ -137,7 +137,7 @@ export class Mailbox<T = Uint8Array> extends Handle {
    * @param to - Any name of 1 to 128 bytes of UTF-8. Recipients need not be registered.
    * @param value - A value for the mailbox's codec; by default, a string (stored as UTF-8) or bytes. At most
    *   `maxMessageBytes` when encoded.
-   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_MAILBOX_FULL` if the recipient has `maxMessages` messages;
+   * @throws {HearsayError} `ERR_MAILBOX_FULL` if the recipient has `maxMessages` messages; `ERR_TOO_LARGE`;
    *   `ERR_STORE_FULL`; `ERR_CORRUPT`; `ERR_BAD_OPTION`. With these five errors, the message was not stored.
    * @example
    * const mail = await node.mailbox('chat')
@@ -240,9 +240,9 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Iterates over the messages that expired without an acknowledgment, for all recipients. Each message is yielded
-   * within a second of its expiry. Until you {@link discard} a message, every `expired()` iterator on every node will
-   * yield it. Iteration starts and ends as in {@link receive}.
+   * Iterates over the messages that expired without an acknowledgment. It covers all recipients. Each message is
+   * yielded within a second of its expiry. Until you {@link discard} a message, every `expired()` iterator on every
+   * node will yield it. Iteration starts and ends as in {@link receive}.
    *
    * @example
    * const mail = await node.mailbox('chat')
@@ -266,8 +266,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   }
 
   /**
-   * Deletes an expired message. The message must come from {@link expired} on this node. The message's status stays
-   * `expired`. The call does nothing if the id is unknown or the message was acknowledged. Resolves and throws like
+   * Deletes an expired message that {@link expired} has yielded on this node. Its status is still reported as `expired`
+   * afterwards. The call does nothing if the id is unknown or the message was acknowledged. Resolves and throws like
    * {@link ack}.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` if the message has not expired by this node's clock.

@@ -10,7 +10,7 @@ export interface MessageSource<T> {
   subscribe(wake: () => void, end: () => void): () => void
 }
 
-/** An async iterator that reads each item when the consumer asks for it, so it buffers nothing and never drops an item. */
+/** An async iterator that reads items on demand. It buffers nothing and never drops an item. */
 export class MessageStream<T> implements AsyncIterableIterator<T> {
   readonly #source: MessageSource<T>
   readonly #wakeups: BoundedStream<true>

@@ -7,8 +7,8 @@ import { type StemOptions, stemOptions } from './protocol/stem/options.ts'
 
 /**
  * Options for `relay()`. `trickleMs` defaults to 100, which is shorter than Bitcoin's delay. If `reconcileMs` is given,
- * set reconciliation replaces most announcements. `maxPayloadBytes` can be at most 1 MiB, and should be the same on all
- * members.
+ * nodes reconcile their sets instead of sending most announcements. `maxPayloadBytes` can be at most 1 MiB, and should
+ * be the same on all members.
  */
 export interface RelayPluginOptions extends Partial<AnnounceOptions> {
   /**

@@ -132,8 +132,8 @@ export class Relay extends ContextEmitter<RelayEvents> {
 
   /**
    * Sends an ordered list of items, and resolves with the id of the batch. The batch carries only a 6-byte id for each
-   * item. Members then fetch the items that they lack. Publishing an identical batch again has no effect. Each node is
-   * limited to 5 batches per second (half of `batch.maxRetained`). Calls above that rate wait.
+   * item. Members then fetch the items that they lack. Publishing an identical batch again has no effect. Each node can
+   * publish 5 batches per second (half of `batch.maxRetained`). Calls above that rate wait.
    *
    * @param header - At most `batch.maxHeaderBytes` (default: 256).
    * @param items - At most `batch.maxItems` items (65,536). Their total size is limited to `batch.maxBatchBytes` (4
@@ -208,7 +208,7 @@ class Pacer {
     this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
   }
 
-  /** @param share - The fraction of one time window's rate limit that this call uses. */
+  /** @param share - How much of the rate limit this call uses. A value of 1 uses up one time window. */
   run(
     protocol: Parameters<PublishQueue['publish']>[0],
     share: number,

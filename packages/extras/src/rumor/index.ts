@@ -115,8 +115,8 @@ export function rumor(options: RumorPluginOptions = {}): Plugin<RumorApi, never,
 }
 
 /**
- * The type of `node.rumor`. Every `message` listener and every async iterator receives each rumor once, including those
- * that this node publishes.
+ * The type of `node.rumor`. Every `message` listener and every async iterator receives each rumor once. They also
+ * receive the rumors that this node publishes.
  *
  * @example
  * for await (const { payload } of node.rumor) console.log(payload.length)
@@ -156,8 +156,8 @@ export class Rumors extends ContextEmitter<RumorEvents> implements AsyncIterable
    * the call waits.
    *
    * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 64 KiB).
-   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_ABORTED`; `ERR_CLOSED`; `ERR_BUSY` if other members' rumors keep this
-   *   node at capacity for too long (twice the maximum lifetime of a rumor).
+   * @throws {HearsayError} `ERR_BUSY` if other members' rumors keep this node at capacity for too long (twice the
+   *   maximum lifetime of a rumor); `ERR_TOO_LARGE`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await node.rumor.publish('invalidate user:42')
    */

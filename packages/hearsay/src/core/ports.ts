@@ -53,8 +53,8 @@ export interface Membership {
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
   /**
-   * Records that input from a peer was discarded. The code `ERR_TOO_FAR_AHEAD` suggests that this node has fallen
-   * behind, so it also triggers a state exchange with a member.
+   * Records that input from a peer was discarded. With the code `ERR_TOO_FAR_AHEAD`, this node also exchanges state
+   * with a member, because this node has probably fallen behind.
    */
   reject(from: PeerId, code: RejectionCode): void
   /**
@@ -92,8 +92,8 @@ export interface SuspicionSink {
    */
   suspect(peer: PeerId): void
   /**
-   * Reports that a member is responding again. If the member is marked as suspect or dead, this node notifies it so
-   * that it can refute the status.
+   * Reports that a member is responding again. If the member is marked as suspect or dead, this node notifies the
+   * member, which can then refute that status.
    */
   reportActive(peer: PeerId): void
 }
@@ -139,8 +139,8 @@ export interface Peers extends PeerSampler {
 }
 
 /**
- * A short-lived lease, granted by a majority of the voting members. It is not exclusive. If two nodes hold leases at
- * once, at least one of them knows about the other.
+ * A short-lived lease, granted by a majority of the voting members. Two nodes can hold leases at once, but at least one
+ * of them then knows about the other.
  */
 export interface QuorumLease {
   /**
@@ -164,31 +164,35 @@ export interface PeerDiscovery {
   /** Returns whether a peer supports discovery. */
   includes(peer: PeerId): boolean
   /**
-   * Registers an interest. From then on, the members that share the interest periodically discover each other.
+   * Registers an interest: a hash that identifies a resource, such as a topic. From then on, the members that share the
+   * interest periodically discover each other.
    * @param hasState - Returns false while this node has no data for the other members. Default: always true.
    */
   register(interest: Uint8Array, hasState?: () => boolean): void
   /** Unregisters an interest. */
   leave(interest: Uint8Array): void
   /**
-   * Finds the members that have registered an interest. This node does not register the interest itself. Results arrive
-   * as {@link PeersFoundEvent}s.
+   * Finds the members that have registered `interest`, without registering it for this node. Results arrive as {@link
+   * PeersFoundEvent}s.
    */
   lookup(interest: Uint8Array): void
   /**
-   * Starts a search for the members that share a registered interest. Progress and results are reported as {@link
-   * PeersFoundEvent}s.
+   * Starts a search for the members that have registered `interest`. An interest identifies something that members
+   * share, such as a store or a payload. Progress and results are reported as {@link PeersFoundEvent}s.
    * @param maxAsked - The maximum number of members to ask. Default: all. With a limit, the search may miss members
    *   that have the interest.
    */
   search(interest: Uint8Array, maxAsked?: number): PeerSearch
 }
 
-/** A search for all members that share a given interest. */
+/**
+ * A search for all members that have registered an interest. An interest identifies something that members share, such
+ * as a store.
+ */
 export interface PeerSearch {
   /** Whether every live member has answered. */
   readonly isOver: boolean
-  /** A list of members. Each has reported that it holds state for this interest. */
+  /** The members that have reported having data for the resource being searched for. */
   readonly holders: readonly PeerId[]
   /**
    * The names of the unreachable members that may hold state for this interest. Members that are known to be gone are
@@ -196,13 +200,13 @@ export interface PeerSearch {
    */
   readonly missing: readonly string[]
   /**
-   * Sends the search's next queries. As long as you need more peers, call this method a few times a second and after
-   * each {@link PeersFoundEvent}.
+   * Sends the search's next queries. Call this method a few times a second, and after each {@link PeersFoundEvent}.
+   * Stop once you have enough peers.
    */
   poll(): void
 }
 
-/** Reports some of the members that share a given interest. The list may be empty. */
+/** Reports some of the members that have registered `interest`. The list may be empty. */
 export interface PeersFoundEvent extends LayerEvent {
   readonly type: 'peers-found'
   readonly interest: Uint8Array
@@ -428,8 +432,8 @@ export interface InputRejectedEvent extends LayerEvent {
 }
 
 /**
- * Emitted when many members have never answered this node, which suggests that they are fake. From then on, a member
- * must answer before this node counts it.
+ * Emitted when this node suspects fake members, because many members have never answered it. From then on, a new member
+ * must answer before this node accepts it.
  */
 export interface AdmissionRestrictedEvent extends LayerEvent {
   readonly type: 'admission-restricted'

@@ -51,7 +51,7 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   testsLink?(message: M): boolean
   /**
-   * Returns the key that selects a message's send queue, such as the hash of a topic. Messages keep their order only
+   * Returns a key, such as the hash of a topic, that selects the message's send queue. Messages keep their order only
    * within a queue. The queues take turns and have separate flow control, so a busy queue does not delay the others.
    * Default: one queue per traffic class.
    *
@@ -60,9 +60,9 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   queueKey?(message: M): number
   /**
-   * Whether the protocol keeps exchanging messages with a quarantined member. If `false`, the layer sees a quarantined
-   * member as gone. Set it to `true` if members must agree on the member list, for example to form a quorum. Default:
-   * `false`.
+   * Whether the protocol keeps exchanging messages with a quarantined member. If `false`, the protocol sees a
+   * quarantined member as gone. Set this flag to `true` if members must agree on the member list, for example to form a
+   * quorum. Default: `false`.
    */
   readonly bypassesQuarantine?: boolean
   /**

@@ -140,8 +140,8 @@ export const HANDSHAKE_MESSAGE_BYTES = 48
 /**
  * One side of a Noise handshake. The initiator writes and then reads; the responder reads and then writes.
  *
- * The initiator's message can be replayed. The responder must therefore decrypt a record before it can be sure that the
- * initiator has the key.
+ * An attacker can replay the initiator's message. The responder must therefore decrypt a record before it can be sure
+ * that the initiator has the key.
  */
 export interface Handshake {
   write(): Uint8Array

@@ -196,9 +196,9 @@ export interface BaseNodeOptions {
   readonly dialect?: Dialect | undefined
   /**
    * Whether to defend against fake members. A member is unproven until it has answered this node. The node pings a
-   * sample of the unproven members. If most of the sample stays silent, the node ignores all unproven members. It
-   * accepts those that answer later, and removes those that never do. The option also stops unknown members from
-   * confirming a suspicion. Default: `true`.
+   * sample of the unproven members. If most of the sample stays silent, the node ignores all unproven members. An
+   * ignored member is accepted if it answers later, and removed if it never does. This option also stops unknown
+   * members from confirming a suspicion. Default: `true`.
    */
   readonly admission?: boolean | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
@@ -262,7 +262,7 @@ export interface MembershipStats {
    * A breakdown of `queuedBroadcasts` by kind: membership updates, join and leave intents, queries, and user events.
    */
   readonly queues: Readonly<Record<'members' | 'intents' | 'queries' | 'events', number>>
-  /** The Lamport times of the next intent, user event and query. */
+  /** The Lamport times of the next intent (a join or leave announcement), user event and query. */
   readonly clocks: Readonly<Record<'member' | 'event' | 'query', number>>
   readonly suspicions: number
   readonly refutations: number

@@ -132,7 +132,7 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    *
    * @returns The stores, CRDTs, messages and payloads whose handover was not confirmed by any peer. Each is also
    *   reported as an `ERR_UNCONFIRMED` warning.
-   * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the node keeps running.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. The node then keeps running.
    * @example
    * const { unconfirmed } = await node.leave({ timeoutMs: 20_000 })
    * for (const { message } of unconfirmed) console.error(message)

@@ -5,9 +5,9 @@ import { instanceIn, readCluster } from './metadata.ts'
 import type { AnyPlugin } from './plugin.ts'
 
 /**
- * Tracks the name of a node's cluster. If no name is configured, the node adopts one from another member. The name
- * keeps the node from joining a second cluster, which would merge the two clusters. The node forgets the name once no
- * member advertises it.
+ * Tracks the name of a node's cluster. Knowing the name keeps the node from joining a second cluster and merging the
+ * two. If no name is configured, the node adopts one from another member. It forgets the adopted name once no member
+ * advertises it.
  */
 export class ClusterName {
   /** The cluster name that a plugin has configured for this node. */
@@ -26,8 +26,9 @@ export class ClusterName {
   }
 
   /**
-   * Returns the cluster name from a member's metadata. A Consul agent's cluster name is its `dc` tag. A node without a
-   * cluster name ignores that tag, because the node might be in a WAN pool with several `dc` values.
+   * Returns the cluster name from a member's metadata. For a Consul agent, the cluster name is the `dc` tag. If this
+   * node has no cluster name itself, it ignores `dc` tags, because it might be in a WAN pool that spans several
+   * datacenters.
    */
   of(meta: Uint8Array): string | undefined {
     if (this.own === undefined || instanceIn(meta) !== undefined) return readCluster(meta)

@@ -15,7 +15,7 @@ import { NO_LOCATION } from './location.ts'
 import { type ProtocolSupport, readLocation, readProtocols, readTrailer, supportOf, type Trailer } from './metadata.ts'
 import type { ProtocolPeers } from './plugin.ts'
 
-/** An event for a member that has joined, changed or departed. It covers only members that support the protocol. */
+/** Reports that a member has joined, changed or departed. Emitted only for members that support the protocol. */
 export type PeerEvent = MemberJoinedEvent | MemberGoneEvent | MemberUpdatedEvent
 
 /** The services that a {@link MemberDirectory} needs from its node. */
@@ -37,7 +37,8 @@ interface Instance {
   readonly id: number
   readonly location: MemberLocation
   /**
-   * Whether the instance supports hearsay's tunnel protocol. Becomes false if a non-hearsay member takes its address.
+   * Whether the instance can receive messages over hearsay's tunnel protocol. Becomes false if a non-hearsay member
+   * takes the instance's address.
    */
   isReceiver: boolean
   /** The instance's protocol group. Set only while the instance is the live member at its address. */
@@ -54,7 +55,7 @@ interface Group {
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
-  /** Maps the id of each incompatible protocol to the reason why this node cannot use it with the group. */
+  /** The protocols that this node cannot use with the group. Maps each protocol id to the reason. */
   readonly mismatches: ReadonlyMap<number, string>
   readonly peers: PeerId[]
 }
@@ -70,7 +71,7 @@ const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, a
 export class MemberDirectory {
   readonly #owner: DirectoryOwner
   readonly #mounted: { readonly protocol: Protocol; readonly notify: (event: PeerEvent) => void }[] = []
-  /** The latest instance at each address, live or not, by peer id. */
+  /** Maps each peer id to the latest instance at that address, whether or not the instance is live. */
   readonly #byPeer: (Instance | undefined)[] = []
   /** A cache of the instances that have sent traffic. */
   readonly #senders = new Map<number, Instance>()

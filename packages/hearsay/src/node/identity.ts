@@ -38,9 +38,7 @@ export interface Certificate {
   readonly signature: Uint8Array
 }
 
-/**
- * The options of strict mode. Set either `allow`, or both `certificate` and `operators`. You can also set all three.
- */
+/** The options of strict mode. You must set `allow`, or both `certificate` and `operators`, or all three. */
 export interface StrictOptions {
   /** This member's private key, from `createKeyPair()`. */
   readonly privateKey: string

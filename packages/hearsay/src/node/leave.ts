@@ -2,7 +2,9 @@ import type { Logger } from './api.ts'
 
 /** Options for `node.leave()`, and for `close()` on any handle. */
 export interface LeaveOptions {
-  /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
+  /**
+   * How long to wait for peers to confirm that they have received this node's state, in milliseconds. Default: 10,000.
+   */
   readonly timeoutMs?: number | undefined
   /** Aborting this signal ends the wait for confirmations. The node still leaves, and `leave()` still resolves. */
   readonly signal?: AbortSignal | undefined
@@ -52,7 +54,10 @@ export interface Lifecycle {
   /** Whether a shutdown or a leave has begun. */
   isStopping: boolean
   logger?: Logger | undefined
-  /** The shutdown steps that run before the HTTP servers close. They stop other members from sending requests here. */
+  /**
+   * The shutdown steps that run before the HTTP servers close. These steps stop other members from sending requests to
+   * this node.
+   */
   readonly beforeServers: Map<object, (signal: AbortSignal) => unknown>
   /** The shutdown steps that disconnect long-lived HTTP clients. */
   readonly withServers: Map<object, () => unknown>
@@ -71,10 +76,7 @@ export function lifecycleOf(node: object): Lifecycle {
 
 /** Tracks the handles (stores, topics and so on) that are closing while the node leaves. `leave()` waits for them. */
 export class ClosingHandles {
-  /**
-   * Tracks the handles that are closing. Each key is the promise of a close operation, and its value aborts the
-   * handover.
-   */
+  /** Maps the promise of each pending close to a function that aborts its handover. */
   readonly #releases = new Map<Promise<unknown>, () => void>()
   #onUnconfirmed: ((state: UnconfirmedState) => void) | undefined
   #isOverdue = false

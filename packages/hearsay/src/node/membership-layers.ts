@@ -12,8 +12,8 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   /** This node's incarnation number. */
   readonly incarnation: number
   /**
-   * Whether this node was missing or marked dead in the first member table that it received. Undefined until that table
-   * arrives.
+   * Whether the first member table that this node received either omitted this node or listed it as dead. Undefined
+   * until that table arrives.
    */
   readonly wasAbsent: boolean | undefined
   /** If this node pauses for at least this many milliseconds, other members might declare it dead. */
@@ -35,7 +35,7 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   introduce(member: Alive): void
 }
 
-/** The Lamport times of Serf's intents, user events and queries. */
+/** The Lamport times of Serf's intents (join and leave announcements), user events and queries. */
 type SerfClocks = Readonly<Record<'member' | 'event' | 'query', number>>
 
 /** Serf, as plugins see it. Methods that send messages must be called inside `context.run()`. */

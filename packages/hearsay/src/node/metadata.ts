@@ -31,7 +31,7 @@ export interface Trailer {
   readonly protocols: Uint8Array
 }
 
-/** The protocol versions that a member supports, for one protocol. */
+/** The versions of one protocol that a member supports. */
 export interface ProtocolSupport {
   readonly version: number
   readonly minVersion: number

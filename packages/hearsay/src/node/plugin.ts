@@ -127,8 +127,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
     options?: MountOptions,
   ): Mounted<L, Ev>
   /**
-   * Returns the API of another plugin, installing it first if necessary. If the node's options include a plugin of the
-   * same name, that plugin is used instead of `plugin`.
+   * Returns the API of another plugin, and installs that plugin first if necessary. If the node's options include a
+   * plugin with the same name as `plugin`, the one from the options is used.
    */
   use<P extends AnyPlugin>(plugin: P): ReturnType<P['setup']>
   /**
@@ -143,7 +143,7 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    *   rejects.
    * - `leave`: `leave()` was called, and the leave has not been announced yet. Make your last writes here. The node
    *   waits at most 5 seconds by default (half of the leave's timeout). The hook's `signal` is aborted after 80% of
-   *   that wait. Once it is aborted, return early if a `drain` hook can do the remaining work.
+   *   that wait. If the signal aborts and a `drain` hook can do the remaining work, return early.
    * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report any state that they did not
    *   confirm. The `drain` hooks of all plugins run concurrently, until the leave's timeout.
    * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
@@ -228,7 +228,7 @@ export interface MountedProtocol<L, E extends LayerEvent>
    * never rejects. When you send a burst, await this method after each message, because a full queue drops messages.
    *
    * The method waits for slow peers, but not for failed peers. It waits for a stalled peer only if you pass
-   * `options.to`. A peer stalls when it reads nothing for too long. The limit is about one second, or a tenth of
+   * `options.to`. A peer counts as stalled after reading nothing for about one second, or for a tenth of
    * `swim.streamTimeoutMs` if that is longer. The stall ends when the peer handles a message. Messages that do not fit
    * in a stalled peer's queue are reported as `undeliverable`.
    */
@@ -296,8 +296,8 @@ export interface PluginMembership {
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
-   * Adds addresses for the node to try in addition to its seeds. As a side effect, missed user events are replayed when
-   * the node first joins. Call this method during `setup`.
+   * Adds addresses that the node tries to join, besides its seeds. Call this method during `setup`. Calling it also
+   * causes missed user events to be replayed when the node first joins.
    * @param next - Returns the `host:port` addresses for one join attempt. It receives the addresses of the live
    *   members, or `undefined` while the node is alone.
    */

@@ -16,8 +16,9 @@ const MAX_LISTED_SEEDS = 5
  */
 const MAX_CHAIN = 8
 /**
- * While distances keep rising, a node polls one seed every `intervalMs`. It stops after `count` polls without a rise.
- * Each poll transfers the whole member list, so polling all seeds at once would overload a large cluster.
+ * The limits for polling seeds while the chain of waiting nodes keeps growing (see `distance`). A node polls one seed
+ * every `intervalMs`, and stops after `count` polls without growth. Each poll transfers the whole member list, so
+ * polling all seeds at once would overload a large cluster.
  */
 const POLLS = { count: 10, intervalMs: 50 }
 /** The maximum number of peers that this node notifies when it becomes ready. */
@@ -88,9 +89,9 @@ export class Readiness {
   }
 
   /**
-   * A node waits for its seeds, which may be waiting for their own seeds. This is the length of that chain from this
-   * node to a ready node. It is 0 if this node is ready. It is 1 if this node is its own seed or cannot reach enough
-   * seeds. Otherwise it is 1 plus the lowest distance among this node's seeds.
+   * The length of the chain of seeds from this node to a ready node. A chain forms because a node waits for its seeds,
+   * which may be waiting for their own seeds. The distance is 0 if this node is ready. It is 1 if this node is its own
+   * seed or cannot reach enough seeds. Otherwise, it is 1 plus the lowest distance among this node's seeds.
    */
   get distance(): number {
     if (this.isReady || this.#hasMetReadyMember) return 0
@@ -115,8 +116,8 @@ export class Readiness {
   }
 
   /**
-   * Call this method after merging a peer's member list. `distance` is the peer's own {@link distance}, as reported by
-   * the peer.
+   * Call this method after merging a peer's member list. `distance` is the {@link distance} that the peer reported for
+   * itself.
    */
   onMemberList(peer: PeerId, distance: number): void {
     if (this.distance === 0) return
@@ -132,7 +133,10 @@ export class Readiness {
     this.#context.host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
   }
 
-  /** Resolves `seedsTried`. Called after a join, or {@link MEMBER_LIST_WAIT_MS} after this node first saw a member. */
+  /**
+   * Resolves `seedsTried`. Called after a join. Also called {@link MEMBER_LIST_WAIT_MS} milliseconds after this node
+   * first sees a member.
+   */
   onJoined(): void {
     this.#resolveSeedsTried()
   }
@@ -187,8 +191,8 @@ export class Readiness {
   }
 
   /**
-   * Polls a seed with the lowest {@link distance}, which quickly reveals a cycle of seeds that wait for each other.
-   * Distances up to 2 are normal, and need no polls.
+   * Polls one of the seeds that have the lowest {@link distance}. Polling quickly reveals whether seeds are waiting for
+   * each other in a cycle. This node polls only if its own distance is above 2, because lower values are normal.
    */
   #pollSeeds(): void {
     if (this.#cancelPoll !== undefined || this.#polled !== undefined) return

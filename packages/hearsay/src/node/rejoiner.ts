@@ -14,8 +14,8 @@ const MIN_RETRY_MS = 500
 /** The longest delay between join attempts while the node is alone. */
 const MAX_RETRY_MS = 15_000
 /**
- * The delay before this node rejoins after a name conflict. If the other member has crashed, the cluster needs about
- * this long to notice.
+ * The delay before this node rejoins after a name conflict. The member with the same name may have crashed, and the
+ * cluster needs about this long to detect a crash.
  */
 const RECLAIM_DELAY_MS = 5000
 /** The longest delay between seed checks once the node is in a cluster. */

@@ -15,7 +15,9 @@ import { DEFAULT_PORT } from './settings.ts'
  */
 const MAX_SEEDS = 100
 
-/** The minimum time between joins that are triggered by incoming probes, in milliseconds. */
+/**
+ * A node that is alone joins the cluster through a member that probes it. This is the minimum time between such joins.
+ */
 const PROBER_JOIN_INTERVAL_MS = 1000
 
 /** A seed lookup that takes longer than this causes a warning, but is not canceled. */

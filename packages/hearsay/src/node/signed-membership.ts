@@ -47,7 +47,7 @@ export interface SignedMembershipOwner {
   readonly transport: NodeTransport
   swim(): Swim
   directory(): MemberDirectory
-  /** Returns a member's last record, if SWIM's table has dropped the member but the node's member list still has it. */
+  /** Returns the last record of a member that is gone from SWIM's table but is still in the node's member list. */
   formerRecord(name: string): Pick<MemberView, 'meta'> | undefined
   /** Passes a message to the layers. */
   readonly deliver: (from: PeerId, message: Message) => void
@@ -68,7 +68,7 @@ const ACCUSATIONS = {
  * The rate limit for address checks. A check is a ping that verifies that one member has taken over another's address.
  */
 const ADDRESS_CHECKS = { burst: 2, intervalMs: 1000 }
-/** The size limit of a signed message is this value or the maximum datagram size, whichever is larger. */
+/** The size limit of a signed message. If the maximum datagram size is larger, that size is the limit instead. */
 const MAX_SIGNED_BYTES = 4096
 /** The message types that can be signed. Compressed messages are excluded, to prevent decompression bombs. */
 const SIGNED_TYPES: readonly unknown[] = [WIRE_IDS.alive, WIRE_IDS.suspect, WIRE_IDS.dead, WIRE_IDS.user]
@@ -96,8 +96,8 @@ export class SignedMembership {
   /** The signed leaves, by name. */
   readonly #leaves = new BoundedMap<string, Signed>(MAX_REMEMBERED)
   /**
-   * Alive records that claim another live member's address, keyed by the claimant's name. A record waits here until the
-   * claimant answers at that address, or until the address's current holder is gone.
+   * Alive records that claim the address of another live member, keyed by the claimant's name. A record waits here
+   * until the claimant answers at that address, or until the other member is gone.
    */
   readonly #contested = new BoundedMap<string, Alive>(MAX_REMEMBERED)
   readonly #rates = new RateLimiter<string>(MAX_REMEMBERED)
@@ -183,7 +183,10 @@ export class SignedMembership {
     for (const part of partsOf(message)) this.#acks.receive(part as SwimMessage, signer, handle)
   }
 
-  /** Called when a member departs. If another member has claimed the same address, that member gets it. */
+  /**
+   * Called when a member departs. If another member has claimed the departed member's address, the claimant gets the
+   * address.
+   */
   onGone({ peer }: MemberView): void {
     const claim = [...this.#contested.values()].find((record) => record.peer === peer)
     if (claim !== undefined && this.#owner.directory().nameAt(peer) === undefined) this.#award(claim.node)
@@ -469,7 +472,7 @@ export class SignedMembership {
   /**
    * Checks a member record from a push-pull. Only `state` is taken from the sender's record. All other fields come from
    * the member's signed message.
-   * @param holders - Maps each address to the live member that has it, for the records checked so far.
+   * @param holders - The live members in the records checked so far, keyed by address.
    */
   #checkRecord(
     record: MemberRecord,

@@ -60,8 +60,8 @@ const LEAVE_TIMEOUT_MS = 15_000
 const FIRST_NODE_GRACE_PROBES = 2
 
 /**
- * A pause never counts as long if it is shorter than this. After a long pause, a node pings all members to check that
- * they still exist.
+ * The minimum length of a long process pause. After a long pause, a node pings all members to check that they still
+ * exist.
  */
 const MIN_LONG_PAUSE_MS = 60_000
 

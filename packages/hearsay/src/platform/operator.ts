@@ -27,8 +27,8 @@ export function createRevocation(request: { readonly publicKey: string; readonly
 
 /**
  * Signs a change to the cluster's keys, and returns an authorization string. No running node is needed. To apply the
- * change, call the matching method of `node.keys` within 10 minutes. Pass that method the cluster key from `change`,
- * with the string as the `authorization` option.
+ * change, call the matching method of `node.keys` within 10 minutes. In that call, pass `change.key` as the key and the
+ * string as the `authorization` option.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  * @example

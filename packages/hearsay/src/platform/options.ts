@@ -75,8 +75,8 @@ export interface SocketSettings {
   /** How many consecutive ports to try. */
   readonly portCount: number
   /**
-   * The address to advertise. Port 0 means the port that the node binds. The port does not yet include the offset that
-   * `portCount` can cause.
+   * The address to advertise. Port 0 means the port that the node binds. If `portCount` makes the node bind a higher
+   * port, the advertised port is later shifted by the same amount.
    */
   readonly advertise: HostPort
   readonly transport: Transport

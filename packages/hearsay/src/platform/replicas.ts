@@ -7,8 +7,8 @@ import type { NodeOptions } from './options.ts'
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
- * How often a replica checks its connection to the first replica, which listens on the first port of the port range.
- * With a long interval, the first replica could restart and form a separate cluster.
+ * How often a replica checks its connection to the first replica, which listens on the first port of the range. The
+ * interval is short, because a restarted first replica could otherwise form a separate cluster.
  */
 const FIRST_PORT_CHECK_MS = 500
 /**
@@ -55,9 +55,9 @@ export function replicaOptions(
 }
 
 /**
- * Returns a plugin that tries `portCount` consecutive ports on each seed host, until the node is ready. After a reload,
- * it is possible that no host listens on the seed's own port. The plugin does nothing unless the application has set
- * `portCount`.
+ * Returns a plugin that tries `portCount` consecutive ports on each seed host, until the node is ready. The search is
+ * needed because a reload can leave the seed's configured port without a listener. The plugin does nothing unless the
+ * application has set `portCount`.
  */
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
@@ -83,9 +83,9 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
 }
 
 /**
- * Returns a plugin that watches the replica on the first port of the range. Whenever that replica is missing, this node
- * rejoins it. After a restart, that replica cannot reconnect by itself, because it does not know the other replicas'
- * ports.
+ * Returns a plugin that makes this node rejoin the first replica whenever that replica is missing. The first replica
+ * listens on the first port of the port range. It cannot reconnect by itself after a restart, because it does not know
+ * the other replicas' ports.
  */
 function firstPortWatcher(firstAddress: string): Plugin {
   return {

@@ -13,7 +13,10 @@ import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
 import { TlsStreams } from './tls/tls-streams.ts'
 import { UdpSocket } from './udp-socket.ts'
 
-/** How many times to try binding port 0. The OS picks a free UDP port, but the same TCP port may be in use. */
+/**
+ * How many times to try binding port 0. An attempt can fail, because the OS picks a free UDP port whose number may be
+ * in use for TCP.
+ */
 const BIND_TRIES = 16
 /**
  * The maximum total number of inbound sockets. Further connections are refused. This is a last resort, because each

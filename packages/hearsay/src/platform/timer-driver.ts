@@ -34,7 +34,7 @@ export class TimerDriver {
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
-  /** The latest value that `now()` has returned. The clock is never set to an earlier time, even when it is paused. */
+  /** The latest value that `now()` has returned. Pausing the clock must not set it back to before this value. */
   #reportedAt = 0
   /** Whether a handler is running. The clock stands still during a handler. */
   #isHandling = false
@@ -103,8 +103,8 @@ export class TimerDriver {
   }
 
   /**
-   * Like {@link handleInput}, but also counts the datagram. The count shows whether more datagrams may be waiting in
-   * the socket.
+   * Like {@link handleInput}, but for a datagram. Also counts the datagrams in this event loop turn, to tell whether
+   * more datagrams may be waiting in the socket.
    */
   handleDatagram(handler: () => void): void {
     this.#datagramsInTurn++

@@ -75,8 +75,8 @@ export type Decoded<C> = C extends 'bytes'
       : unknown
 
 /**
- * The type that you can send with a codec whose decoded type is `T`. It is normally `T`. The `'bytes'` codec also
- * accepts a string, which it sends as UTF-8.
+ * The type of the values that you can send through a codec. This is normally `T`, the codec's decoded type. The
+ * `'bytes'` codec also accepts a string, which it sends as UTF-8.
  */
 export type Encodable<T> = [T] extends [Uint8Array] ? T | string : T
 

@@ -86,15 +86,15 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   }
 
   /**
-   * Closes the handle, and hands its state over to other members, as `node.leave()` does for the whole node. Pending
-   * operations reject with `ERR_CLOSED`, and iterators end. Calling `close()` again returns the result of the first
-   * call.
+   * Closes the handle and hands its state over to other members. `node.leave()` does the same for the whole node.
+   * Pending operations reject with `ERR_CLOSED`, and iterators end. Calling `close()` again returns the result of the
+   * first call.
    *
    * @param options - Limits how long to wait for other members to confirm the handover. Default: 10 seconds. If the
    *   node leaves during the wait, the timeout of `node.leave()` replaces that default. The result of `node.leave()`
    *   also includes this handle's result.
-   * @returns A report of the state that no member confirmed. Each entry in the report causes an `ERR_UNCONFIRMED`
-   *   warning, unless that state is on disk.
+   * @returns A report of any state whose handover no member confirmed. Unconfirmed state that is not on disk also
+   *   causes an `ERR_UNCONFIRMED` warning, one per report entry.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
    * @example
    * const { unconfirmed } = await node.topic('orders').close()
@@ -151,7 +151,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   /**
    * Releases the handle's resources, and returns any state that could not be handed over. Called once, even if the node
    * has already closed.
-   * @param options - The limits that apply whenever this method waits. The `signal` is aborted when the time is up.
+   * @param options - Limits how long this method may wait. The `signal` is aborted when the time is up.
    */
   protected abstract release(options: LeaveOptions): readonly UnconfirmedState[] | Promise<readonly UnconfirmedState[]>
 

@@ -20,7 +20,7 @@ export class PublishQueue {
   readonly #waiters: Waiters
   #progressAt = 0
 
-  /** @param timeoutMs - The queued calls fail if the queue does not move for this long. */
+  /** @param timeoutMs - How long the queue may stall before the queued calls fail. */
   constructor(context: Context, pollMs: number, timeoutMs: number) {
     this.#context = context
     this.#timeoutMs = timeoutMs

@@ -15,7 +15,7 @@ export type FieldChecks = Readonly<Record<string, FieldCheck | Optional>>
  * Validates every field of an untrusted object and rejects unknown fields.
  *
  * @param description - Describes the object in error messages, such as "a crash".
- * @throws {RangeError} With a message that starts with the field's path.
+ * @throws {RangeError} If a field is invalid or unknown. The message starts with the field's path.
  */
 export function checkFields(
   value: unknown,

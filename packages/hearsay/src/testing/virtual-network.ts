@@ -79,7 +79,7 @@ export interface VirtualMachineOptions {
   readonly disk?: MemoryDisk | undefined
 }
 
-/** The options of `createNode()`, with the virtual machine's options in place of the socket options. */
+/** The options of `createNode()`, except that options for the virtual machine replace the socket options. */
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /**
@@ -645,8 +645,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Cuts the power of a node's machine. The disk loses all unsynced data. The peers' connections stay half-open: the
-   * peers get no reset or refusal. After a {@link crash}, they would get one.
+   * Cuts the power of a node's machine. The disk loses all unsynced data. Unlike after a {@link crash}, the peers get
+   * no connection reset or refusal, so their connections stay half-open.
    *
    * @example
    * net.cutPower(b)
@@ -700,10 +700,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   /**
-   * Schedules faults, such as those from `randomSchedule()` or `poissonChurn()` in `hearsay/unstable`. Faults identify
-   * machines by {@link indexOf}, and use the same clock as {@link now}. A fault that restarts a node behaves like
-   * {@link restart}, and {@link onNode} gives you the new node. A fault's trigger can wait for node events: use the
-   * event types as keys in `events`.
+   * Schedules faults, for example from `randomSchedule()` or `poissonChurn()` in `hearsay/unstable`. A fault identifies
+   * each machine by its index (see {@link indexOf}). Its times are on the same clock as {@link now}. A fault that
+   * restarts a node behaves like {@link restart}, and {@link onNode} gives you the new node. To trigger a fault on node
+   * events, use the event types as keys in the trigger's `events` field.
    *
    * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
    * @throws {RangeError} If a fault is invalid. In that case, no fault is scheduled.

@@ -51,16 +51,16 @@ export class Backpressure {
   }
 
   /**
-   * Forgets a queue whose messages were dropped. Blocked senders resume asynchronously, so that they learn of the drop
-   * first.
+   * Forgets a queue whose messages were dropped. Blocked senders are released asynchronously, so that they learn of the
+   * drop before they resume.
    */
   remove(queue: QueueAddress): void {
     if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /**
-   * Records that a peer is reading from its socket. This keeps the peer from being marked as stalled. A peer that is
-   * already stalled recovers only by handling messages.
+   * Records that a peer is reading from its socket, so that the peer is not marked as stalled. Has no effect on a peer
+   * that is already stalled: such a peer must handle messages to recover.
    */
   onReading(peer: PeerId): void {
     if (!this.#isStalled(peer)) this.reset(peer)

@@ -50,8 +50,8 @@ export class ClusterGuard {
   }
 
   /**
-   * Checks whether a stream message comes from another cluster. If so, returns the refusal to send back. Also logs a
-   * warning if the message is a refusal from a peer in another cluster.
+   * Returns the refusal to send back if a stream message comes from another cluster. Also logs a warning if the peer
+   * has refused this node for the same reason.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
     const { reason } = message as Partial<Refusal>

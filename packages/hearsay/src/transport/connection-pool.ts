@@ -17,7 +17,10 @@ import { Router, type RouterListener } from './router.ts'
 import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
 import { readResumption, TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
 
-/** The maximum number of inbound persistent connections. Without UDP, this also caps the cluster size. */
+/**
+ * The maximum number of inbound persistent connections. In a cluster without UDP, this limit also caps the number of
+ * members.
+ */
 const MAX_INBOUND = 2048
 /**
  * The limits on inbound connections that have finished the handshake but have not sent their hello message yet. The
@@ -57,7 +60,7 @@ export class ConnectionPool implements SessionPool {
   readonly #pending = new Map<Connection, () => void>()
   readonly #handshakes: SocketBudget
   readonly #seenHandshakes = new BoundedMap<string, true>(MAX_SEEN_HANDSHAKES)
-  /** The time of the last attempt, for each address at which no hearsay node answered. */
+  /** The addresses at which no hearsay node answered. The value is the time of the last connection attempt. */
   readonly #unsupportedAt = new BoundedMap<string, number>(4096)
   readonly #flushAfterCallback: Session[] = []
   readonly #flushNextTurn: Session[] = []
@@ -229,7 +232,7 @@ export class ConnectionPool implements SessionPool {
     for (const due of [...this.#flushAfterCallback.splice(0), ...this.#flushNextTurn.splice(0)]) due.flush()
   }
 
-  /** Reports dropped messages as undeliverable. memberlist and Serf messages are reported only if `failure` is set. */
+  /** Reports dropped messages as undeliverable. If `failure` is undefined, skips memberlist and Serf messages. */
   onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void {
     const { directory, unsent, host } = this.context
     const envelopes = messages.filter(isEnvelope)

@@ -36,8 +36,8 @@ const TAG_BYTES = 16
 /** Records up to this size are copied into one buffer before they are written. Larger records are written in parts. */
 const MAX_JOINED_BYTES = 8000
 /**
- * The pre-shared key for tunnels in a cluster that has no key. Tunnels need their own encryption even with TLS, because
- * TLS ends at the relay.
+ * The pre-shared key that tunnels use if the cluster has no encryption key. Tunnels need their own encryption even with
+ * TLS, because TLS ends at the relay.
  */
 const TUNNEL_KEY = new Uint8Array(32)
 
@@ -74,7 +74,7 @@ export interface Failure extends SocketError {
 export interface ConnectionListener {
   /**
    * Called when a dialer's handshake record has been validated. The record may still be a replay.
-   * @param message - The Noise message, which is empty without a key.
+   * @param message - The Noise message, which is empty if no encryption key is set.
    * @throws WireError to reject the handshake. The connection then closes before any key exchange is computed.
    */
   onHandshake?(message: Uint8Array): void

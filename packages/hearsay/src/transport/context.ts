@@ -44,7 +44,7 @@ export interface TransportContext extends TransportOptions {
   readonly unauthenticated: SocketBudget
   readonly sendBudget: SendBudget
   readonly receiveBudget: ReceiveBudget
-  /** The encryption key for each peer that lacks the primary key. */
+  /** The encryption key to use for each peer that does not have the primary key. */
   readonly peerKeys: ReadonlyMap<PeerId, Uint8Array>
 }
 

@@ -26,8 +26,8 @@ const MAX_HELD = 256
  */
 const WINDOW = 1024
 /**
- * The largest jump in a sender's counter that moves the replay window immediately. After a larger jump, the counter is
- * stored separately as an outlier.
+ * If a sender's counter jumps by at most this much, the replay window moves immediately. After a larger jump, the
+ * counter is stored separately as an outlier.
  */
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
@@ -119,8 +119,8 @@ export class NativeDatagrams {
    */
   readonly #packetReplays = new ReplayFilter()
   /**
-   * The last datagram counter used for each recent receiver. A receiver with no entry starts above `#sent`, the total
-   * number of datagrams sent. This ensures that no receiver sees a counter twice.
+   * The last datagram counter used for each recent receiver. For a receiver with no entry, the counter starts above
+   * `#sent`, the total number of datagrams sent. This ensures that no receiver sees a counter twice.
    */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
@@ -154,8 +154,8 @@ export class NativeDatagrams {
   }
 
   /**
-   * Reads a datagram. If it contains a memberlist packet, returns the packet. If it contains an envelope, delivers the
-   * envelope once its sender is a live member.
+   * Reads a datagram. If it holds a memberlist packet, returns the packet. Any other message is delivered to its
+   * protocol once the sender is a live member.
    * @param signer - In strict mode, the member that has signed the datagram.
    * @throws WireError if the datagram is malformed
    */

@@ -9,8 +9,8 @@ const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
 /**
- * The error codes that indicate a misconfiguration. If even one packet is dropped with such a code, the node reports a
- * finding for `MISMATCH_MS`.
+ * The error codes that indicate a misconfiguration. One packet dropped with such a code is enough to produce a finding.
+ * The finding lasts for `MISMATCH_MS`.
  */
 const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
 const MISMATCH_MS = 600_000

@@ -71,7 +71,7 @@ export function classOf(queue: number): number {
   return Math.min(queue % 4, CLASSES.bulk)
 }
 
-/** Returns whether `queue` takes the messages that have the given `queueKey`. */
+/** Returns whether messages whose `queueKey` is `key` can go into `queue`. */
 export function hasQueueKey(queue: number, key: number): boolean {
   return Math.floor(queue / 4) % BUCKETS === bucketOf(key)
 }

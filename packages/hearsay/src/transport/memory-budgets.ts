@@ -95,8 +95,8 @@ export class SendBudget {
 }
 
 /**
- * Returns how much of the send budget is used by adding a message to a queue. A message can be in several queues, but
- * its size is charged only once.
+ * Returns how much of the send budget a message uses when it is added to a queue. A message can be in several queues,
+ * but its size is charged only once.
  */
 function costOf({ size, queues }: Outgoing): number {
   return MESSAGE_COST + (queues === 0 ? size : 0)

@@ -125,8 +125,8 @@ export function signedSize(signatureBytes: number, contentBytes: number): number
 }
 
 /**
- * Concatenates a type byte, the signature's length, the signature and the content. Copy the result if you need it
- * later.
+ * Concatenates a type byte, the signature's length, the signature and the content. The result is in a shared buffer, so
+ * copy it if you need it later.
  */
 export function attachSignature(signature: Uint8Array, content: Uint8Array): Uint8Array {
   return slab.concat(Uint8Array.of(WIRE_IDS.signed, signature.length >> 8, signature.length), signature, content)

@@ -19,7 +19,7 @@ const FALLBACK_BYTES = [1232, MIN_DATAGRAM_BYTES]
  */
 const CONCLUSIVE_ACKS = 20
 const RETRY_MS = 250
-/** The number of consecutive unanswered small pings after which a path MTU check is abandoned. */
+/** A path MTU check is abandoned after this many small pings in a row go unanswered. */
 const MAX_SILENT = 6
 /** The minimum time from the start of one path MTU check to the start of the next. */
 const CHECK_GAP_MS = 1000

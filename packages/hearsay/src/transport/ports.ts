@@ -67,8 +67,8 @@ export interface Directory {
   liveNameAt(peer: PeerId): string | undefined
   /**
    * Returns the address of an instance, or `undefined` if the instance is not live. If the instance was declared
-   * failed, this method also tells the instance, which can then refute the failure. Call this method only for
-   * authenticated traffic.
+   * failed, this method also notifies it, so that it can refute the failure. Call this method only for authenticated
+   * traffic.
    */
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
@@ -117,7 +117,7 @@ export interface TransportListener {
 export interface DrainOptions {
   /** The peer to wait for. Default: all peers that are making progress. */
   readonly to?: PeerId
-  /** If set, waits only for the queue that has this `queueKey`. By default, waits for all of the protocol's queues. */
+  /** Limits the wait to the queue for messages whose `queueKey` equals `key`. Default: all of the protocol's queues. */
   readonly key?: number
   /** Ends the wait when aborted. */
   readonly signal?: AbortSignal | undefined

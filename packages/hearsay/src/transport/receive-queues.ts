@@ -23,8 +23,8 @@ const MAX_QUEUES = 16_384
 const MAX_CREDIT_FRAME_BYTES = 11
 const NO_BYTES = new Uint8Array(0)
 /**
- * A small message is copied out of a buffer of this size or larger. Otherwise, that one message would keep the whole
- * buffer in memory.
+ * If a buffer is at least this large, small messages are copied out of it. Without the copy, one small message would
+ * keep the whole buffer in memory.
  */
 const LARGE_BUFFER_BYTES = 16_384
 

@@ -65,7 +65,8 @@ export interface SocketRouter {
   /** Calls {@link ResumableSocket.tick} periodically, until `tick` returns false. */
   watch(socket: ResumableSocket): void
   /**
-   * Called when the TCP socket fails. Immediately starts looking for another route. Returns false if there can be none.
+   * Called when the TCP socket fails. The callback immediately starts looking for another route. It returns false if no
+   * other route is possible.
    */
   onFailure(socket: ResumableSocket): boolean
   remove(socket: ResumableSocket): void
@@ -107,7 +108,7 @@ export class ResumableSocket implements Socket {
   #transmitted = 0
   #acked = 0
   #ackedInRecords = 0
-  /** The stream offset up to which this socket expects an acknowledgment soon. Not used in a tunnel. */
+  /** Bytes before this stream offset should be acknowledged soon. Not used in a tunnel. */
   #awaited = 0
   #progressAt = 0
   #windowBytes = MAX_SEGMENT_BYTES
@@ -207,8 +208,8 @@ export class ResumableSocket implements Socket {
   }
 
   /**
-   * Moves the stream to a tunnel. The TCP socket stays open until the peer has also switched. An earlier close would
-   * cause an error at the peer.
+   * Moves the stream to a tunnel. The TCP socket stays open until the peer has also switched, so that the peer does not
+   * see an error.
    */
   moveTo(route: Route): void {
     this.#epoch = this.#nextEpoch
@@ -242,7 +243,7 @@ export class ResumableSocket implements Socket {
     this.#router.watch(this)
   }
 
-  /** Returns the number of bytes that the next record should acknowledge, which may be 0. */
+  /** Returns how many bytes the next record should acknowledge. The result can be 0. */
   takeAck(now: number): number {
     const bytes = this.#read - this.#reported
     const isDue = now >= this.#ackDueAt || now - this.#reportedAt >= ACK_INTERVAL_MS || bytes >= ACK_INTERVAL_BYTES

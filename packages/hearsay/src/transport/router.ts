@@ -28,8 +28,8 @@ const CHECKS_TO_RETURN = 2
 const FIRST_ROUND_PROBES = 4
 const MAX_PROBES_PER_TICK = 32
 /**
- * The timing of a search for a relay. The first rounds of probes run one tick apart. `after` is the number of those
- * rounds. Later rounds run `intervalMs` apart.
+ * A search for a relay sends probes in rounds. At first, the rounds run one tick apart. Once the round count reaches
+ * `after`, they run `intervalMs` apart.
  */
 const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 
@@ -65,8 +65,8 @@ class Search {
   round = 0
   nextRoundAt = 0
   /**
-   * The relays of a route that the search found, if it has several. Each relay is then probed alone, in case one is
-   * enough.
+   * If the search found a route with several relays, this field holds those relays. Each relay is then probed alone, in
+   * case one is enough.
    */
   shortcuts: Route | undefined
 
@@ -88,7 +88,7 @@ export class Router implements SocketRouter {
   readonly #sockets = new Map<number, ResumableSocket>()
   readonly #watched = new Set<ResumableSocket>()
   readonly #searches = new Map<ResumableSocket, Search>()
-  /** For each search id, the last probe round that this node answered. Used to avoid answering a round twice. */
+  /** Maps each search id to the last probe round that this node answered, so that no round is answered twice. */
   readonly #replied = new BoundedMap<number, number>(256)
   #probeBudget = MAX_PROBES_PER_TICK
   #cancelTick: (() => void) | undefined
@@ -307,8 +307,8 @@ export class Router implements SocketRouter {
   }
 
   /**
-   * Sends one round of probes to find a relay. Prefers members that already relay for this node. The first round skips
-   * the socket's current relay, which has stalled.
+   * Sends one round of probes to find a relay. Prefers members that are already relays for this node. The first round
+   * skips the socket's current relay, because that relay has stalled.
    */
   #probe(socket: ResumableSocket, peer: PeerId, search: Search, now: number): void {
     const { nonce, round } = search

@@ -19,8 +19,8 @@ const FAST_STRIDE = 4
 const QUANTUM_MS = 0.25
 const MIN_MESSAGE_MS = QUANTUM_MS / 64
 /**
- * The maximum handler time that one measurement can charge to a sender. A longer time may include a pause of the whole
- * process.
+ * The maximum time charged to a sender for one measurement of handler time. A longer measurement might include a pause
+ * of the whole process.
  */
 const MAX_CHARGE_MS = 50
 /** How often to check whether rate-limited senders have tokens again. */
@@ -115,8 +115,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Delivers a sender's messages until the sender's time slice for this round ends. If the sender is rate-limited,
-   * delivers only one message. Returns the current time.
+   * Delivers a sender's messages until the sender's time slice ends. Stops after one message if the sender is
+   * rate-limited. Returns the current time.
    */
   #serve(sender: Sender, startedAt: number): number {
     const { queues } = sender
@@ -159,8 +159,8 @@ export class DeliveryLoop {
   }
 
   /**
-   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next round of delivery lasts only
-   * as long as the yield did. That limit leaves time to read the UDP socket, so that probes are not lost.
+   * Yields to the event loop, then resumes delivery. If datagrams are piling up, the next round of delivery is limited
+   * to the duration of that pause. The limit leaves time to read the UDP socket, so that probes are not lost.
    */
   #yield(): void {
     const { host } = this.#options

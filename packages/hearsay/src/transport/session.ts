@@ -505,8 +505,8 @@ export class Session implements ConnectionListener, Recipient {
 
   /**
    * Accepts the peer's inbound connection, or dials the peer if there is something to send. If both nodes have dialed
-   * and sent a hello, the node with the lower instance id keeps its connection. The other connection carries no
-   * messages.
+   * and sent a hello, they keep the connection that was dialed by the node with the lower instance id. The other
+   * connection carries no messages.
    */
   #connect(): void {
     const { context } = this.#pool

@@ -26,8 +26,8 @@ const PACKET_MS_PER_SECOND = 500
  */
 const MAX_PACKET_MS = 10
 /**
- * Each sender may send this many packets per window, however costly they are to process. This allowance is more than
- * failure detection needs.
+ * Each sender may send this many packets per window, regardless of their processing cost. Failure detection needs fewer
+ * packets than this.
  */
 const MIN_PACKETS = 50
 const TOP = 5
@@ -88,7 +88,8 @@ export class StormControl {
   #windowAt: number
   #startedAt = 0
   /**
-   * The number of consecutive measurement windows that were overloaded. During a storm, it counts calm windows instead.
+   * Outside a storm, the number of consecutive overloaded measurement windows. During a storm, the number of
+   * consecutive calm ones.
    */
   #streak = 0
   #cancelTimer: (() => void) | undefined

@@ -237,7 +237,7 @@ export class StreamExchanges {
     this.#prepare(from, request, () => this.#inbound.has(inbound), handle, hold)
   }
 
-  /** Lets the delivery loop check a message's signatures, and then calls `handle` if the exchange is still open. */
+  /** Checks a message's signatures in the delivery loop. Then calls `handle` if the exchange is still open. */
   #prepare(from: PeerId, message: Message, isOpen: () => boolean, handle: () => void, onWait?: () => void): void {
     const { listener, loop, signer } = this.#context
     const steps = signer && listener.prepare?.(from, message)
@@ -269,8 +269,8 @@ export class StreamExchanges {
   }
 
   /**
-   * Rejects an inbound stream. Tells the dialer if the error concerns encryption, the label or strict mode. Any other
-   * error closes the connection silently.
+   * Rejects an inbound stream. If the error concerns encryption, the label or strict mode, sends the reason to the
+   * dialer. For any other error, closes the connection silently.
    */
   #reject(inbound: Inbound, error: WireError): void {
     // a refusal would be encrypted for this node's label, so the dialer could not read it

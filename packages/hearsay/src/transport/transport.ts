@@ -401,8 +401,8 @@ export class NodeTransport {
   }
 
   /**
-   * Sends a packet, splitting it if it is too large for the path. If a single message is still too large, it goes over
-   * the peer's connection, if one exists.
+   * Sends a packet, and splits it if it is too large for the path. A single message cannot be split, so an oversized
+   * message goes over the peer's connection, if there is one.
    */
   #sendPacket(to: PeerId, message: Message): void {
     const { paddedBytes } = message as Ping

@@ -51,7 +51,7 @@ export interface RunContext {
   readonly progress: (done: number) => void
 }
 
-/** A result from a publication. It consists of the published claims and the code that reproduces them. */
+/** An experiment that reproduces a published result. It holds the published claims and the code that tests them. */
 export interface Experiment {
   /** A unique kebab-case id, such as `demers-rumor-tables`. */
   readonly id: string

@@ -14,8 +14,8 @@ export type ExperimentRunner = (experiment: Experiment, context: RunContext) => 
 export interface RunExperimentsOptions {
   readonly seed: number
   /**
-   * The size of each experiment, as a fraction of its full size. Valid values are above 0 and at most 1. Below 1,
-   * claims may fail.
+   * The size of each experiment, as a fraction of its full size (0 < `scale` ≤ 1). Claims may fail at less than full
+   * size.
    */
   readonly scale: number
   /** How many times each experiment is repeated, each time with a different seed. */

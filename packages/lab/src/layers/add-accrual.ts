@@ -34,8 +34,8 @@ export function addAccrual(
 }
 
 /**
- * Lists the live members, excluding this node. Read `neighbors` before calling `nameOf`, because the getter refreshes
- * the names.
+ * Returns a source of the live members, excluding this node. Read `neighbors` before calling `nameOf`, because that
+ * read refreshes the names.
  */
 function liveMembers(membership: Membership): MemberSource['peers'] {
   const names = new Map<PeerId, string>()

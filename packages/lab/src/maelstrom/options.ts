@@ -4,7 +4,7 @@ import { numbers, resolveOptions } from 'hearsay-common'
 export interface NodeOptions {
   /**
    * How long a message waits to be batched with others, in milliseconds. Each update waits twice: at its publisher and
-   * at the hub. Default: 5. At 50 broadcasts per second, the default reduces the message count by an eighth.
+   * at the hub. Default: 5, which reduces the message count by an eighth at 50 broadcasts per second.
    */
   readonly batchMs: number
 }

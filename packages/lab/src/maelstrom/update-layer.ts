@@ -4,8 +4,8 @@ import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'
 
 /**
- * The rate limit for publishing: a burst of `BURST` messages, then `PER_SECOND` per second. At this rate, a six-minute
- * partition can still be repaired, because repair covers the latest 4096 messages.
+ * The rate limit for publishing: a burst of `BURST` messages, then `PER_SECOND` per second. Repair covers the latest
+ * 4096 messages, which at this rate is enough for a six-minute partition.
  */
 const BURST = 50
 const PER_SECOND = 10

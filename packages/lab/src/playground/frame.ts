@@ -102,8 +102,8 @@ export interface Frame {
   readonly groups: Uint8Array
   readonly zones: Uint8Array
   /**
-   * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Passive links are included only for the
-   * observer.
+   * The overlay's links. `kind` holds indexes into {@link EDGE_KINDS}. Passive links are included only for the selected
+   * observer node.
    */
   readonly edges: { readonly from: Uint16Array; readonly to: Uint16Array; readonly kind: Uint8Array }
   /** A sample of the packets in flight. It holds at most 600 packets. */

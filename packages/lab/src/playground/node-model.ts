@@ -105,8 +105,8 @@ export class NodeModel implements Model {
   }
 
   /**
-   * Sends a false `dead` message about a random member that is still running. In strict mode, the sender signs the
-   * message as usual.
+   * Makes the node `liar` send a false `dead` message about a random member that is still running. In strict mode,
+   * `liar` signs the message as usual.
    */
   accuse(liar: number): void {
     const context = this.#contexts[liar] as PluginContext

@@ -86,7 +86,8 @@ export class Playground {
    * Moves to any virtual time without blocking the event loop. To move backward, it replays the run from the start.
    * Actions after the target time are kept.
    *
-   * @throws The signal's reason if it aborts. A backward seek then has no effect, and a forward seek stops where it is.
+   * @throws The abort reason, if `signal` aborts. A backward seek then has no effect, and a forward seek stops where it
+   *   is.
    */
   seek(toMs: number, { signal, onProgress }: SeekOptions = {}): Promise<void> {
     return this.#enqueue(async () => {

@@ -26,7 +26,7 @@ export interface ProtocolInfo {
   readonly nodes: { readonly default: number; readonly max: number }
   /** The default of `network.latencyMs`. */
   readonly latencyMs: number
-  /** The maximum number of messages or writes that a run's actions may send in total. */
+  /** The maximum total number of messages or writes in one run. */
   readonly maxMessages: number
   readonly settings: readonly Setting[]
   /** The kinds of action that the protocol supports. */

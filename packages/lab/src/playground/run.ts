@@ -75,7 +75,7 @@ export const LIMITS = {
   zones: 8,
   latencyMs: 2000,
   delayMs: 5000,
-  /** The maximum number of node references in all of a run's actions. */
+  /** The maximum number of nodes that a run's actions can name in total, counting repeats. */
   namedNodes: 20_000,
   linkLength: 200_000,
 } as const

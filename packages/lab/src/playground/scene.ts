@@ -26,7 +26,7 @@ export interface Model {
   readonly roundMs: number
   /** The theoretical packet rate of an idle node, per second, if known. */
   readonly idleRate?: number
-  /** Runs the simulation until `untilMs`. Stops early, at a whole millisecond, if `isDone` returns true. */
+  /** Runs the simulation until `untilMs`. If `isDone` returns true, stops early on a millisecond boundary. */
   advance(untilMs: number, isDone?: () => boolean): Promise<void> | void
   crash(node: number): void
   restart(node: number): Promise<void> | void

@@ -16,7 +16,10 @@ import type { Action, Command, ProtocolId, Run } from './run.ts'
 import { type Model, Scene } from './scene.ts'
 import { Spread } from './spread.ts'
 
-/** The interval between a lying node's false accusations. The charts are sampled once every two intervals. */
+/**
+ * The interval between a lying node's false accusations. It also sets the charts' sampling interval, which is twice as
+ * long.
+ */
 const TICK_MS = 500
 const BURST_MS = 1000
 /** The simulated CPU time that a node needs per packet, unless it is slowed down. */

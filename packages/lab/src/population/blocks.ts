@@ -52,8 +52,8 @@ interface Round {
 
 interface Dense {
   /**
-   * The Poisson distribution of pushes per node. A sample must be redrawn if it has more pushes than were actually
-   * sent. The mean is set slightly low to make that less likely.
+   * The Poisson distribution of pushes per node. If a sample has more pushes than were actually sent, it must be
+   * redrawn. The mean is set slightly low, so that redraws are less likely.
    */
   readonly pushes: PoissonLoad
   /** The probability that a node gets a response or a push. */
@@ -66,7 +66,7 @@ class BlockRun {
   readonly #record: SpreadRecorder
   readonly #random: () => number
   readonly #kernels: BlockKernels
-  /** One bit per node, set if the node is informed. Nodes that were informed from the start have no bit. */
+  /** One bit for each node that started out uninformed. The bit is set once the node is informed. */
   readonly #bits: Int32Array
   readonly #outside: number
   readonly #scratch: Int32Array = new Int32Array(BLOCK_WORDS)
@@ -144,8 +144,8 @@ class BlockRun {
   }
 
   /**
-   * Picks `count` distinct random nodes in a block, and marks them as informed by a pull response. Returns how many of
-   * them were uninformed before.
+   * Simulates the pull responses in a block: marks `count` distinct random nodes as informed. Returns how many of those
+   * nodes were uninformed before.
    */
   #scatter(from: number, words: number, size: number, count: number): number {
     if (count === 0) return 0
@@ -154,7 +154,10 @@ class BlockRun {
     return merge(this.#bits, from, this.#scratch, words)
   }
 
-  /** Samples a block in which many nodes get a response or a push. It uses the same method as `distinctHits`. */
+  /**
+   * Samples the outcome for a block of nodes when many of them get a response or a push. Uses the same method as
+   * `distinctHits`.
+   */
   #manyReached({ pull, answer }: Round, { pushes, reached, digits }: Dense, target: Target): number {
     const { from, words, size, balls, known } = target
     for (;;) {
@@ -170,7 +173,8 @@ class BlockRun {
   }
 
   /**
-   * Randomly samples the total number of responses that `pulled` callers receive. Each caller receives at least one.
+   * Draws the total number of responses to a group of callers. `pulled` is the number of callers. Each caller receives
+   * at least one response.
    */
   #responsesTo(pulled: number, answer: number): number {
     const { fanout } = this.#options

@@ -13,15 +13,15 @@ import type { StopPolicy } from './population.ts'
 export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number
   /**
-   * Each node's state, named as in the paper. 0 means uninformed, 1 to ctrMax mean state B, and `SILENT` means state D.
-   * Any other value means state C, and encodes how many rounds the node has spent there.
+   * Each node's state, named as in the paper. The value 0 means uninformed. Values from 1 to ctrMax mean state B.
+   * `SILENT` means state D. Any other value means state C, and encodes how many rounds the node has spent there.
    */
   readonly #state: Uint8Array
   /** Each node's tally for this round: +1 for each peer in the same or a later state, and -1 for any other peer. */
   readonly #ahead: Int32Array
   /** For each uninformed node, whether it received the rumor from a node in state B. */
   readonly #informedByB: Uint8Array
-  /** Whether the first round has ended. Until it ends, an activated node starts in state B-1. */
+  /** Whether the first round has ended. Nodes that are activated during the first round start in state B-1. */
   #hasBegun = false
 
   constructor(ctrMax: number, nodes: number) {

@@ -67,7 +67,7 @@ export class PoissonLoad {
     for (let j = 1; j + 1 < tails.length; j++) this.#more.push((tails[j + 1] as number) / (tails[j] as number))
   }
 
-  /** Samples the total number of balls in `hit` bins, each of which holds at least one ball. */
+  /** Samples the total number of balls in the occupied bins. `hit` is the number of occupied bins. */
   ballsIn(random: () => number, hit: number): number {
     let balls = hit
     let atLeast = hit

@@ -1,4 +1,4 @@
-/** Decides when a node stops spreading the rumor. Evaluated once per round, from the node's contacts. */
+/** Decides when a node stops spreading the rumor. The decision is made once per round, based on the node's contacts. */
 export interface StopPolicy {
   /** Records that `from` sent the rumor to `to`. `isNeeded` is true if the rumor was new to the receiver. */
   sent(from: number, to: number, isNeeded: boolean): void

@@ -9,8 +9,8 @@ import type { SpreadResult } from './result.ts'
  *
  * - `contacts`: simulates every call. Supports all options, and up to 2 million nodes.
  * - `blocks`: stores one bit per node. Supports only the `all-informed` rule, and up to 10^9 nodes.
- * - `counts`: a Markov chain over node counts, for up to 10^15 nodes. Supports the `all-informed` rule. In push mode,
- *   it also supports blind rules. Feedback rules need push mode and a fanout of 1.
+ * - `counts`: a Markov chain over node counts, for up to 10^15 nodes. Supports the `all-informed` rule, blind rules (in
+ *   push mode), and feedback rules (in push mode with a fanout of 1).
  */
 export type SpreadEngine = 'contacts' | 'blocks' | 'counts'
 

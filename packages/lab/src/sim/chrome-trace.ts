@@ -68,7 +68,7 @@ class ChromeWriter {
   readonly #options: ChromeTraceOptions
   readonly #events: ChromeEvent[] = []
   readonly #tracks = new Set<number>()
-  /** The start time of each ongoing node state, keyed by node and state. */
+  /** The start time of each state that a node is still in, keyed by node and state. */
   readonly #since = new Map<string, { readonly node: number; readonly state: string; readonly at: number }>()
   #flows = 0
 
@@ -86,8 +86,8 @@ class ChromeWriter {
   }
 
   /**
-   * Tracks a node's state change without exporting the trace entry. This lets the export show that a node is down, even
-   * if it crashed before the exported time range.
+   * Records a node's state change, but does not export the trace entry. The export can then show that a node is down
+   * even if the node crashed before the exported time range.
    */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]

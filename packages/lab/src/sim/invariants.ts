@@ -20,9 +20,9 @@ export function never<S>(name: string, predicate: (sim: S) => boolean, everyMs?:
 export type Deadline = number | { readonly healedAtMs: number; readonly withinMs: number }
 
 /**
- * Creates an invariant that requires `predicate` to be true at least once by a deadline. Checks before `healedAtMs` do
- * not count. If the run ends before the deadline, no violation is reported. Several simulations can share the
- * invariant.
+ * Creates an invariant that requires `predicate` to be true at least once by a deadline. If `deadline.healedAtMs` is
+ * set, checking starts at that time. If the run ends before the deadline, no violation is reported. Several simulations
+ * can share the invariant.
  *
  * @param everyMs - The check interval, in virtual milliseconds. The interval also limits the timing precision. Default:
  *   10.
@@ -49,7 +49,8 @@ export function eventually<S extends { readonly now: number }>(
 
 /**
  * Creates an invariant: `predicate` must be true at least once in the run. Use it to confirm that a scenario was
- * exercised. A violation is reported by `Simulation.finish()`. State is kept per simulation.
+ * exercised. `Simulation.finish()` reports a violation. If several simulations share the invariant, each must satisfy
+ * it separately.
  */
 export function sometimes<S extends object>(
   name: string,

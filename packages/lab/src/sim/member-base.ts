@@ -20,8 +20,8 @@ export class MemberBase {
   /** Caches member views by slot and state, so that nodes can share them. */
   readonly #lastViews: (MemberView | undefined)[] = []
   /**
-   * The number assigned to each membership update. The message object works as a key, because all simulated receivers
-   * share it.
+   * The number assigned to each membership update. The map is keyed by message object, because all simulated receivers
+   * get the same object.
    */
   readonly #updateNumbers = new WeakMap<Message, number>()
   #updateCount = 0

@@ -23,7 +23,10 @@ function simplerFaults(fault: Fault): Fault[] {
     : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** The shrinker replaces an endlessly repeating fault with one that repeats fewer than this many times. */
+/**
+ * The shrinker tries to replace an endlessly repeating fault with a finite one. This value bounds the number of
+ * repetitions that it tries.
+ */
 const MAX_TIMES = 1024
 
 function lessFrequent(every: Repetition): Repetition[] {

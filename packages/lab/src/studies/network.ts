@@ -49,7 +49,7 @@ export interface StudyNetwork {
    */
   fastForward(ms: number): Promise<void>
   /**
-   * Waits until `predicate` is true, but at most `timeoutMs`.
+   * Waits up to `timeoutMs` for `predicate` to become true.
    *
    * @param everyMs - The interval between two calls of the predicate. Default: 20.
    * @returns The elapsed milliseconds, or `undefined` after the timeout.

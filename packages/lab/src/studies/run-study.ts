@@ -190,8 +190,8 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
 }
 
 /**
- * Marks a claim as `informative`, which means that it cannot fail. Does so only if the claim's accepted range does not
- * apply to this run's parameters.
+ * Marks a claim as `informative` if its accepted range does not apply to this run's parameters. An informative claim
+ * cannot fail.
  */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
   const isFromNotes = claim.provenance === 'unsourced'

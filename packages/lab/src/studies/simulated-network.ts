@@ -4,8 +4,8 @@ import { type VirtualNetwork, virtualNetwork } from 'hearsay/testing'
 import { NetworkClock, type NetworkModel, type StudyNetwork, type StudyNodeOptions } from './network.ts'
 
 /**
- * The maximum virtual duration of a scenario. Skipped time does not count. A scenario that runs longer is assumed to be
- * stuck.
+ * The maximum virtual duration of a scenario. A scenario that runs longer is assumed to be stuck. Time that the
+ * scenario skips does not count.
  */
 const MAX_VIRTUAL_MS = 7 * 24 * 3_600_000
 

@@ -49,8 +49,8 @@ export interface StudyContext<P extends string = string> {
 }
 
 /**
- * A statement that a study checks. With non-default parameters, a claim must pass only if it is a guarantee. Other
- * claims are just reported.
+ * A statement that a study checks. With non-default parameters, only guarantees must pass. Other claims are just
+ * reported.
  */
 export interface StudyClaim extends Claim {
   /** The kind of run that this measurement needs: a simulation, or a run on real data. Unset if any run will do. */

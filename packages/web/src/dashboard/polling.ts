@@ -15,7 +15,7 @@ const BURST_BYTES = 1_000_000
 
 /** A token bucket that limits the download rate of polling. A large response delays the next request. */
 export class ByteBudget {
-  /** The time at which all previous downloads would finish at a rate of `BYTES_PER_SECOND`. */
+  /** When the downloads so far would finish if they ran at `BYTES_PER_SECOND`. */
   #paidAt = 0
 
   readonly spend = (bytes: number): void => {

@@ -9,7 +9,7 @@ const SESSION = '/v1/hearsay/session'
 export const signInError = signal<ApiError | undefined>(undefined)
 
 /**
- * Exchanges the agent's token for a session token. Never store the agent's token, because it may never expire. If
+ * Exchanges the agent's token for a session token. Never store the agent's token, because it might not expire. If
  * another program took over the agent's port, the page could send the stored token to that program.
  */
 export async function signIn(agentToken: string): Promise<void> {

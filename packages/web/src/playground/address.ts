@@ -8,8 +8,8 @@ import { load, notice, playing, run, snapshot, work } from './state.ts'
 /** The delay before the URL is updated, because Safari rejects frequent URL changes. */
 const ADDRESS_DELAY_MS = 200
 /**
- * The virtual time that the playground shows first in the default run. `playing` is just after the first rumor starts.
- * For users who prefer reduced motion, `still` shows that rumor halfway through its spread.
+ * The virtual time at which the default run opens. `playing` is just after the first rumor starts. `still` is halfway
+ * through that rumor's spread, and is for users who prefer reduced motion.
  */
 const OPENING_MS = { playing: 1200, still: 4500 }
 

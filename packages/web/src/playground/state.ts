@@ -4,7 +4,7 @@ import { DEFAULT_RUN } from './examples.ts'
 import type { Result, Task } from './messages.ts'
 import { WorkerClient } from './worker-client.ts'
 
-/** The most that the simulation tries to catch up after it falls behind, in real milliseconds. */
+/** How far the simulation may fall behind, in real milliseconds. It does not try to make up for any further delay. */
 const MAX_BACKLOG_MS = 500
 /** The speed is measured over this much real time. */
 const WINDOW_MS = 2000
@@ -12,8 +12,8 @@ const WINDOW_MS = 2000
 const TOLERANCE = 0.85
 
 /**
- * Maps real time to the simulation time that should have been reached, regardless of the frame rate. Create a new pacer
- * after a pause or a jump.
+ * Converts real time to a target simulation time, so that the speed does not depend on the frame rate. Create a new
+ * pacer after a pause or a jump in simulation time.
  */
 class Pacer {
   /** The speed that the simulation actually reaches, if it is too slow for the requested speed. Otherwise undefined. */
@@ -91,7 +91,7 @@ export const isReady = computed(() => frame.value !== undefined && failure.value
 let client: WorkerClient | undefined
 let pacer: Pacer | undefined
 let snapshotAt = 0
-/** Whether the current task's frame should also be saved in `snapshot`. */
+/** Whether to also save the frame from the worker's current task in `snapshot`. */
 let carriesSnapshot = false
 /** Maps the end time of each forward step to its start time, so that the step can be undone. */
 const steps = new Map<number, number>()
@@ -157,8 +157,8 @@ export function stepForward(): Promise<void> {
 }
 
 /**
- * Pauses, and undoes the last forward step. If there is no step to undo, goes back to the previous log entry or the
- * previous whole second.
+ * Pauses, and undoes the last forward step. If there is no such step, rewinds to the previous log entry or whole
+ * second, whichever is nearer.
  */
 export function stepBack(): Promise<void> {
   playing.value = false

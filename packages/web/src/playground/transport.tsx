@@ -3,7 +3,7 @@ import { describeAction } from 'hearsay-lab/internal'
 import { frame, furthestMs, isReady, playing, run, seek, speed, stepBack, stepForward, work } from './state.ts'
 
 const SPEEDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 50]
-/** The length of each step by which the scrubber's time range grows. */
+/** The scrubber's time range grows in steps of this length. */
 const HORIZON_STEP_MS = 30_000
 
 const ICONS = {

@@ -3,7 +3,7 @@ import type { MemberStatus } from 'hearsay'
 /** The meaning of a color. Each tone also has a shape, so that color is never the only signal. */
 export type Tone = 'ok' | 'warn' | 'bad' | 'info' | 'muted' | 'violet' | 'teal'
 
-/** The shape of each tone, as an SVG path within a circle of radius 6 around the origin. */
+/** The icon shape for each status tone. Each is an SVG path that fits in a circle of radius 6 around the origin. */
 export const SHAPES: Readonly<Record<Tone, string>> = {
   ok: 'M-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0',
   warn: 'M0-5.8 6 4.8H-6z',

@@ -69,8 +69,8 @@ export async function fetchChecks(client: AgentClient, status: string, dc: strin
 }
 
 /**
- * Converts a check to its CLI form. If the check has no output, its notes serve as the output. Maintenance checks are
- * an example.
+ * Converts a check to its CLI form. Some checks, such as maintenance checks, have no output. Their notes are shown
+ * instead.
  */
 function toCheckLine({ Node, CheckID, Name, ServiceName, Status, Output, Notes }: ConsulCheck): CheckLine {
   return { node: Node, id: CheckID, name: Name, service: ServiceName || null, status: Status, output: Output || Notes }

@@ -13,7 +13,7 @@ export interface Run {
 }
 
 /**
- * Runs a command without a shell, and waits for it to exit. If it fails, reports that on standard error.
+ * Runs a command without a shell, and waits for it to exit. A failure is reported on standard error.
  * @throws {CliError} If the program does not exist or is not executable.
  */
 export async function runOnChange([program = '', ...args]: readonly string[], run: Run): Promise<void> {

@@ -6,7 +6,7 @@ import type { ConsulReply } from '../consul-reply.ts'
  */
 export type ChangeFilter = (reply: ConsulReply) => string | undefined
 
-/** How many event ids to remember. An agent retains half this many events. */
+/** How many event ids to remember. This is twice the number of events that an agent retains. */
 const MAX_SEEN_EVENTS = 512
 
 /**

@@ -107,7 +107,10 @@ export function describeGap({ from, missed, reason }: TopicGapLine): string {
   return `${what}${from === null ? '' : ` from ${escapeForTerminal(from)}`}: ${GAP_REASONS[reason] ?? escapeForTerminal(reason)}`
 }
 
-/** Describes an event's member, if any. A newer agent may send event types that this CLI does not know. */
+/**
+ * Describes an event's member. The member is optional, because a newer agent may send event types that this CLI does
+ * not know.
+ */
 function describeOptionalMember(event: { readonly member?: Member }): string {
   return event.member === undefined ? '' : describeMember(event.member)
 }

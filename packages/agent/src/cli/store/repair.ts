@@ -15,7 +15,7 @@ interface RepairOptions extends StoreCommandOptions {
 interface RepairProgress {
   /** The number of records that the agent was missing. */
   fetched: number
-  /** How many members this repair pass has so far found to be in sync with the agent. */
+  /** The number of members found to be in sync with the agent so far in this repair pass. */
   equal: number
   members: number
 }

@@ -69,7 +69,7 @@ export class LocalAgent {
 
   /**
    * Starts the process, reusing its previous ports.
-   * @throws {Error} With the agent's standard error output, if it exits before listening.
+   * @throws {Error} If the agent exits before listening. The error includes the agent's stderr output.
    */
   async start(seeds: readonly string[]): Promise<void> {
     this.#state = 'starting'

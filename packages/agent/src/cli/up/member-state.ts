@@ -3,7 +3,7 @@ import type { LocalAgent } from './local-agent.ts'
 
 /** A member's status according to the other agents. */
 export interface MemberState {
-  /** The status that the most agents report for the member. In a tie, the worst status wins. */
+  /** The member's status, as reported by the largest number of agents. In a tie, the worst status wins. */
   readonly status: MemberStatus | 'unknown'
   /** The number of agents that report this status. */
   readonly agree: number

@@ -57,7 +57,7 @@ function parentDeathWrapper(): readonly string[] {
 let wrapper: readonly string[] | undefined
 const WRAPPER = ['setpriv', '--pdeathsig', 'KILL', '--']
 
-/** Returns this process's environment without any HEARSAY_* variable except HEARSAY_TOKEN_DIR. */
+/** Returns this process's environment without the HEARSAY_* variables. Only HEARSAY_TOKEN_DIR is kept. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_(?!TOKEN_DIR$)/.test(name)))
 }

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { createKeyPair, issueCertificate } from 'hearsay'
 
 /**
- * Returns a function that creates temporary identity files for a member. That function returns the `hearsay agent`
- * flags for using the files.
+ * Returns a function that creates temporary identity files for a member, and returns the `hearsay agent` flags that
+ * point to those files.
  */
 export function strictIdentities(): (name: string) => string[] {
   const operator = createKeyPair()

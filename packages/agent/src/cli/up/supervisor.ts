@@ -3,7 +3,7 @@ import type { LocalAgent } from './local-agent.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import type { UpLine } from './up-line.ts'
 
-/** The delay between the cluster converging and the demo killing an agent. */
+/** How long the demo waits after the cluster has converged, before it kills an agent. */
 const DRILL_DELAY_MS = 1500
 
 /** Restarts a demo agent that has exited. The restart waits until all other agents have detected the failure. */

@@ -48,8 +48,8 @@ function keyChangeCommand(
 }
 
 /**
- * Converts `ERR_UNSUPPORTED` to a report in which every live member has `message` as its error. A key operation throws
- * `ERR_UNSUPPORTED` if encryption is off. Any other error is rethrown.
+ * Handles the `ERR_UNSUPPORTED` that a key operation throws when encryption is off. Returns a report that gives
+ * `message` as the error of every live member. Rethrows any other error.
  */
 function unencryptedReport(node: HearsayNode, message: string, error: unknown): KeyReport {
   if (!(error instanceof HearsayError) || error.code !== 'ERR_UNSUPPORTED') throw error

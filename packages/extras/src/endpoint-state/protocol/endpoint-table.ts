@@ -99,8 +99,8 @@ export class EndpointTable {
   }
 
   /**
-   * Compares a peer's digest with the table. If the digest is newer, returns the last version that this node has.
-   * Returns `undefined` if there is nothing to request.
+   * Returns the version after which to request an endpoint's updates. Returns `undefined` if the digest shows nothing
+   * to request.
    */
   #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
@@ -121,7 +121,7 @@ function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
 }
 
 /**
- * Compares an endpoint with a peer's digest. Returns a version: the peer needs all updates after it. Returns
+ * Compares an endpoint with a peer's digest, and returns the version after which the peer needs updates. Returns
  * `undefined` if there is nothing to send.
  */
 function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {

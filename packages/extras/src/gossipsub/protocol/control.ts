@@ -257,7 +257,7 @@ function bounded<T>(list: readonly T[] | undefined): readonly T[] {
  * splits them across several RPCs.
  */
 export const MAX_ENTRIES = 2048
-/** The approximate size of each RPC that returns requested messages. */
+/** Requested messages are sent in RPCs of about this many bytes. */
 const MAX_RESPONSE_BYTES = 262_144
 const MAX_UNKNOWN_GRAFTS = 16
 const MAX_CORRECTIONS = 64

@@ -31,8 +31,8 @@ export interface MeshPlan {
 
 /**
  * Plans the maintenance of a mesh (gossipsub v1.1, "Mesh maintenance"). Peers with a negative score are removed. A
- * small mesh is grown to `d` peers. A large mesh is pruned to `d`, keeping the best `dScore` peers and `dOut` outbound
- * peers. If the median score is low, better peers are added.
+ * small mesh is grown to `d` peers. A large mesh is pruned to `d`, keeping the `dScore` highest-scoring peers as well
+ * as `dOut` outbound peers. If the median score is low, better peers are added.
  */
 export function planMesh(state: MeshState, options: GossipSubOptions, random: () => number): MeshPlan {
   const expel = [...state.peers].filter((peer) => state.scoreOf(peer) < 0)
@@ -50,7 +50,7 @@ export function planMesh(state: MeshState, options: GossipSubOptions, random: ()
   return { graft, prune, expel }
 }
 
-/** Selects random peers to prune. The best-scoring peers and the outbound peers are kept. */
+/** Selects random peers to prune, sparing the best-scoring peers and up to `dOut` outbound peers. */
 function surplus(peers: PeerId[], state: MeshState, options: GossipSubOptions, random: () => number): PeerId[] {
   shuffle(peers, random)
   const ranked = peers.sort((a, b) => state.scoreOf(b) - state.scoreOf(a))

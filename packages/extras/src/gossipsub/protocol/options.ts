@@ -119,8 +119,8 @@ export interface GossipSubOptions {
    */
   readonly requestRetryMs: number
   /**
-   * The number of broadcast trees per topic. Applies only with `lazyMesh`. Default: 1024. hearsay chose this default so
-   * that publishers rarely share a tree.
+   * The number of broadcast trees per topic. Applies only with `lazyMesh`. Default: 1024. This default is hearsay's own
+   * choice. With this many trees, publishers rarely share one.
    */
   readonly trees: number
 }

@@ -19,7 +19,7 @@ export interface Peer {
    * The topics that the peer wrongly believes this node subscribes to. The next heartbeat sends the peer a correction.
    */
   readonly corrections: Set<string>
-  /** The topics whose prune messages to this peer were lost. */
+  /** The topics for which this node's prune message to the peer was lost. */
   readonly lostPrunes: Set<string>
   /** Whether subscriptions and grafts must be re-sent to the peer, because an RPC was lost. */
   isStale: boolean

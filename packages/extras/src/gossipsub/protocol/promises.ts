@@ -25,7 +25,7 @@ export class GossipPromises {
     this.#byId.delete(id)
   }
 
-  /** Removes the overdue requests. Returns how many were removed for each peer. */
+  /** Removes the overdue promises. Returns how many promises each peer broke. */
   takeBroken(now: number): Map<PeerId, number> {
     const broken = new Map<PeerId, number>()
     for (const [id, peers] of this.#byId) {

@@ -75,7 +75,7 @@ export interface PeerScoreOptions {
   readonly decayToZero: number
   /** How long a departed peer's negative score is retained, in milliseconds. Default: one hour. */
   readonly retainMs: number
-  /** The maximum number of retained scores. Default: 10000. This default is hearsay's own choice. */
+  /** The maximum number of departed peers whose scores are retained. Default: 10000 (hearsay's own choice). */
   readonly maxRetained: number
   /** No gossip is exchanged with a peer whose score is below this value. Default: -10. */
   readonly gossipThreshold: number

@@ -5,8 +5,8 @@ import { addId } from './sums.ts'
 export const BLOCK_SIZE = 64
 
 /**
- * Stores blocks of sorted items in contiguous memory. When a block's only item is removed, its data must stay in place.
- * `ItemTree` reads that data to find and unlink the empty block.
+ * Stores blocks of sorted items in contiguous memory. Removing a block's only item must not erase the item's data,
+ * because `ItemTree` reads that data to find and unlink the empty block.
  */
 export class ItemBlocks {
   #lengths = new Uint8Array(INITIAL_CAPACITY)

@@ -6,7 +6,10 @@ export const ID_BYTES = 32
  * and its version. Updating a value therefore creates a different item.
  */
 export interface Item {
-  /** An integer in [0, 2^53). Both peers must give an item the same time. Use 0 if only the id matters. */
+  /**
+   * The item's timestamp, an integer in [0, 2^53). Both peers must use the same timestamp for an item. Use 0 if only
+   * the id matters.
+   */
   readonly time: number
   /** A 32-byte hash. */
   readonly id: Uint8Array

@@ -58,8 +58,8 @@ export class ListResponder implements Responder {
 }
 
 /**
- * Reads a page of ids. If the page is full, also returns its last item, for requesting the next page. @throws
- * {DecodeError}
+ * Reads a page of ids. If the page is full, also returns the last item, which the request for the next page needs.
+ * @throws {DecodeError}
  */
 function readPage(reply: Uint8Array): { ids: Uint8Array; last: Item | undefined } {
   const reader = new ByteReader(reply)

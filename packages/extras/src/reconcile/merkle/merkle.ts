@@ -26,7 +26,10 @@ const MAX_LEAF_ITEMS = 4
 const INNER_NODE = MAX_LEAF_ITEMS + 1
 /** The maximum number of tree nodes per request. This keeps each reply within about 2 MB. */
 const MAX_NODES = 16_384
-/** The limit on the queue of differing tree nodes. With more differences, it is cheaper to send a full list of ids. */
+/**
+ * The maximum number of differing tree nodes in the queue. With more differences, it is cheaper to send a full list of
+ * ids.
+ */
 const MAX_OPEN = 1_048_576
 
 /**

@@ -43,8 +43,8 @@ export class RangeWriter {
   }
 
   /**
-   * Truncates the message to `length` bytes. The next range must end at {@link END}, the only bound that is not encoded
-   * relative to the previous one. The truncation may have removed that previous bound.
+   * Truncates the message to `length` bytes. Afterwards, the next range must end at {@link END}. Any other bound is
+   * encoded relative to the previous bound, which may have been cut off.
    */
   truncate(length: number): void {
     const kept = this.finish().subarray(0, length)

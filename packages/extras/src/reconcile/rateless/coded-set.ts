@@ -62,7 +62,7 @@ export class CodedSet implements ItemWatcher {
     this.#unwatch = set.watch(this)
   }
 
-  /** Stops tracking the set. The object must not be used afterward. */
+  /** Stops tracking changes to the underlying set. Do not use this object afterward. */
   close(): void {
     this.#unwatch()
   }
@@ -115,8 +115,8 @@ export class CodedSet implements ItemWatcher {
   }
 
   /**
-   * Computes more symbols. Each call scans the whole set, so it at least doubles the number of symbols to keep calls
-   * rare.
+   * Computes more symbols. Each call scans the whole set. To keep calls rare, each one at least doubles the number of
+   * symbols.
    */
   #extend(target: number): void {
     const from = this.#symbols.length

@@ -27,11 +27,11 @@ interface MissingMessage {
 interface PeerState {
   /** The number of outstanding requests. */
   inFlight: number
-  /** The number of ids that the peer has announced and that this node has not requested from that peer. */
+  /** How many of the peer's announced ids this node has not yet requested from the peer. */
   announced: number
   /**
-   * Ids that this peer announced and that cannot be requested yet. Every peer that announced them has reached its
-   * request limit.
+   * The ids that this peer has announced but that this node cannot request yet. For each id, this node already has too
+   * many open requests to every peer that announced it.
    */
   readonly stalled: Set<number>
 }

@@ -40,7 +40,10 @@ export interface RumorResponse extends Message {
   readonly rumors: readonly RumorEntry[]
 }
 
-/** Tells the sender of some rumors which of them were new to this node. Each id appears in only one of the lists. */
+/**
+ * The reply to received rumors. It reports which of the rumors were new to the replying node. Each id appears in only
+ * one of the lists.
+ */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
   /** The ids of the rumors that were new, except those listed in `requested`. */

@@ -28,7 +28,10 @@ export class Offers {
     return this.#offers.has(peer)
   }
 
-  /** Returns how many of the `requested` payloads fit in a peer's allowance, and deducts them from it. */
+  /**
+   * Deducts up to `requested` payloads from the number that a peer is allowed to request. Returns how many were
+   * deducted.
+   */
   take(peer: PeerId, requested: number): number {
     const offer = this.#offers.get(peer)
     if (offer === undefined) return 0

@@ -16,9 +16,9 @@ export type Metric = { readonly name: string; readonly help: string } & (
 )
 
 /**
- * Returns a node's metrics, for a program that has its own metrics exporter. The metrics count only the member state
- * changes that happen after this call. Applications should use the plugin from `hearsay/prom-client` or
- * `hearsay/opentelemetry` instead.
+ * Returns a node's metrics, for a program that has its own metrics exporter. Other applications should use the plugin
+ * from `hearsay/prom-client` or `hearsay/opentelemetry` instead. Member state changes are counted only from this call
+ * onward.
  *
  * @example
  * for (const metric of nodeMetrics(node)) console.log(metric.name, metric.read())
@@ -47,7 +47,7 @@ export function nodeMetrics(node: HearsayNode): Metric[] {
   return [...FAMILIES, ...HISTOGRAMS].map((family) => ({ ...family, read: () => family.read(snapshot()) }) as Metric)
 }
 
-/** The metrics of each open node, by node name. There is one group per registry or meter. */
+/** Maps the name of each open node to its metrics. Each registry or meter has one such map. */
 type NodeGroup = Map<string, readonly Metric[]>
 
 /**

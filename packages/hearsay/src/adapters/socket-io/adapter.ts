@@ -40,8 +40,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
   }
 
   /**
-   * Broadcasts a packet and collects acknowledgements. Calls `onCount` only once, with the number of recipients in the
-   * whole cluster. If socket.io expected one call per server, it would keep waiting for a server that has failed.
+   * Broadcasts a packet and collects acknowledgements. Calls `onCount` once for the whole cluster, with the total
+   * number of recipients. With one call per server, socket.io would keep waiting for a server that has failed.
    */
   override broadcastWithAck(
     packet: Packet,

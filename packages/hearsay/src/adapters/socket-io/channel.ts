@@ -40,7 +40,7 @@ export interface Reporter {
 
 /** A command that this server has sent. It is tracked while responses are outstanding. */
 interface Call {
-  /** The members that may still respond. Undefined until the node has joined. */
+  /** The members whose responses are still expected. Undefined until the node has joined. */
   waiting: Set<Member> | undefined
   /**
    * The next part number expected from each responding server. It is Infinity once that server's response is complete.

@@ -43,9 +43,9 @@ const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
  * If socket.io's parser cannot encode a value, `emit()` throws `ERR_NOT_PLAIN` and sends nothing. An event above 16 MiB
  * reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_CLOSED`.
- *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if another
- *   server uses the same node and key.
+ * @throws {HearsayError} `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_BAD_OPTION`; `ERR_CLOSED`.
+ *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if
+ *   another server uses the same node and key.
  * @example
  * import { Server } from 'socket.io'
  * import { createAdapter } from 'hearsay/socket.io'

@@ -38,8 +38,8 @@ export interface CallInfo extends CallId {
 }
 
 /**
- * The header of a message on the adapter's topic. A `remind` message asks one server to respond to a call that it might
- * have missed.
+ * The header of a message on the adapter's topic. A `remind` message is for one server, which might have missed a call.
+ * It asks that server to respond.
  */
 export type TopicHeader =
   | Command

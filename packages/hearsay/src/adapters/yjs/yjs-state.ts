@@ -47,8 +47,8 @@ export class YjsState implements CrdtState<YjsState> {
   }
 
   /**
-   * Re-encodes `own`, which holds this node's merged updates. The result omits deleted content, and records every
-   * deletion in the document.
+   * Re-encodes `own`, which holds this node's merged updates. The result omits deleted content, and lists all of the
+   * document's deletions.
    */
   compact(own: YjsState): YjsState {
     const others = Y.decodeStateVector(Y.encodeStateVector(this.doc))
@@ -108,8 +108,8 @@ function isEmptyUpdate(update: Uint8Array): boolean {
 }
 
 /**
- * Runs `action` and returns whether it changed the document. Also returns true if Yjs is still waiting for earlier
- * updates, so that anti-entropy fetches those updates.
+ * Runs `action` and returns whether it changed the document. Also returns true if Yjs is missing earlier updates,
+ * because a true result makes anti-entropy fetch them.
  */
 function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false

@@ -57,8 +57,8 @@ export class Addresses {
   }
 
   /**
-   * Calls `translate` on each row of a member table. Each row's peer id stays pinned until all rows are done, so that
-   * the id is not reused for another row.
+   * Calls `translate` on each row of a member table. Keeps the rows' peer ids reserved until all rows are done, so that
+   * two rows cannot get the same id.
    */
   translateAll<R, T>(rows: readonly R[], translate: (row: R) => T & { readonly peer: PeerId }): T[] {
     const pinned: PeerId[] = []

@@ -17,6 +17,6 @@ export const WIRE_IDS = {
    * datagrams are sent only to hearsay members.
    */
   native: 0x6e,
-  /** The type byte of signed content in strict mode (ASCII "s"). */
+  /** The type byte (ASCII "s") that marks signed content in strict mode. */
   signed: 0x73,
 } as const

@@ -30,8 +30,8 @@ export interface StreamReader {
    */
   end(): void
   /**
-   * The cipher for the response, with the key that the request used. `undefined` if the request is incomplete, or if
-   * any key is acceptable for the response.
+   * The cipher for the response. It uses the same key as the request. `undefined` if the request is incomplete, or if
+   * the response can use any key.
    */
   readonly responseCipher: WireCipher | undefined
 }

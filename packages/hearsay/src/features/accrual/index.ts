@@ -45,8 +45,8 @@ export interface AccrualApi {
 }
 
 /**
- * Adds phi accrual failure detection. This is one of the default plugins. The plugin is inactive if `options` is
- * omitted.
+ * Adds phi accrual failure detection. The plugin is installed by default, but it does nothing unless you pass
+ * `options`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  */

@@ -70,8 +70,8 @@ export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregat
    * Sets this node's value.
    *
    * The value normally takes effect in the next 30-second round. The exception is a node's first value, which takes
-   * effect at once if it is set in the first third of a round. Within a node, gauges with the same name and the same
-   * `by` option share one value; the last `set()` wins.
+   * effect at once if it is set in the first third of a round. On one node, gauges share a value if they have the same
+   * name and the same `by` option; the last `set()` wins.
    *
    * @param value - A finite number, or a function that is called once per round. If the function does not return a
    *   finite number, this node contributes no value to that round. If the function throws, the node also emits the

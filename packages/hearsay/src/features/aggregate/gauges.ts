@@ -25,8 +25,8 @@ export interface AggregationSettings {
   /** How often a node starts an exchange, in milliseconds. Default: 1000. */
   readonly periodMs?: number | undefined
   /**
-   * The length of an aggregation round, in periods of `periodMs`. Must be from 6 to 500. Each period at least halves
-   * the error of the results. Default: 30.
+   * The length of an aggregation round, in periods of `periodMs`. Must be from 6 to 500. Each period reduces the error
+   * of the results by half or more. Default: 30.
    */
   readonly cycles?: number | undefined
 }

@@ -19,8 +19,8 @@ export function groupName({ region, zone, tags }: GroupAttributes, by: string): 
 
 /**
  * Validates a gauge's `by` option.
- * @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid, or if `by` is `'region'` or `'zone'` and this node does
- *   not set that option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid. `'region'` and `'zone'` are valid only if this node sets
+ *   the option of the same name.
  */
 export function checkGroupBy(self: GroupAttributes, by: string): void {
   if (by.startsWith(TAG_PREFIX)) return void checkName('tag', by.slice(TAG_PREFIX.length))

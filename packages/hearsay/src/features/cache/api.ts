@@ -5,9 +5,9 @@ import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 export interface CachePluginOptions {
   /**
    * How long the caches wait for a failed member to return, in milliseconds. During the wait, the caches serve no entry
-   * older than `maxStaleMs`. The reason is that the member might still be running behind a partition, and this node
-   * would miss its invalidations. The timeout applies only on the majority side of a partition. `Infinity` is allowed.
-   * Default: 300000.
+   * older than `maxStaleMs`. This is because the member might still be running behind a partition, where its
+   * invalidations cannot reach this node. The timeout applies only on the majority side of a partition. `Infinity` is
+   * allowed. Default: 300000.
    */
   readonly failedTimeoutMs?: number | undefined
 }
@@ -47,9 +47,9 @@ export interface CacheOptions<T = unknown> {
    */
   readonly ttlMs?: number | undefined
   /**
-   * How long this node is allowed to keep serving a value after a member has invalidated it, in milliseconds. If the
-   * node might have missed an invalidation, it reloads entries older than `maxStaleMs`. A setting below about 5000
-   * causes reloads even in a healthy cluster. Default: 10000.
+   * How long this node is allowed to keep serving a value after a member has invalidated it, in milliseconds. To
+   * enforce this limit, the node reloads entries older than `maxStaleMs` whenever it might have missed an invalidation.
+   * A setting below about 5000 causes reloads even in a healthy cluster. Default: 10000.
    */
   readonly maxStaleMs?: number | undefined
   /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
@@ -128,7 +128,8 @@ export interface WrapOptions {
  * An invalidation takes effect on this node at once. If an invalidated key is still loading, the result is not cached.
  * The invalidation methods do not wait for other members. If the cache uses Redis, they resolve when Redis has
  * responded or timed out. They reject with `ERR_BAD_OPTION` or `ERR_TOO_LARGE` for a bad argument. They reject with
- * `ERR_CLOSED` after the cache has closed. They also do so after this node has handed over its state while leaving.
+ * `ERR_CLOSED` after the cache has closed. A leaving node also rejects with `ERR_CLOSED` once it has handed over its
+ * state.
  */
 export interface Cache<T = unknown> extends Handle<CacheEvents> {
   /** Whether this node is certain that it has received every invalidation older than `maxStaleMs`. */
@@ -139,8 +140,8 @@ export interface Cache<T = unknown> extends Handle<CacheEvents> {
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @throws The loader's error, which is not cached.
-   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` if the value cannot be sent to Redis or to
-   *   other members; `ERR_TOO_LARGE` if a key or tag is too long; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` if the value cannot be sent to Redis or to other members;
+   *   `ERR_TOO_LARGE` if a key or tag is too long; `ERR_TIMEOUT`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   wrap<V extends T = T>(key: string, load: CacheLoader<V>, options?: WrapOptions): Promise<V>
   /**

@@ -62,8 +62,8 @@ export function hasValidDependencies(origin: Origin): boolean {
 }
 
 /**
- * Prefixes a value with a line of JSON. The line contains the dependencies that were recorded while the value was
- * loading. Returns `undefined` if the value cannot be shared.
+ * Prefixes a cached value with a line of JSON that lists its dependencies. The dependencies were recorded while the
+ * value was loading. Returns `undefined` if the value cannot be shared.
  */
 export function packValue(
   origin: Origin,
@@ -91,8 +91,8 @@ export function packValue(
 }
 
 /**
- * Reverses {@link packValue}. `loadedAt` is a lower bound for the load's start time. Returns `undefined` if a
- * dependency may have been invalidated, or belongs to a cache that is not open on this node.
+ * Reverses {@link packValue}. The load started at `loadedAt` or later. Returns `undefined` if a dependency might have
+ * been invalidated, or if its cache is not open on this node.
  */
 export function unpackValue(
   bytes: Uint8Array,

@@ -2,7 +2,9 @@ import type { Invalidation } from './protocol/messages.ts'
 import type { CacheStore } from './api.ts'
 import type { Origin } from './dependencies.ts'
 
-/** Once this many tags have been invalidated, the store is scanned to remove the entries that have those tags. */
+/**
+ * The maximum number of invalidated tags to remember. At this limit, a scan removes all entries that have those tags.
+ */
 const MAX_TAGS = 4096
 
 /** A value, and the load operation that produced it. */
@@ -11,7 +13,7 @@ export interface Loaded {
   readonly origin: Origin
 }
 
-/** A load in progress. The result is cached only if the load has not been revoked in the meantime. */
+/** A cache load in progress. If the load is revoked before it finishes, its result is not cached. */
 export interface Load {
   readonly origin: Origin
   readonly result: Promise<unknown>

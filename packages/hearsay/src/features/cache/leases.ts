@@ -3,14 +3,13 @@ import type { LeaveOptions } from '../../node/leave.ts'
 import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 
 /**
- * The maximum number of requests waiting on the node that owns a key. Beyond this limit, each caller loads the value
- * itself.
+ * The maximum number of requests that may wait at a key's owner. Beyond this limit, each caller loads the value itself.
  */
 const MAX_WAITING = 10_000
 
 /**
- * A request to a key's owner. A request with `maxAgeMs` asks for a value of at most that age. A request with `lease`
- * releases that lease and carries the loaded value, if any.
+ * A request to a key's owner. A request with `maxAgeMs` asks for a value that is no older than `maxAgeMs`. A request
+ * with `lease` releases that lease and carries the loaded value, if any.
  */
 type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }
 
@@ -44,8 +43,8 @@ interface Lease {
 /**
  * Combines concurrent loads of a key across the cluster (Nishtala et al., *Scaling Memcache at Facebook*, 2013). The
  * key's owner on the hash ring gives one member a lease to load the value. The owner then passes the value to the other
- * members that asked. The value may be stale, so each receiver checks it against the invalidations that the receiver
- * has applied.
+ * members that asked. The value may be stale, so each of those members checks it against the invalidations applied
+ * locally.
  */
 export class Leases {
   readonly #host: Host
@@ -116,8 +115,8 @@ export class Leases {
   }
 
   /**
-   * Ends a lease, and answers the waiting requests. If some requests need a newer value, the first of them gets the
-   * next lease.
+   * Ends a lease, and answers the waiting requests. Requests that need a value newer than this lease keep waiting,
+   * except for the first one, which gets the next lease.
    */
   #end(key: string, { grantedAt, waiters, cancelExpiry }: Lease, bytes: Uint8Array | undefined): void {
     cancelExpiry()

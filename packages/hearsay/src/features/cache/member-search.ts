@@ -5,8 +5,8 @@ import type { Context } from '../../plugin-api/context.ts'
 const POLL_MS = 250
 
 /**
- * Makes a new node search for members that run the cache plugin but have not been discovered yet. The watermark cannot
- * advance until the search ends. The search is skipped if every known member runs the plugin.
+ * Searches for undiscovered members that run the cache plugin. A new node's watermark cannot advance until this search
+ * ends. The search is skipped if every known member runs the plugin.
  */
 export function searchForMembers(
   context: Context,

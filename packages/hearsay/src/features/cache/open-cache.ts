@@ -76,7 +76,7 @@ export interface CacheOwner {
   watermark(): number
   /** Whether this node has left the cluster. After that, the other members no longer send it invalidations. */
   hasLeft(): boolean
-  /** Waits for the Redis update, whose result is `isInRedis`. Then sends the invalidations to the other members. */
+  /** Waits for `isInRedis`, the result of the Redis update. Then sends the invalidations to the other members. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
   /** Returns an open cache. */
   readonly find: (cache: string) => CacheControl | undefined

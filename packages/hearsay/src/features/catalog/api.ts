@@ -187,9 +187,9 @@ export interface WatchOptions extends InstanceQuery {
 /** Options for the `catalog` plugin. */
 export interface CatalogOptions {
   /**
-   * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Members of a different datacenter are
-   * refused with `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. If you omit this option in `createNode()`, the node can join
-   * any datacenter. An agent can join only its own datacenter, even if the option is omitted.
+   * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Default: `'dc1'`. Members of a different
+   * datacenter are refused with `ERR_FOREIGN_CLUSTER`. However, if you omit this option in `createNode()`, the node can
+   * join any datacenter. This exception does not apply to an agent, which can join only its own datacenter.
    */
   readonly datacenter?: string | undefined
   /** How long this node's instances stay listed while the node restarts, in milliseconds. Default: 15000. */
@@ -213,8 +213,8 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    * Adds a service instance to this node, or replaces the one with the same id. The change is visible on this node
    * immediately, and on other members shortly afterwards. Registering an unchanged instance does nothing.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TOO_LARGE` if the instance exceeds 64 KiB, or this node's entries
-   *   exceed 16 MiB in total; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the instance exceeds 64 KiB, or this node's entries exceed 16 MiB in
+   *   total. Also throws `ERR_BAD_OPTION` and `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [catalog()] })
    * node.catalog.register({ name: 'orders', port: 8080, tags: ['v2'] })
@@ -289,7 +289,8 @@ export interface Catalog extends EventEmitter<CatalogEvents> {
    * leave, the services stay listed and healthy for `restartGraceMs`. If the `snapshot` option is set, the restarted
    * node reconnects to the members that it knew.
    *
-   * @param options - Set `keepServices: false` if the services stop too, as in a reboot. The leave then removes them.
+   * @param options - Set `keepServices: false` if the services stop too, as in a reboot. `node.leave()` then removes
+   *   the services from the catalog.
    */
   announceRestart(options?: { readonly keepServices?: boolean | undefined }): void
   /** Whether this node has received its first copy of the catalog. Until then, {@link view} is incomplete. */

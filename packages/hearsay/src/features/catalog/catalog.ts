@@ -335,8 +335,8 @@ export interface CatalogHooks {
    */
   loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
   /**
-   * Calls `action` when this node joins a cluster in which it is unknown or marked as failed. `action` runs before the
-   * node's entries are gossiped.
+   * Calls `action` when this node joins a cluster that does not know this node or has marked it as failed. `action`
+   * runs before the node's entries are gossiped.
    */
   onReturn(action: () => void): void
 }

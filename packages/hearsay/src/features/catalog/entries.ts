@@ -5,10 +5,10 @@ import { toNode, toService } from './records.ts'
 /** The longest restart grace period, in milliseconds. */
 const MAX_GRACE_MS = 3_600_000
 
-/** How a member wants its entries to be treated when it restarts. */
+/** How the catalog treats a member's entries while that member restarts. */
 export interface RestartPolicy {
   readonly graceMs: number
-  /** Whether the member has announced that it will leave only to restart. */
+  /** Whether the member has announced a restart, so that its departure is only temporary. */
   readonly isAnnounced: boolean
   /**
    * Whether this member has external nodes that it does not gossip. If so, a joining member must load those nodes from

@@ -30,7 +30,7 @@ interface Owner {
   readonly instance: number
   version: number
   readonly records: Map<string, CatalogRecord>
-  /** The member's records from before its restart. Excludes those that it has written again since. */
+  /** The records that the member wrote before its restart and has not rewritten since. */
   readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
   isFailed: boolean
@@ -43,7 +43,7 @@ interface Inherited {
   readonly expiresAt: number
   /** Whether the member failed after it wrote the record. */
   readonly isFailed: boolean
-  /** The description of the record's node from before the restart. */
+  /** How the record's node was described before the restart. */
   readonly node: NodeDescription
 }
 
@@ -57,7 +57,7 @@ interface Claim {
 }
 
 const RANKS = { member: 0, local: 1, external: 2, failedExternal: 3 } as const
-/** The owner name for external nodes that are not gossiped. No real member has this name. */
+/** The placeholder owner of external nodes that are not gossiped. No member can have the empty name. */
 const LOCAL = ''
 
 /** Decides what appears in the catalog, based on each member's entries and membership status. */
@@ -84,7 +84,7 @@ export class Listing {
     )
   }
 
-  /** The names of the members whose entries from before a restart are still listed. */
+  /** The names of the restarting members whose old entries are still listed. */
   get restarting(): string[] {
     const isRestarting = (owner: Owner): boolean => owner.expiresAt !== undefined || owner.inherited.size > 0
     return [...this.#owners].flatMap(([name, owner]) => (isRestarting(owner) ? [name] : []))
@@ -136,8 +136,8 @@ export class Listing {
   }
 
   /**
-   * Applies a live member's service changes without rebuilding its listing. Returns false if anything other than
-   * services has changed.
+   * Applies a live member's service changes without rebuilding its listing. Returns false if the listing must be
+   * rebuilt instead.
    */
   #patch(member: string): boolean {
     const [state, owner] = [this.#stateOf(member), this.#owners.get(member)]
@@ -300,7 +300,7 @@ export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean
 
 /**
  * Returns the listing for a service that was registered before its node restarted. The service keeps the node's old
- * address. The service is critical if the node's status before the restart was failed or critical.
+ * address. If the node was failed or critical before the restart, the service is critical.
  */
 function asBefore(service: Service, { node, isFailed }: Inherited, current: NodeDescription): Service {
   const address = service.address || (node.address === current.address ? '' : node.address)

@@ -33,7 +33,8 @@ export interface CrdtApi {
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
-   * @throws {HearsayError} `ERR_BUSY` if the name is open with another type; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if a CRDT with this name is already open with another type; `ERR_BAD_OPTION`;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const flags = node.crdt('flags', LwwMap)
    * flags.value.set('dark-mode', true)

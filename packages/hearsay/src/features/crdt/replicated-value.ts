@@ -92,8 +92,9 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Resolves when all updates so far, both local and remote, are on this node's disk. The first update to a newly
-   * opened value must wait for a writer id. That wait usually takes one round trip, and never more than 3 seconds.
+   * Resolves when all updates so far, both local and remote, are on this node's disk. On a newly opened value, the
+   * first update must also wait until this node obtains an id to write under. That usually takes one round trip, and
+   * never more than 3 seconds.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` if the value is not durable; `ERR_FILE` or `ERR_DISK_FULL` if its storage has
    *   failed; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -110,8 +111,9 @@ export class ReplicatedValue<Api> extends Handle<ReplicatedValueEvents<Api>> {
   }
 
   /**
-   * Spends units of a `Stock` or `BoundedCounter`. Unlike `value.take()`, this method waits for the first sync. It also
-   * waits for spending rights to arrive from a reserve or from other nodes. If the promise rejects, nothing was spent.
+   * Spends units of a `Stock` or `BoundedCounter`. Unlike `value.take()`, this method waits for the first sync. If this
+   * node lacks the rights to spend that many units, the method also waits for rights from a reserve or from other
+   * nodes. If the promise rejects, nothing was spent.
    *
    * @param amount - A positive integer. Default: 1.
    * @param options - `timeoutMs` defaults to 10,000.

@@ -14,8 +14,8 @@ import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
 /**
- * How long a replica keeps waiting for its disk writes after the close timeout. A long wait would make the `drain` hook
- * report its result too late.
+ * How long a replica keeps waiting for its disk writes after the close timeout. Keep this time short, or the `drain`
+ * hook will report its result too late.
  */
 const DISK_GRACE_MS = 400
 

@@ -5,8 +5,8 @@ import type { Finding } from '../../transport/ports.ts'
 import { strandedFinding } from './value-reports.ts'
 
 /**
- * The interval between checks for escrow units that are stuck on stopped replicas. A replica is reported only if two
- * checks in a row find it stopped. This gives it time to show that it is alive.
+ * The interval between checks for stopped replicas that still hold escrow rights. A replica is reported only if two
+ * checks in a row find it stopped, so a live replica has time to show that it is running.
  */
 const CHECK_INTERVAL_MS = 5000
 

@@ -11,8 +11,8 @@ const MIN_VERDICTS = 32_768
 const MAX_QUESTIONS = 16_384
 
 /**
- * Answers other members' confirmation requests, and remembers which messages this node has accepted or rejected. The
- * answer is deferred until this node has validated the message.
+ * Remembers which messages this node has accepted or rejected, and answers other members' confirmation requests. A
+ * request is answered only after this node has validated the message.
  */
 export class Witness {
   readonly #context: Context
@@ -46,7 +46,10 @@ export class Witness {
     }
   }
 
-  /** @param mayWait - Whether this node validates the topic's messages. If so, this node's verdict can be delayed. */
+  /**
+   * @param mayWait - Whether this node validates the topic's messages. If so, the answer can wait until this node has a
+   *   verdict.
+   */
   onAsk(from: PeerId, subjects: readonly string[], mayWait: boolean): void {
     const questions = this.#questions.get(from) ?? new Map<string, number>()
     for (const subject of subjects) {

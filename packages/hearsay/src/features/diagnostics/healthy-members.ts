@@ -4,7 +4,7 @@ import type { HistoryEntry, LastAck } from './history-api.ts'
 const COLUMN = { joinedAt: 0, incarnation: 1, ackAt: 2, rttMs: 3 } as const
 const COLUMNS = 4
 
-/** The history of a member that has joined and has only answered probes since then. */
+/** The history of a healthy member. It contains only the member's join and its probe acks. */
 export interface HealthyHistory {
   readonly entries: readonly HistoryEntry[]
   readonly lastAck: LastAck | null
@@ -34,7 +34,7 @@ export class HealthyMembers {
     this.#rows.set([at, incarnation, Number.NaN, 0], peer * COLUMNS)
   }
 
-  /** Records a probe ack from a peer whose history is stored here. */
+  /** Records a peer's latest probe ack. The peer must already have a history here. */
   setLastAck(peer: PeerId, at: number, rttMs: number): void {
     this.#rows[peer * COLUMNS + COLUMN.ackAt] = at
     this.#rows[peer * COLUMNS + COLUMN.rttMs] = rttMs
@@ -47,8 +47,8 @@ export class HealthyMembers {
   }
 
   /**
-   * Removes and returns a member's history. Pass the member's `peer` id for a constant-time lookup. Otherwise the
-   * lookup takes linear time.
+   * Removes and returns a member's history. The lookup takes constant time with the member's `peer` id, and linear time
+   * without it.
    */
   take(name: string, peer: PeerId | undefined): HealthyHistory | undefined {
     const row = peer !== undefined && this.#names[peer] === name ? peer : this.#names.indexOf(name)

@@ -15,7 +15,10 @@ const MERGE_MS = 1000
  */
 export class JoinRefusals {
   readonly #context: PluginContext
-  /** The members whose latest member table omitted this node. `since` is the time of the first omission. */
+  /**
+   * The members that left this node out of the last member table that they sent. `since` is the time of the first
+   * omission.
+   */
   readonly #unlisted = new BoundedMap<string, { readonly since: number; readonly isRefusal: boolean }>(MAX_MEMBERS)
 
   constructor(context: PluginContext) {

@@ -7,8 +7,8 @@ import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 /** Members are hashed into this many groups. A comparison of two member lists transfers only the groups that differ. */
 export const GROUPS = 32
 /**
- * The size of one group's digest. With this size, about one comparison in 10^8 misses a difference between member
- * lists.
+ * The size of one group's digest. With this size, the chance of missing a difference between member lists is about 1 in
+ * 10^8.
  */
 const DIGEST_BYTES = 4
 

@@ -46,8 +46,8 @@ export interface EvidenceApi {
    * @param target - The result of `createRevocation()`. With `operatorKey`, pass the member's name or public key
    *   instead.
    * @throws {HearsayError} `ERR_OPERATOR_KEY` if the revocation is not signed by one of `strict.operators`;
-   *   `ERR_NO_SUCH_MEMBER`; `ERR_BAD_KEY`; `ERR_UNSUPPORTED` without strict mode; `ERR_TOO_LARGE` after 16,384
-   *   revocations; `ERR_FILE` or `ERR_DISK_FULL` if the revocation is in effect but not saved yet.
+   *   `ERR_UNSUPPORTED` without strict mode; `ERR_TOO_LARGE` after 16,384 revocations; `ERR_FILE` or `ERR_DISK_FULL` if
+   *   the revocation is in effect but not saved yet. Also `ERR_NO_SUCH_MEMBER` or `ERR_BAD_KEY`.
    * @example
    * await node.revoke('web-3', { operatorKey: process.env['OPERATOR_KEY'] })
    */

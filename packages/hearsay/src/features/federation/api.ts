@@ -10,14 +10,14 @@ export type WanNode = RpcApi &
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
   /**
-   * A node that belongs to the WAN pool. Setting this option makes this member a gateway. The plugin adds the tags
-   * `role` and `dc` to the WAN node. It never closes the WAN node. Without this option, this member reaches other
-   * datacenters through the local gateways. Default: none.
+   * Makes this member a gateway. Pass a node that belongs to the WAN pool. The plugin adds the tags `role` and `dc` to
+   * that node, and never closes it. Without this option, this member reaches other datacenters through the local
+   * gateways. Default: none.
    */
   readonly wan?: WanNode | undefined
   /**
-   * After losing contact with another datacenter, this node keeps using its copy of that datacenter's services for this
-   * many milliseconds. The minimum is 1000. Use the same value on all members of a datacenter. Default: 300000.
+   * How long this node keeps using its copy of another datacenter's services after losing contact, in milliseconds. The
+   * minimum is 1000. Use the same value on all members of a datacenter. Default: 300000.
    */
   readonly expireAfterMs?: number | undefined
 }
@@ -95,7 +95,7 @@ export interface FederatedInstances {
   readonly ageMs: number
   /**
    * The datacenters that were skipped because the local copy of their catalog is `syncing` or `expired`. The local
-   * datacenter is included if its gateways could not provide the list of other datacenters.
+   * datacenter also appears here if its gateways could not list the other datacenters.
    */
   readonly unavailable: readonly string[]
 }
@@ -130,7 +130,7 @@ export interface FederationRequestOptions extends FederationCallOptions {
   readonly idempotent?: boolean | undefined
 }
 
-/** Handles a request from another datacenter. `from` is the name of the calling gateway in the WAN pool. */
+/** Handles a request from another datacenter. `context.from` is the name of the calling gateway in the WAN pool. */
 export type FederationHandler<Request = Uint8Array, Response = string | Uint8Array | void> = (
   request: Request,
   context: RequestContext & { readonly datacenter: string },
@@ -152,22 +152,23 @@ export interface Federation {
    * unused for a minute. An empty result means that no instance matches.
    *
    * @throws {HearsayError} `ERR_UNAVAILABLE` if nothing was found and a datacenter could not be reached in time;
-   *   `ERR_NO_SUCH_DATACENTER`; `ERR_BUSY` if this node follows too many services; `ERR_BAD_OPTION`; `ERR_ABORTED`;
-   *   `ERR_CLOSED`.
+   *   `ERR_BUSY` if this node is already keeping too many services up to date; `ERR_NO_SUCH_DATACENTER`;
+   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   discover(name: string, options?: FederatedQuery & FederationCallOptions): Promise<FederatedInstances>
   /**
    * Yields the result of {@link discover} as soon as it is known, and again whenever it changes. When the cached copy
-   * of a datacenter's catalog expires, the result omits that datacenter's instances and lists it as `unavailable`. A
-   * slow consumer skips to the latest result. The iterator ends when the signal aborts or the node closes.
+   * of a datacenter's catalog expires, the result lists the datacenter as `unavailable` and omits its instances. A slow
+   * consumer skips to the latest result. The iterator ends when the signal aborts or the node closes.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
   /**
-   * Yields the replicated services of all other datacenters, sorted by datacenter name. Yields again whenever a service
-   * or the state of a copy changes. A datacenter might not be listed until all of its gateways and all local gateways
-   * have joined. Once listed, a datacenter stays listed at least until its copy has expired.
+   * Yields this node's copies of the replicated services: one copy for each other datacenter, sorted by datacenter
+   * name. Yields again whenever a service changes or a copy's `state` changes. A datacenter might not be listed until
+   * all of its gateways and all local gateways have joined. Once listed, a datacenter stays listed at least until its
+   * copy has expired.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
@@ -212,7 +213,7 @@ export interface Federation {
 
 /** The federation part of `node.stats()`. */
 export interface FederationStats {
-  /** How many local copies of other datacenters' services this node keeps up to date. */
+  /** The number of local copies that this node keeps up to date. Each copy holds services of another datacenter. */
   readonly copies: number
   /** The number of unanswered calls from this node to gateways, including long polls. */
   readonly pending: number

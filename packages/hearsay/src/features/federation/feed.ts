@@ -4,9 +4,12 @@ import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
-/** A chunk is full once it has this many bytes. A chunk can exceed this size by part of its last entry. */
+/** A chunk is full once it reaches this size. Its last entry can extend past the limit. */
 const CHUNK_BYTES = 64 * 1024
-/** The number of deletions that a feed remembers. A reader that has missed more deletions gets a full copy. */
+/**
+ * The number of deletions that a feed remembers. A reader that has missed more deletions must read the whole feed
+ * again.
+ */
 const MAX_TOMBSTONES = 4096
 
 type Source = CatalogNode | ServiceInstance | undefined
@@ -16,7 +19,7 @@ interface Version {
   readonly id: string
   readonly sequence: number
   readonly bytes: Uint8Array
-  /** The catalog node or instance that this version encodes. Undefined for a tombstone. */
+  /** The catalog node or service instance that `bytes` encodes. Undefined for a tombstone. */
   source: Source
 }
 
@@ -50,7 +53,7 @@ export class Feed {
     })
   }
 
-  /** Returns whether a reader at this cursor must start over with a full copy. */
+  /** Returns whether a reader at this cursor must start over and read the whole feed. */
   resets({ epoch, sequence, base }: Cursor): boolean {
     this.#refresh()
     return epoch !== this.#epoch || Math.max(sequence, base) < this.#floor

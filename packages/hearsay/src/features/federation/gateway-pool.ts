@@ -82,7 +82,7 @@ export class GatewayPool {
   }
 
   /**
-   * Calls a method on one of a datacenter's gateways, trying each gateway at most once. @throws {HearsayError} The
+   * Calls a method on one of a datacenter's gateways. Each gateway is tried at most once. @throws {HearsayError} The
    * errors of `federation.request()`.
    */
   async call(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
@@ -212,7 +212,10 @@ function aborted(signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)))
 }
 
-/** Converts a failure to an error. The error code shows whether the request may have run. */
+/**
+ * Converts a failed gateway call to a `HearsayError`. The error code tells the caller whether the request might have
+ * run.
+ */
 function toFailure(cause: unknown, gateway: string, isSent: boolean): HearsayError {
   const { code } = cause as HearsayError
   if (cause instanceof RemoteError) {

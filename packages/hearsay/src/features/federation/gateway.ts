@@ -14,7 +14,8 @@ import { CALL, DATACENTERS, GATEWAY_SERVICE, METHODS, OUTCOME, PULL, PULLED, typ
 
 const TICK_MS = 1000
 /**
- * How long a poll waits for this gateway to load the catalog. If the wait times out, the caller tries another gateway.
+ * How long a poll from another node waits for this gateway to load the catalog. After a timeout, the polling node tries
+ * another gateway.
  */
 const SYNC_WAIT_MS = 2000
 const MAX_WAIT_MS = 5000
@@ -35,10 +36,7 @@ export class Gateway {
   readonly #directory: WanDirectory
   readonly #guard: ServingGuard
   readonly #feeds: ScopeCache<Feed>
-  /**
-   * The abort controllers of the requests that callers can safely retry. When this gateway leaves, it aborts these
-   * requests.
-   */
+  /** The abort controllers of requests that are safe to retry. This gateway aborts these requests when it leaves. */
   readonly #interruptible = new Set<AbortController>()
   #removeHandlers: () => void = () => {}
   #isStopped = false
@@ -161,8 +159,8 @@ export class Gateway {
   }
 
   /**
-   * Returns the mirror that holds one part of another datacenter's catalog. All services replicated from the same
-   * datacenter share one mirror.
+   * Returns the mirror for `scope`, a part of another datacenter's catalog. Each datacenter's replicated services share
+   * one mirror.
    */
   #mirrorFor(scope: Scope): Mirror {
     const replicated = this.#replicated(scope.datacenter)

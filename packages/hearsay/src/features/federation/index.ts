@@ -96,7 +96,7 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
     return stream
   }
 
-  /** Calls `read` now and after each change to `service`. Stops when `read` returns a value or throws. */
+  /** Returns the first defined value from `read`. Calls `read` now, and again after each change to `service`. */
   async function first<T>(
     service: string,
     timeoutMs: number,

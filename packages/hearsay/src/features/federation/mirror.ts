@@ -10,7 +10,7 @@ import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } fro
 const POLL_TIMEOUT_MS = 15_000
 const MIN_RETRY_MS = 100
 const MAX_RETRY_MS = 2000
-/** The limit on the encoded size of a copy, including its pending changes, in bytes. */
+/** The maximum encoded size of a mirrored catalog and its pending changes, in bytes. */
 const MAX_BYTES = 64 * 1024 * 1024
 const RTT_SAMPLES = 5
 const START: Cursor = { epoch: '', sequence: 0, base: 0 }
@@ -42,8 +42,8 @@ export class Mirror {
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
   /**
-   * The names of a few members of the remote datacenter. Each poll includes these names. After a restart, the remote
-   * gateway uses them to check that it has rejoined its cluster.
+   * The names of a few members of the remote datacenter. Each poll includes these names. When the remote gateway
+   * restarts, it uses the names to check that it has rejoined its cluster.
    */
   witnesses: readonly string[] | undefined
   readonly #context: MirrorContext

@@ -9,7 +9,7 @@ const MAX_SCOPES = 4096
  */
 const IDLE_MS = 60_000
 const IDLE_WHEN_FULL_MS = 10_000
-/** How long an unused item stays in the cache if its datacenter does not exist. */
+/** An unused item is dropped after this long if it is useless (its datacenter does not exist). */
 const IDLE_WHEN_USELESS_MS = 1500
 
 /** Caches one item per {@link Scope}, and drops unused items. */

@@ -9,7 +9,7 @@ import type { Catalog } from '../catalog/index.ts'
 import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
 
 /**
- * The time allowed for a new member's services to reach the gateway's catalog. A gateway also waits this long at
+ * How long a gateway waits for a new member's services to appear in its catalog. The gateway also waits this long at
  * startup.
  */
 const SETTLE_MS = 3000
@@ -21,8 +21,8 @@ const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 /**
  * Decides whether a gateway's catalog is complete enough to serve to other datacenters. A restarted gateway may not
  * have rejoined its cluster yet, so its catalog may be empty. To detect this, each caller sends "witnesses": the names
- * of some members that it last saw in this datacenter. The gateway starts serving once it has a witness in its member
- * list, or once it knows that the witnesses are gone.
+ * of a few members that the caller last saw in the gateway's datacenter. The gateway starts serving once it has a
+ * witness in its member list, or once it knows that the witnesses are gone.
  */
 export class ServingGuard {
   readonly #context: Context
@@ -30,7 +30,7 @@ export class ServingGuard {
   readonly #startedAt: number
   readonly #maxWaitMs: number
   readonly #missing: MissingMembers
-  /** The time by which each live member's services should be in the catalog, keyed by the member's instance id. */
+  /** For each live member, the time by which its services should be in the catalog. Keyed by instance id. */
   #settledAt = new Map<string, number>()
   #live: readonly Member[] = []
   /** The witnesses whose addresses have refused a connection. */
@@ -59,8 +59,8 @@ export class ServingGuard {
   }
 
   /**
-   * A few members of this datacenter, with this node first. A gateway that calls this node includes the list in its
-   * later requests.
+   * A few live members of this datacenter, with this node first. Remote gateways send this list back in their later
+   * requests. See {@link ServingGuard}.
    */
   get witnesses(): string[] {
     const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)

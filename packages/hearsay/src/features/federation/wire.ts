@@ -33,8 +33,8 @@ export interface Scope {
 }
 
 /**
- * A reader's position in a change feed. `epoch` identifies the feed. `base` is the sequence number that the feed had
- * when the reader last started a full copy.
+ * A reader's position in a change feed. `epoch` identifies the feed. `base` is the feed's sequence number at the time
+ * when the reader last started reading from the beginning.
  */
 export interface Cursor {
   readonly epoch: string
@@ -66,8 +66,8 @@ export interface Entry {
 }
 
 /**
- * A batch of encoded entries. `isReset` marks the start of a full copy. The receiver buffers chunks until one arrives
- * without `hasMore`.
+ * A batch of encoded entries. `isReset` marks the start of a snapshot, which replaces all earlier entries. The receiver
+ * buffers chunks until one arrives without `hasMore`.
  */
 export interface Chunk {
   readonly cursor: Cursor
@@ -84,8 +84,8 @@ export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
   /**
-   * A sample of the members in the gateway's datacenter. Callers send this list back to the gateway. After a restart,
-   * the gateway uses it to check that it has rejoined its cluster.
+   * A sample of the members in the gateway's datacenter. Callers include this list in later requests. A restarted
+   * gateway uses the list to check whether it has rejoined its cluster.
    */
   readonly witnesses?: readonly string[] | undefined
 }

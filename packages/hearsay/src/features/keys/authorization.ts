@@ -94,8 +94,8 @@ export function authorize(
 }
 
 /**
- * Returns the SHA-256 hash of a key. The `use` and `remove` operations also accept a fingerprint as `key`. A
- * fingerprint is returned unchanged.
+ * Returns the SHA-256 hash of a key. For the `use` and `remove` operations, `key` can also be a fingerprint, which is
+ * returned unchanged.
  */
 function hashOf(operation: string, key: KeyInput): string {
   const isInstalled = operation === 'use' || operation === 'remove'

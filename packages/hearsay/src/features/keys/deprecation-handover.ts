@@ -7,7 +7,8 @@ import { isRetiring } from './keyring-file.ts'
 const METHOD = 'hearsay.keys.retire'
 const TIMEOUT_MS = 3000
 /**
- * The size limit of a node's key rotation state. If taking over a rotation would exceed the limit, the node refuses.
+ * The size limit of a node's key rotation state. The node refuses to take over another member's rotation if the
+ * combined state would be larger.
  */
 const MAX_BYTES = 1 << 20
 

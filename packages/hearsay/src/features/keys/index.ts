@@ -73,8 +73,8 @@ function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void {
 
 /**
  * Finishes an interrupted key rotation. A node can go down after it installs a new key but before it makes that key
- * primary. When the node rejoins, a peer might refuse it. If the refusal is encrypted with the new key, the node
- * switches to that key.
+ * primary. A peer might then refuse the node's attempt to rejoin. If the refusal is encrypted with the new key, the
+ * node switches to that key.
  */
 function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
   const { swim } = context.membership

@@ -5,8 +5,8 @@ export interface KeyOptions {
   /** Aborts the operation. Changes that members have already applied are not rolled back. */
   readonly signal?: AbortSignal | undefined
   /**
-   * How long each step waits for a member to respond, in milliseconds. The time includes retries. A timeout counts as a
-   * refusal. Default: three times the query timeout.
+   * How long each step of the operation waits for a member to respond, in milliseconds. The time includes retries. If a
+   * member does not respond in time, it counts as having refused the step. Default: three times the query timeout.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -35,8 +35,8 @@ export interface KeyChange {
   /** The operator's private key. */
   readonly operatorKey: string
   /**
-   * Applies to `rotate`. How long an offline member has to come back and receive the new key, in milliseconds. Default:
-   * 72 hours.
+   * How long an offline member has to come back and receive the new key, in milliseconds. Used only if the operation is
+   * `rotate`. Default: 72 hours.
    */
   readonly keepMs?: number | undefined
 }

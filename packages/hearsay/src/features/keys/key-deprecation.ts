@@ -11,8 +11,8 @@ import { readRetiring, writeRetiring } from './keyring-file.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 
 /**
- * How often to check whether an offline member is back. A returning member must get the new key quickly, or it is
- * marked as failed.
+ * How often to check whether an offline member is back. A returning member is marked as failed unless it gets the new
+ * key quickly.
  */
 const POLL_INTERVAL_MS = 500
 /**
@@ -32,8 +32,8 @@ export class KeyDeprecation {
   readonly #keyringManager: KeyringManager
   #state: RetiringKeys | undefined
   /**
-   * Maps each member's name to the earliest time at which the new key may be sent to it. The special entry `''` holds
-   * the time at which to retry removing the old keys.
+   * The earliest time at which the new key may be sent to each member, by member name. The special entry `''` is the
+   * next time to try removing the old keys.
    */
   readonly #notBefore = new Map<string, number>()
   #queue: Promise<unknown> = Promise.resolve()

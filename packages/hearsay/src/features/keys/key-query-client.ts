@@ -49,7 +49,7 @@ export function querySender({ node, settings }: PluginContext, queries: QueryEng
   }
 }
 
-/** Sends key management queries. Retries a query for the members that do not respond. */
+/** Sends key management queries. If some members do not respond, sends them the query again. */
 export class KeyQueryClient {
   readonly #node: BaseNode
   readonly #sendOnce: KeySender

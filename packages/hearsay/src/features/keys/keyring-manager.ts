@@ -65,7 +65,8 @@ export class KeyringManager {
 
   /**
    * Applies an edit. The file is written first, so the keyring stays unchanged if the write fails.
-   * @throws {HearsayError} Any error from the edit; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE` if the write fails. Also any error that
+   *   `edit` throws.
    */
   change(edit: KeyringEdit | ((keys: readonly Uint8Array[]) => Promise<readonly Uint8Array[]>)): Promise<void> {
     return this.#enqueue(async () => {
@@ -83,7 +84,10 @@ export class KeyringManager {
     })
   }
 
-  /** Saves the usage of the primary key. @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`. */
+  /**
+   * Saves `NodeKeys.usage`, so that the value survives a restart. @throws {HearsayError} `ERR_DISK_FULL`,
+   * `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
   saveUsage(usage: NonNullable<KeyHistory['usage']>): Promise<void> {
     return this.#enqueue(() => this.#writeHistory({ usage }))
   }

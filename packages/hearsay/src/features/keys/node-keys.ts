@@ -185,7 +185,7 @@ export class NodeKeys {
    * Replaces the cluster's primary key. The old key is removed only after every member has the new key, including
    * members that are currently offline. The rotation advances only while you iterate over the returned generator.
    *
-   * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member does not install the new key;
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if any live members fail to install the new key (the error names them);
    *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
    * @example
    * for await (const { phase, key } of node.keys.rotate()) console.log(phase, key)

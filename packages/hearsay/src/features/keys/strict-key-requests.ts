@@ -22,7 +22,10 @@ const TIMEOUT_MS = 5000
 export function strictKeyRequests(context: PluginContext, trust: Trust, manager: KeyringManager): KeySender {
   const requests = context.use(rpc())
   const edit = authorizedEdits(context, trust, manager)
-  /** The most recently applied grant for each operation. It is reused for members that missed the change. */
+  /**
+   * The most recently applied grant (an operator's signed authorization) for each operation. The grant is reused to
+   * send the change to members that missed it.
+   */
   const applied = new Map<string, string>()
   requests.handle(METHOD, (payload) => {
     const [operation, key = '', grant = ''] = decodeUtf8(payload).split(' ', 3)
@@ -55,9 +58,9 @@ export function strictKeyRequests(context: PluginContext, trust: Trust, manager:
 }
 
 /**
- * Returns a function that applies a keyring edit only if an operator has signed a grant for the edit. To prevent
- * replays, the function rejects a grant that is older than the last one applied. `install` and `remove` grants are
- * ordered per key. `use` grants are ordered across all keys.
+ * Returns a function that applies keyring edits. Each edit needs a grant signed by an operator. To prevent replays, the
+ * function rejects a grant that is older than the last one applied. For `install` and `remove`, it compares only grants
+ * for the same key. For `use`, it compares grants across all keys.
  */
 function authorizedEdits(
   { host }: PluginContext,

@@ -8,8 +8,8 @@ import type { PartitionSetup } from './protocol/options.ts'
 export type PartitionView = guard.PartitionView<string>
 
 /**
- * A failed network link between two members that the rest of the cluster can still reach. If the failure is one-way,
- * only traffic from `from` to `to` fails.
+ * A failed network link between two members. The rest of the cluster can still reach both members. If the failure is
+ * one-way, only traffic from the `from` member to the `to` member fails.
  */
 export type BrokenLink = guard.BrokenLink<string>
 

@@ -18,7 +18,8 @@ const NO_TIMEOUT_MS = 0x7fffffff
 const CONCURRENT_FINDS = 16
 const CONCURRENT_OFFERS = 8
 /**
- * How long a leaving node searches for members that already hold a payload. After that, it starts offering the payload.
+ * How long a leaving node searches for members that already hold a payload. After that, the node starts offering the
+ * payload to other members.
  */
 const GRACE_MS = 1000
 

@@ -20,8 +20,8 @@ export interface PayloadsApi {
    * closed. Send the handle's `id` to the other members, for example on a topic.
    *
    * @param pathOrBytes - A file path or bytes, at most 110 GiB. The content must not change while it is shared.
-   * @throws {HearsayError} `ERR_NO_SUCH_FILE` or `ERR_FILE` if the file cannot be read; `ERR_TOO_LARGE`; `ERR_BUSY`;
-   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE` or `ERR_FILE` if the file cannot be read. Also `ERR_TOO_LARGE`,
+   *   `ERR_BUSY`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
    * const { id } = await node.share(new Uint8Array(1_000_000))
    * await node.topic('models').publish(id)
@@ -38,7 +38,7 @@ export interface PayloadsApi {
    *
    * @param id - The id returned by {@link share}.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no member has the payload; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or
-   *   `ERR_FILE` if the file cannot be written; `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_BUSY`; `ERR_ABORTED`;
+   *   `ERR_FILE` if the file cannot be written. Also `ERR_TOO_LARGE`, `ERR_BAD_OPTION`, `ERR_BUSY`, `ERR_ABORTED` or
    *   `ERR_CLOSED`.
    * @example
    * for await (const { payload } of node.topic('models')) {
@@ -48,8 +48,8 @@ export interface PayloadsApi {
   fetch(id: string, path: string, options?: FetchOptions): Promise<SharedPayload>
 
   /**
-   * Registers a handler for payload offers. A leaving member offers a payload to its peers if it holds the only copy.
-   * If every node has a handler, payloads survive even when all nodes are replaced.
+   * Registers a handler for payload offers. If a leaving member holds the only copy of a payload, it offers the payload
+   * to its peers. If every node has a handler, payloads survive even when all nodes are replaced.
    *
    * @param handler - Called for each offer. To accept the offer, fetch the payload and return the promise. The offer
    *   counts as accepted if this node is sharing the payload by the time the handler finishes. An exception declines

@@ -82,8 +82,8 @@ export class PartLock {
   }
 
   /**
-   * Removes an expired lock. If the lock was for a different payload, also removes the partial file. The old holder
-   * might only be frozen, and could later write the wrong payload into that file.
+   * Removes an expired lock. If the lock was for a different payload, also removes the partial file. Otherwise a frozen
+   * lock holder could resume and write the wrong payload into that file.
    */
   async #break(): Promise<void> {
     const { files } = this.#host

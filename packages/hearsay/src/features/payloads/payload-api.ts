@@ -40,8 +40,8 @@ export interface PayloadProgress {
 /** Options for `node.share()`. */
 export interface ShareOptions {
   /**
-   * A signal that cancels the operation. If the signal aborts after the operation has completed, the node stops sharing
-   * the payload.
+   * Aborting this signal cancels the operation. If the operation has already completed, aborting makes the node stop
+   * sharing the payload.
    */
   readonly signal?: AbortSignal | undefined
   /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */

@@ -34,8 +34,8 @@ import { TargetFile } from './target-file.ts'
 
 const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /**
- * When a leaving member hands over payloads, this node rehashes its own copies to verify them. It rehashes at most this
- * many bytes, so that the member does not wait long.
+ * When a leaving member hands over payloads, this node rehashes its own copies to verify them. This limit on the
+ * rehashed bytes keeps the leaving member's wait short.
  */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 

@@ -5,8 +5,8 @@ import type { Context } from '../../plugin-api/context.ts'
 import type { ReadyCheck } from 'hearsay-common/io'
 
 /**
- * A handle to a payload. This node shares the payload with the cluster while the handle is open. Returned by
- * `node.share()` and `node.fetch()`.
+ * A handle to a payload. This node shares the payload with the cluster while the handle is open. `node.share()` and
+ * `node.fetch()` return such handles.
  *
  * The handle is ready immediately. When the last handle is closed, the node stops sharing the payload and closes its
  * file. Closing does not hand the payload over to another member, and does not delete the file.

@@ -18,7 +18,10 @@ export interface MemberScore extends Score {
 /** The result of `node.reputation.list()`. */
 export interface ReputationReport {
   readonly quarantined: readonly QuarantinedMember[]
-  /** The scores that are above zero, highest first. The scope `*` covers all of a member's scopes. */
+  /**
+   * The scores that are above zero, highest first. A score with the scope `*` covers all kinds of messages from that
+   * member.
+   */
   readonly scores: readonly MemberScore[]
   /** The score at which a member is quarantined. */
   readonly threshold: number

@@ -16,7 +16,7 @@ const LIMIT_FINDING_MS = 60_000
 /**
  * Scores members by the validity of their messages, and quarantines offenders. This node exchanges no application
  * traffic with a quarantined member. Available as `node.reputation`. Without strict mode, anyone who has the cluster
- * key can cause a member to be quarantined by impersonating it.
+ * key can impersonate a member and get that member quarantined.
  *
  * @example
  * node.on('quarantine', ({ name, reason }) => console.log(`${name} is quarantined: ${reason}`))

@@ -57,8 +57,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly tags?: Readonly<Record<string, string>> | undefined
   /**
    * Makes ownership exclusive: no two members serve a key at the same time, even during a partition. This node serves
-   * keys only while it holds a lease from a majority of the voters. Set this option on every member of the ring. It
-   * requires the node's `partition` option. Default: `false`.
+   * keys only while it holds a lease from a majority of the voters. Set this option on every member of the ring. Each
+   * node also needs the `partition` option. Default: `false`.
    */
   readonly requireQuorum?: boolean | undefined
   /**
@@ -72,8 +72,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
-   * The maximum number of requests that can wait on this node for a handoff. Further requests fail with `ERR_BUSY`.
-   * Default: 10000.
+   * The maximum number of requests that this node queues while it waits for a handoff. Further requests fail with
+   * `ERR_BUSY`. Default: 10000.
    */
   readonly maxWaiting?: number | undefined
   /**
@@ -124,10 +124,14 @@ export interface RingState<State> {
 export interface BalanceOptions {
   /** How often members report their load and move keys, in milliseconds. Default: 5000. */
   readonly intervalMs?: number | undefined
-  /** A member moves keys to other members when its load exceeds the mean load by this fraction. Default: 0.25. */
+  /**
+   * The load imbalance that is tolerated, as a fraction of the mean load. A member that exceeds the mean by more than
+   * this fraction moves keys to other members. Default: 0.25.
+   */
   readonly tolerance?: number | undefined
   /**
-   * Balancing starts at this load, in requests per second. A member with less load keeps all of its keys. Default: 10.
+   * The load at which a member starts to move keys to other members, in requests per second. A member with less load
+   * keeps all of its keys. Default: 10.
    */
   readonly minLoad?: number | undefined
 }
@@ -136,7 +140,8 @@ export interface BalanceOptions {
  * A ring that this node has joined.
  *
  * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
- * it also waits for a majority and, if this node owns keys, for every member that may still hold a lease.
+ * it also waits for a majority. If this node owns keys, `requireQuorum` also makes it wait for every member that might
+ * still hold a lease.
  *
  * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */
@@ -203,8 +208,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    */
   setWeight(weight: number): void
   /**
-   * Hands this node's keys over permanently. The node stays in the ring and can still send requests, so it can finish
-   * its other work. `node.leave()` drains all rings.
+   * Permanently hands this node's keys over to other members. The node stays in the ring and can still send requests,
+   * so it can finish its other work. `node.leave()` drains all rings.
    *
    * @returns The keys that no member took within `timeoutMs`. Their data remains in `state`. The default timeout is
    *   `handoffTimeoutMs` or 10000, whichever is larger.
@@ -219,8 +224,8 @@ export interface KeyHold {
   readonly release: () => void
   /**
    * This signal aborts when the node loses the key. Your work must then stop, and must not report success. The node
-   * loses the key if the ring closes or the `requireQuorum` lease ends. It also loses the key if the key has to move
-   * and you do not release the hold within `handoffTimeoutMs`. This timeout is halved if the ring has the `state`
+   * loses the key if the ring closes or the `requireQuorum` lease ends. If the key has to move, you must release the
+   * hold within `handoffTimeoutMs`, or the node loses the key too. That timeout is halved if the ring has the `state`
    * option.
    */
   readonly signal: AbortSignal
@@ -287,6 +292,6 @@ export interface RingStats {
   readonly keysToSend: number
   /** How many times a handoff to this node has stalled for `handoffTimeoutMs`. */
   readonly handoffTimeouts: number
-  /** The number of keys for which this node received a state that differed from its own. */
+  /** The number of keys with a conflict: this node received a state for the key, but already held a different state. */
   readonly conflicts: number
 }

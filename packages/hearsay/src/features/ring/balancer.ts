@@ -15,8 +15,7 @@ const IDLE_INTERVALS = 12
 /** A shard is moved only if it carries at least this fraction of its owner's load. */
 const MIN_SHARE = 0.005
 /**
- * Limits the load of a shard that can be moved. The limit is a fraction of the load gap between the old and the new
- * owner.
+ * A shard can move only if its load is at most this fraction of the load difference between the old and the new owner.
  */
 const MAX_GAP_FRACTION = 0.75
 

@@ -19,7 +19,7 @@ const MAX_BACKOFF_MS = 500
 const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
 
 /**
- * Sends each request to the owner of its key. If a member does not own the key, it redirects the client. Members never
+ * Sends each request to the owner of its key. A member that does not own the key redirects the client. Members never
  * forward requests, so they cannot end up waiting for each other.
  */
 export class RingClient {

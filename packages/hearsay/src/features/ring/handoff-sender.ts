@@ -69,7 +69,7 @@ export class HandoffSender {
     )
   }
 
-  /** Whether the ownership of a key has returned to this node while the node is still handing that key off. */
+  /** Whether this node is still handing off a key that it now owns again. */
   get isSendingOwnKey(): boolean {
     for (const key of this.#sending.keys()) if (this.#ring.ownership.isOwner(shardOf(key))) return true
     return false
@@ -145,7 +145,7 @@ export class HandoffSender {
     this.#onProgress()
   }
 
-  /** Sets a deadline for the work that is currently using a key, so that a slow request cannot stall the handoff. */
+  /** Sets a deadline for the requests that are using a key, so that a slow request cannot stall the handoff. */
   #scheduleEviction(key: string, mayLend = true): void {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return
@@ -178,8 +178,8 @@ export class HandoffSender {
   }
 
   /**
-   * Sends one batch of keys to `owner`. Returns false if the owner refused a key, or if too many keys are already in
-   * transit to that owner.
+   * Sends one batch of keys to `owner`. Returns false if the owner refused a key. Also returns false if too many keys
+   * are already in transit to the owner.
    */
   async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
     const { host, ownership } = this.#ring

@@ -1,14 +1,14 @@
 import { HearsayError } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 
-/** The maximum number of keys in one batch. The same limit applies to concurrent hook calls per member. */
+/** The maximum number of keys in one batch. It also limits how many keys can be in transit to one member. */
 export const MAX_BATCH_KEYS = 512
 /** How long the sender and the receiver of a handoff batch each wait for the `state` hooks. */
 export const BATCH_WAIT_MS = 250
 
 /**
- * The outcomes that the receiver of a batch can report for a key. The sender resends a `pending` key in a batch of its
- * own.
+ * The outcomes that the receiver of a batch can report for a key. If a key is `pending`, the sender resends that key in
+ * a separate batch.
  */
 export const OUTCOMES = { installed: 0, refused: 1, pending: 2, failed: 3 } as const
 

@@ -45,7 +45,7 @@ export class Holds {
     return hold
   }
 
-  /** Tells the work on every key to stop. Each key stays held until its work has stopped. */
+  /** Signals the holder of every key to stop. Each key stays held until its holder has stopped. */
   abortAll(error: HearsayError): void {
     for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
   }

@@ -61,8 +61,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       void context.joined.then(() => (hasJoined = true))
       let isLeaving = false
       /**
-       * Whether work on a key was still running when this node closed. If so, peers must treat this node as crashed
-       * before they take over its keys.
+       * Whether work on a key was still running when this node closed. If so, peers must not take over this node's keys
+       * until they consider this node crashed.
        */
       let isAbandoned = false
 

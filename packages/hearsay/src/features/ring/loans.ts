@@ -6,13 +6,13 @@ import type { Host } from '../../host/host.ts'
  */
 const MIN_PHASE_MS = 100
 
-/** Tracks a key that must move to a new owner while its handlers are still running on this node. */
+/** Tracks a key whose move to a new owner is delayed, because handlers for the key are still running on this node. */
 interface Loan {
   readonly startedAt: number
   readonly endsAt: number
   /**
-   * The current phase. It is undefined until the key's new owner first asks this node to serve a request. This node
-   * admits new requests only while `isOpen` is true.
+   * The current phase of the loan. This node accepts new requests for the key only while `isOpen` is true. There is no
+   * phase until the new owner first asks this node to serve a request.
    */
   phase?: { readonly isOpen: boolean; readonly endsAt: number }
 }
@@ -33,8 +33,8 @@ export class Loans {
   }
 
   /**
-   * Starts a loan of a moving key. For the next `durationMs`, the key's new owner can ask this node to serve requests
-   * for it.
+   * Starts a loan of a key that is moving to a new owner. For the next `durationMs`, the new owner can ask this node to
+   * serve the key's requests.
    */
   start(key: string, durationMs: number): void {
     const startedAt = this.#host.now()
@@ -50,8 +50,8 @@ export class Loans {
   }
 
   /**
-   * Returns whether this node will serve a request for `key`. Called when such a request is waiting at the key's new
-   * owner.
+   * Returns whether this node will serve a request for a lent key. The key's new owner asks when it has such a request
+   * waiting.
    */
   ask(key: string): boolean {
     const loan = this.#loans.get(key)

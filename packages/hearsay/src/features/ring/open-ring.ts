@@ -81,7 +81,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** Whether this node has ever had a quorum. */
   #hadQuorum = false
   #isLeaving = false
-  /** Whether the ring has stopped. A closing ring keeps working until it has handed its keys over. */
+  /**
+   * Whether the ring has stopped. While the ring is closing, this flag stays false until the keys have been handed
+   * over.
+   */
   #isStopped = false
 
   constructor(plugin: Context, context: RingContext, owner: RingOwner, signal: AbortSignal | undefined) {

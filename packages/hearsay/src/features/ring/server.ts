@@ -9,7 +9,7 @@ import type { Hold, Holds } from './holds.ts'
 import { shardOf } from './protocol/placement.ts'
 import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
-/** How often the new owner of a moving key asks the old owner to serve a request. See `Loans`. */
+/** While a key is moving, its new owner asks the old owner to serve a request at this interval. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
 
 /** The old owner of a key that is being moved. This owner has agreed to serve one more request for the key. */
@@ -18,8 +18,8 @@ interface Lender {
 }
 
 /**
- * Counts the requests that are waiting until a key is handed off to this node. Meanwhile, they can be redirected to the
- * key's old owner.
+ * Counts the requests that are waiting for a key's handoff to this node. While they wait, the requests can be
+ * redirected to the key's old owner.
  */
 interface Borrowers {
   count: number
@@ -87,8 +87,8 @@ export class RingServer {
   /**
    * Acquires a hold on a key, which lets the caller work on that key. If the key has not been handed to this node yet,
    * returns a promise. The promise resolves with `undefined` on timeout.
-   * @param borrowAfterMs - If set, the key's old owner may serve the request. If this node is the new owner, it waits
-   *   this long for the key before it redirects the request. If this node is the old owner, it does not wait.
+   * @param borrowAfterMs - Allows the key's old owner to serve the request during a handoff. The new owner waits this
+   *   long for the key, and then redirects the request to the old owner. The old owner does not wait.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
     const { host, ownership, counters, settings } = this.#ring

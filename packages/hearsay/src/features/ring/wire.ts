@@ -18,8 +18,8 @@ export const METHODS = {
 } as const
 
 /**
- * The reply types, stored in a reply's first byte. A `served` reply continues with the response. A `moved` or `lent`
- * reply continues with the name of the member to ask next.
+ * The reply types, stored in a reply's first byte. In a `served` reply, the response follows that byte. In a `moved` or
+ * `lent` reply, the name of the next member to ask follows it.
  */
 export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
 
@@ -47,8 +47,8 @@ type Part = 'request' | 'response' | 'state'
 type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
 
 /**
- * Encodes a request, response or state. The first byte says whether a value follows. `undefined` is encoded as that
- * byte alone, unless the codec has a schema. Such a codec receives `undefined` and can reject it.
+ * Encodes a request, response or state. The first byte says whether a value follows. `undefined` is normally encoded as
+ * that byte alone. A codec with a schema is the exception: it receives `undefined` and can reject it.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
 export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {

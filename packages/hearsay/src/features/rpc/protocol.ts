@@ -47,8 +47,8 @@ export type RpcMessage = { readonly id: number } & (
    */
   | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
   /**
-   * Asks the receiver to reply with `flushed`, which proves that all earlier responses have arrived. Small and large
-   * messages use separate queues, so a leaving node ends each queue with a `flush`.
+   * Asks the receiver to reply with `flushed`. The reply confirms that the receiver has all of the sender's earlier
+   * responses. Small and large messages use separate queues, so a leaving node ends each queue with a `flush`.
    */
   | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
   | { readonly tag: typeof RPC_TAGS.flushed }

@@ -40,8 +40,8 @@ export class RecentResponses {
   }
 
   /**
-   * Asks each caller to confirm that the last response arrived. No caller is asked twice. Returns whether all callers
-   * have confirmed.
+   * Asks each recent RPC caller to confirm that it received the last response. No caller is asked twice. Returns
+   * whether all callers have confirmed.
    */
   flush(): boolean {
     for (const [peer, response] of this.#callers) {

@@ -19,7 +19,7 @@ class RunningRequest implements RequestContext {
   readonly method: string
   readonly bytes: number
   readonly traceContext: TraceContext | undefined
-  /** Created on demand, because most handlers never read the signal. */
+  /** Created on first use, because most handlers never read their request's abort signal. */
   #controller: AbortController | undefined
 
   constructor(from: string, request: RpcRequest) {
@@ -176,7 +176,8 @@ export class RpcServer {
 
 /**
  * Returns a payload as bytes.
- * @throws {HearsayError} `ERR_TOO_LARGE`, or `ERR_BAD_OPTION` if it is neither a string nor bytes.
+ * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if it is neither a string
+ *   nor bytes.
  */
 export function checkedPayload(payload: string | Uint8Array, kind: 'request' | 'response'): Uint8Array {
   const bytes = payloadBytes(payload)

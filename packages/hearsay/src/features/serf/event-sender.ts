@@ -11,8 +11,8 @@ interface HeldEvent {
 }
 
 /**
- * Sends a node's user events. Until the node has joined, events are delivered locally but not yet gossiped. Members
- * would discard them as old, because the node has not learned the cluster's Lamport time yet.
+ * Sends a node's user events. Until the node has joined, events are delivered locally but not yet gossiped. The node
+ * does not know the cluster's Lamport time yet, so other members would discard the events as old.
  */
 export class EventSender {
   readonly #context: Context

@@ -20,8 +20,8 @@ const VOTE_DELAY_MS = 120_000
 /** The maximum jitter that is added to `VOTE_DELAY_MS`, so that two nodes do not decide at the same moment. */
 const VOTE_JITTER_MS = 10_000
 /**
- * How long this node stays open after it tells a duplicate node to close. This holds even if this node loses the vote
- * on the name.
+ * After this node tells a duplicate node to close, this node stays open for this long, even if it loses the vote on the
+ * name.
  */
 const KEEP_MS = 60_000
 const SENIORITY_ATTEMPTS = 5
@@ -31,13 +31,13 @@ const MAX_CLAIMANTS = 8
 /** The outcome of a vote on which address owns this node's name. */
 interface Vote {
   /**
-   * The number of voters. The voters are the other live members. With admission control, a member counts only once it
-   * has answered a ping.
+   * The number of voters, which is the number of live members other than this node. With admission control, a member
+   * counts only once it has answered a ping.
    */
   readonly voters: number
   /** The votes for this node's address. */
   readonly own: number
-  /** The highest vote count among the other addresses. This node's own address is excluded. */
+  /** The most votes that any other address received. */
   readonly rival: number
 }
 
@@ -155,8 +155,8 @@ export class NameConflicts {
   }
 
   /**
-   * Returns whether the node at an address is older than this node. Returns `undefined` unless a node with this node's
-   * name answers.
+   * Returns whether the node at an address is older than this node. Returns `undefined` if that node does not answer,
+   * or has a different name.
    */
   async #isOlder({ ip, port }: Address): Promise<boolean | undefined> {
     const { node, membership } = this.#context

@@ -41,8 +41,8 @@ export interface QueryAnswer {
  */
 export interface QuerySummary {
   /**
-   * The members that were asked. The list has every live member that matches the query's filters, according to this
-   * node's view. It also has any other member that replied.
+   * The members that were asked. These are the live members that match the query's filters, as far as this node knows.
+   * Any other member that replied is also included.
    */
   readonly asked: readonly string[]
   /** Members that responded. */

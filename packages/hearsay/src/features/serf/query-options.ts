@@ -48,7 +48,7 @@ export function validateQuery(name: string, payload: Uint8Array, options: QueryO
   }
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION`, or `ERR_ABORTED` if the signal is already aborted. */
+/** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid; `ERR_ABORTED` if the signal is already aborted. */
 export function validateQueryOptions(name: string, options: QueryOptions): void {
   const { signal } = checkOptions(options, OPTION_RULES)
   if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `query "${name}" was aborted before it was sent`)

@@ -103,7 +103,7 @@ export interface SendOptions {
 export interface SendResult {
   /** The event's Lamport time. */
   readonly ltime: number
-  /** The number of other live members when the event was sent. Not a confirmation of delivery. */
+  /** How many other members were live when the event was sent. The number does not confirm delivery. */
   readonly recipients: number
 }
 

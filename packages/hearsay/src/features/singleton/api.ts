@@ -21,11 +21,12 @@ export interface SingletonApi {
    * Runs a task on a single member, chosen from the members that call this method with the same name. If the chosen
    * member leaves or fails, the task starts on another member. Otherwise the task does not move.
    *
-   * During a partition, each side runs the task, unless you set `requireQuorum`. If a process is paused, its task
-   * cannot be aborted until the process resumes.
+   * During a partition, each side runs the task, unless you set `requireQuorum`. A pause can also cause an overlap: a
+   * paused process cannot abort its task until it resumes.
    *
    * @param name - 1 to 100 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BUSY` if this node already has the singleton; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node already has the singleton. Also `ERR_BAD_OPTION`, `ERR_ABORTED` or
+   *   `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [singleton()] })
    * node.singleton('reports', ({ signal }) => {
@@ -54,8 +55,8 @@ export type SingletonTask<Token = number | undefined> = (context: {
 /** Options for `node.singleton()`. */
 export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
   /**
-   * How long to wait for the previous run to finish, in milliseconds. The wait starts when that run's signal is
-   * aborted. Default: 10000.
+   * How long to wait for the task's previous run to finish, in milliseconds. The wait starts when the previous run's
+   * `signal` is aborted. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /** Closes the singleton when aborted. */

@@ -3,8 +3,8 @@ import type { Member } from '../../node/api.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 
 /**
- * The right to run a singleton's task. No other member starts the task until this node releases the right or appears to
- * be dead.
+ * The right to run a singleton's task. While this node holds the right, no other member starts the task unless this
+ * node appears to be dead.
  */
 export interface Term {
   readonly fencingToken?: number

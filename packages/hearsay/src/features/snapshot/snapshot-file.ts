@@ -68,7 +68,7 @@ export class SnapshotFile {
     this.#cancelWait ??= this.#context.host.schedule(MAX_WAIT_MS, () => this.#settle(this.#appended))
   }
 
-  /** Resolves once the write of the pending lines has succeeded or failed. */
+  /** Resolves once the pending lines have been written, or the write has failed. */
   async written(): Promise<void> {
     await this.#writing
   }

@@ -98,8 +98,8 @@ export class Snapshot {
   /** The members that are in the snapshot but have not been seen since this node restarted, oldest first. */
   readonly #unconfirmed = new Set<string>()
   /**
-   * Whether this node is leaving in order to restart. If so, the snapshot keeps other members that leave, because they
-   * may be restarting too.
+   * Whether this node is leaving in order to restart. If so, other members stay in the snapshot when they leave,
+   * because they may be restarting too.
    */
   #isRestarting = false
 

@@ -5,8 +5,8 @@
 export type BackupWriter = (chunk: Uint8Array) => unknown
 
 /**
- * Reads a backup and returns it in chunks. The chunks can have any size. The function is called twice: first to verify
- * the backup, and then to restore it.
+ * Reads a backup and returns it in chunks of any size. A restore calls this function twice: first to verify the backup,
+ * and then to write its records.
  */
 export type BackupReader = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
@@ -69,7 +69,7 @@ export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelecti
   readonly dryRun?: boolean | undefined
   /** Called for each change, in key order, and awaited. An exception stops the restore. */
   readonly onChange?: ((change: RestoreChange) => unknown) | undefined
-  /** The name of the store from which the backup was made. Default: the name of this store. */
+  /** The name of the store that was backed up. Default: the name of this store. */
   readonly fromStore?: string | undefined
 }
 
@@ -81,13 +81,13 @@ export interface RestoreResult {
   /** The number of keys that were set from the backup. A key counts even if it already had the same value. */
   readonly restored: number
   /**
-   * The number of keys that were deleted because the backup contains a newer deletion of the key. Always 0 with
-   * `'overwrite'`.
+   * The number of keys that were deleted because the backup contains a newer deletion of the key. Always 0 in
+   * `'overwrite'` mode.
    */
   readonly deleted: number
   /**
    * The number of keys that were moved to `store.quarantine`. A key goes there if it might have been deleted after the
-   * backup was made. Always 0 with `'overwrite'`.
+   * backup was made. Always 0 in `'overwrite'` mode.
    */
   readonly quarantined: number
   /**
@@ -96,7 +96,7 @@ export interface RestoreResult {
    */
   readonly skipped: number
   /**
-   * How many values were skipped because a newer write has changed or deleted the key. The mode `'overwrite'` would
+   * How many values were skipped because a newer write has changed or deleted the key. The `'overwrite'` mode would
    * restore these values.
    */
   readonly superseded: number

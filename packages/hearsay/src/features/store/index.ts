@@ -37,9 +37,9 @@ export interface StoreApi {
    * The `durable` option persists the replica across restarts.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT` if
-   *   the folder is damaged; `ERR_UNSUPPORTED` if the folder has a newer format; `ERR_BAD_OPTION` if the folder holds
-   *   other data; `ERR_FILE`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid or the folder holds other data; `ERR_BUSY` if the
+   *   store or its folder is already open; `ERR_CORRUPT` if the folder is damaged; `ERR_UNSUPPORTED` if the folder has
+   *   a newer format; `ERR_FILE`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const config = await node.store('config')
    * await config.set('log-level', 'debug')

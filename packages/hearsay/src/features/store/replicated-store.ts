@@ -38,9 +38,9 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987).
  *
  * `ready()` resolves when this node has joined the cluster and caught up. To catch up, the node must sync with a
- * complete replica, or hear from every member that may have a replica. If you use the default timeout, it is extended
- * as long as records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes
- * during the sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
+ * complete replica, or hear from every member that may have a replica. The default timeout of `ready()` is extended as
+ * long as records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes during
+ * the sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
  *
  * `close()` waits until a peer confirms that it has all of this node's records.
  *
@@ -203,7 +203,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
 
   /**
    * Iterates over local and remote changes to keys that start with `prefix`. Changes to the same key are coalesced, so
-   * a slow consumer sees only its current value. The iterator finishes when the store closes or the signal aborts.
+   * a slow consumer sees only the key's current value. The iterator finishes when the store closes or the signal
+   * aborts.
    *
    * @example
    * for await (const { key, entry } of store.watch('carts/')) console.log(key, entry?.text)
@@ -233,10 +234,10 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
    * started, await {@link ready} first.
    *
    * @param target - A file path, or a function that receives the chunks. A file is replaced atomically.
-   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is
-   *   corrupt; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. `ERR_NOT_CAUGHT_UP` if the replica has not finished its
-   *   first sync. `ERR_EMPTY_BACKUP` if the store is empty and the backup would replace a file that might contain keys.
-   *   `force` disables these last two checks. An existing file is unchanged after any error.
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` if the replica has not finished its first sync. `ERR_EMPTY_BACKUP` if
+   *   the store is empty and the backup would replace a file that might contain keys. `force` disables both checks.
+   *   `ERR_CORRUPT` if a stored record is corrupt. Other codes: `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`, `ERR_FILE`,
+   *   `ERR_BAD_OPTION`, `ERR_ABORTED`, `ERR_CLOSED`. An existing file is unchanged after any error.
    * @example
    * const { keys, bytes } = await store.backup('inventory.backup')
    */

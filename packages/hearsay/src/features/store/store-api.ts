@@ -86,9 +86,9 @@ export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {
 export interface WatchOptions {
   /**
    * The version to resume from: a change's `version`, or an earlier `store.version`. The watch first replays each key's
-   * latest change since that version. If the version is 0, comes from another process, or is more than 16,384 changes
-   * old, the watch instead replays every key and every deletion that the store still remembers. By default, only future
-   * changes are reported.
+   * latest change since that version. The watch cannot resume if the version is 0, comes from another process, or is
+   * more than 16,384 changes old. In those cases, it replays all keys, and all deletions that the store still
+   * remembers. By default, only future changes are reported.
    */
   readonly since?: number
   /** Stops the operation when aborted. */
@@ -123,8 +123,8 @@ export interface StoredEntry<T = Uint8Array> {
   /** In strict mode, the name of the member that signed the newest value. */
   readonly writer?: string | undefined
   /**
-   * In strict mode, the writer of each entry in `values`, in the same order. If a merge function resolves the key's
-   * conflicts, the array instead has the writers of the function's input values, in input order.
+   * In strict mode, the writer of each entry in `values`, in the same order. If the key has a merge function, the array
+   * instead lists the writer of each value that was passed to that function, in the same order.
    */
   readonly writers?: readonly string[] | undefined
   /** When the value was written, in milliseconds since the Unix epoch. The time comes from the writer's clock. */
@@ -132,8 +132,8 @@ export interface StoredEntry<T = Uint8Array> {
   /** When the value expires, in milliseconds since the Unix epoch. Undefined if it has no time to live. */
   readonly expiresAt: number | undefined
   /**
-   * The causal context of this read. It identifies the returned values. Pass it to a write to replace only those
-   * values.
+   * The causal context of this read. It identifies the returned values. If you pass it to a write, the write replaces
+   * only those values.
    */
   readonly seen: NonNullable<WriteOptions['seen']>
   /** The store's {@link ReplicatedStore.syncedAt} at the time of the read. */
@@ -191,8 +191,8 @@ export interface ComparisonInfo {
 }
 
 /**
- * The latest comparison with a member whose replica has diverged from this node's. `since` is the time from which every
- * comparison has found differences.
+ * The latest comparison with a member whose replica has diverged from this node's replica. `since` tells when the
+ * divergence was first found.
  */
 export interface DivergenceInfo extends ComparisonInfo {
   /**

@@ -50,8 +50,8 @@ export function encodedPolicies<T>(
 }
 
 /**
- * Decodes the values, merges them and encodes the result. An undecodable value is returned unchanged, so that a later
- * read of the key reports the error.
+ * Decodes the values, merges them and encodes the result. If a value cannot be decoded, returns its bytes instead, so
+ * that a later read of the key reports the error.
  */
 function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {
   const values: T[] = []

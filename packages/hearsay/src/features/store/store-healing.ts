@@ -46,7 +46,8 @@ export class StoreHealing implements DataRepair {
   }
 
   /**
-   * Restarts healing. Also searches for peers again, because a member may have opened a store while it was unreachable.
+   * Restarts healing. Also searches for each store's peers again, because a member might have opened a store while that
+   * member was unreachable.
    */
   restart(): void {
     this.#progress = new WeakMap()

@@ -25,14 +25,14 @@ export function untrustedFinding(store: string): Finding {
   }
 }
 
-/** Builds the warning for stored records that failed the verification. */
+/** Builds the warning for stored records that failed verification. */
 export function unverifiedWarning(store: string, keys: readonly string[]): NodeWarning {
   const count = `${plural(keys.length, 'stored record')}, such as "${escapeForTerminal(keys[0] ?? '')}"`
   const message = `store "${store}" ignores ${count}, for an invalid or untrusted signature: check strict.operators and strict.allow`
   return { code: 'ERR_STORE_REJECTED', message, subject: subjectOf('store', store) }
 }
 
-/** Builds the warning that this node has signed the unsigned records that it found in its storage. */
+/** Builds a warning: this node found unsigned records in its storage, and has signed them. */
 export function adoptedWarning(store: string, count: number): NodeWarning {
   const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
   return { code: 'ERR_STORE_UNSIGNED', message, subject: subjectOf('store', store) }
@@ -99,7 +99,7 @@ export function unconfirmedStore(
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
 }
 
-/** Builds the report for a closing store that no other node has saved to disk. */
+/** Builds the report for a store that is closing while no other node has it on disk. */
 export function unconfirmedOnDisk(name: string): UnconfirmedState {
   const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
   return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }

@@ -109,7 +109,7 @@ export class StoreRestore<T> {
     }
   }
 
-  /** Adds an outcome to the totals, and returns the change to report, if any. */
+  /** Adds a key's outcome to the totals. Returns the changes that should be reported: one or none. */
   #count(key: string, change: RestoreOutcome): RestoreChange[] {
     if (change === 'superseded' || change === 'skipped') {
       this.#totals.skipped++
@@ -120,7 +120,10 @@ export class StoreRestore<T> {
     return change === 'rewritten' ? [] : [{ key, change }]
   }
 
-  /** Reads the whole backup, and visits the selected records. @param verified - The first pass's result, if any. */
+  /**
+   * Makes one pass over the backup, and passes the selected records to `visit`. @param verified - The first pass's
+   * result, if any.
+   */
   async #pass(verified: Pass | undefined, visit: (records: EncodedRecord[]) => unknown): Promise<Pass> {
     const { signal, onProgress } = this.#options
     const selection = this.#selection

@@ -87,7 +87,7 @@ function hashRecords(storage: RecordStorage, from: string, mac: StorageMac): str
 
 /**
  * Verifies the signatures of a backup's records. If a record is unsigned or comes from another store, this node signs
- * it instead.
+ * the record instead of verifying it.
  * @throws {HearsayError} `ERR_CORRUPT`
  */
 export function* verifyBackup(

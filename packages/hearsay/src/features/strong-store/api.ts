@@ -40,7 +40,7 @@ export type StrongOperation =
       readonly keysOnly?: boolean | undefined
       /** Returns at most this many entries. */
       readonly limit?: number | undefined
-      /** Returns only the keys that sort after this key. This key must start with the range's `prefix`. */
+      /** Returns only the keys that sort after `after`. The value of `after` must start with the range's `prefix`. */
       readonly after?: string | undefined
     } & StrongRange)
 
@@ -125,7 +125,8 @@ export interface StrongStore {
   /**
    * Applies a transaction atomically, and resolves once it is durable. The transaction is never sent twice.
    *
-   * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN`; `ERR_NO_SUCH_LEASE` if the lease of a `put` has ended.
+   * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` if the transaction might have been applied or might be applied later;
+   *   `ERR_NO_SUCH_LEASE` if the lease of a `put` has ended.
    */
   transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
   /**

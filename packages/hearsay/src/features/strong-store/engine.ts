@@ -22,8 +22,8 @@ import { KeySpace, OVERHEAD_BYTES, sizeOf } from './key-space.ts'
 export const POLL_MS = 10_000
 
 /**
- * The keys and key prefixes used in storage. An entry's own key could be too long for the storage, so the entry is
- * stored under a hash of that key.
+ * The storage keys and their prefixes. Each entry is stored under a hash of its key, because the key itself could be
+ * too long for the storage.
  */
 const FORMAT = 'format'
 const REVISION = 'revision'
@@ -161,7 +161,7 @@ export class StrongEngine {
     }
   }
 
-  /** Stops the engine, and gives up on the writes that are not durable yet. */
+  /** Stops the engine. Writes that are not durable yet reject with `ERR_OUTCOME_UNKNOWN`. */
   fail(reason: string): void {
     this.stop(reason)
     this.#flushes.close(new HearsayError('ERR_OUTCOME_UNKNOWN', reason))

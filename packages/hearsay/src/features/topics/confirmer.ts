@@ -8,7 +8,8 @@ export const MAX_VALIDATION_MS = 60_000
 export interface Confirmer {
   /**
    * Records whether this node accepted a message, so that the node can answer confirmation requests from other members.
-   * @returns A function that requests confirmations and calls `done` once, with an error if too few members confirm.
+   * @returns A function that requests confirmations and then calls `done` once. `done` gets an error if too few members
+   *   confirm.
    */
   record(message: TopicMessage<unknown>, isAccepted: boolean): (done: (error?: Error) => void) => void
   close(): void

@@ -28,7 +28,7 @@ export class Dispatcher {
    * The subscriptions. The array is replaced on each change, because a listener may close its handle during delivery.
    */
   subscriptions: readonly Subscription[] = []
-  /** Cancels the timer that removes this dispatcher once it has no subscriptions. */
+  /** Cancels the timer that removes this dispatcher when it is unused. */
   cancelLinger: (() => void) | undefined
   readonly totals = { received: 0, gaps: 0 }
   readonly #host: Host

@@ -29,14 +29,14 @@ export type { RetentionOptions } from './protocol/options.ts'
 export interface TopicsApi {
   /**
    * Returns a handle for publishing and subscribing to a pub/sub topic. The handle subscribes when you add a listener
-   * or start iterating. From then on, it receives every message that any member publishes. If a message is lost, it
-   * emits a `gap` event.
+   * or start iterating. From then on, it receives every message that any member publishes. If a message is lost, the
+   * handle emits a `gap` event.
    *
    * Messages go only to the members that subscribe. Publishers retain each message for a minute, and retransmit it if a
    * subscriber has missed it.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const orders = node.topic('orders')
    * orders.on('message', ({ text }) => console.log(text))

@@ -125,7 +125,7 @@ export interface TopicOptions<T = Uint8Array> {
    * the verdict is `'reject'`. If the function throws, times out or returns an invalid verdict, the message causes a
    * `gap` and the node emits an `ERR_CALLBACK` warning.
    *
-   * Only one handle per topic can subscribe with `validate` or `confirm`. An attempt by a second handle throws
+   * Only one handle per topic can subscribe with `validate` or `confirm`. If a second handle tries, it throws
    * `ERR_BUSY`.
    */
   validate?(this: void, message: TopicMessage<T>): Verdict | PromiseLike<Verdict>
@@ -156,7 +156,10 @@ export interface ConfirmOptions {
   readonly members?: number
   /** The names of the members to ask. Default: all live members that have the plugin. */
   readonly names?: readonly string[]
-  /** Only members that have all of these tags are asked. Members choose their own tags. */
+  /**
+   * Only members that have all of these tags are asked. Note that each member sets its own tags, so any member can
+   * claim a tag.
+   */
   readonly tags?: Readonly<Record<string, string>>
   /** How long to wait for the quorum, in milliseconds. Default: 5000. Maximum: 60000. */
   readonly timeoutMs?: number
@@ -196,8 +199,8 @@ export interface PublishResult {
   /** The per-publisher sequence number. */
   readonly sequence: number
   /**
-   * The number of subscribers that this node knew of when it published the message, excluding itself. Subscribers that
-   * it discovers later also get the message. For a node's first message, the count is 0 unless you have awaited
+   * The number of other subscribers that this node knew of when it published the message. Subscribers that are
+   * discovered later also get the message. For a node's first message, this number is 0 unless you have awaited
    * `topic.ready()`.
    */
   readonly sentTo: number

@@ -113,7 +113,7 @@ export class TopicRegistry implements TopicHost {
     }
   }
 
-  /** Describes how this node uses topics. `only` selects one topic, or all topics if it is `''`. */
+  /** Reports this node's use of the topic named `only`. Reports all topics if `only` is `''`. */
   report(only: string): TopicReport[] {
     const { publisher } = this.#layer
     const reports: TopicReport[] = []

@@ -18,7 +18,7 @@ export interface TopicReport {
   readonly subscriptions: number
   /** The number of messages received since the member subscribed. */
   readonly received: number
-  /** The number of gaps that were caused either by the network or by a full buffer. */
+  /** The number of gaps in the member's message stream. The count includes both network losses and buffer overflows. */
   readonly gaps: number
   /** The number of buffered messages that the member's application has not read yet. */
   readonly buffered: number

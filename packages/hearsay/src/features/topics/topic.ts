@@ -221,7 +221,8 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
    * Returns an async iterator of future messages, with its own buffer. It ends when the topic closes or the signal is
    * aborted.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the node already subscribes to 100,000 other topics.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid; `ERR_BUSY` if the node already subscribes to
+   *   100,000 other topics.
    * @example
    * for await (const message of topic.messages({ limit: 100 })) console.log(message.id)
    */

@@ -23,9 +23,9 @@ export interface MessageArrival {
   /** The time from publication to arrival, in milliseconds. */
   readonly afterMs: number
   /**
-   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of two round-trip times: one to
-   * this member and one to the publisher. If the publisher did not respond, the round-trip time to the message's
-   * earliest recipient is used instead.
+   * The maximum error of `afterMs` in either direction, in milliseconds. It is the mean of the round-trip times from
+   * the tracing node to this member and to the publisher. If the publisher did not respond, the message's earliest
+   * recipient takes the publisher's place.
    */
   readonly errorMs: number
   /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */
@@ -45,8 +45,8 @@ export interface MessageTrace {
    */
   readonly publisher: string | undefined
   /**
-   * The publication time by this node's clock, in milliseconds since the Unix epoch. Undefined if no member knows the
-   * message.
+   * When the message was published, in milliseconds since the Unix epoch on this node's clock. Undefined if no member
+   * knows the message.
    */
   readonly publishedAt: number | undefined
   /** The arrivals, earliest first. */

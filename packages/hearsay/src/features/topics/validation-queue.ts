@@ -57,14 +57,17 @@ interface Lane {
   readonly key: string
   readonly slots: Fifo<Slot>
   /**
-   * The validation tasks. They must never wait for confirmations. A member confirms a message only after validating it,
-   * so two waiting members could deadlock.
+   * The validation tasks. Validation must never wait for other members to confirm a message. Members confirm only after
+   * validating, so two of them could deadlock.
    */
   readonly validating: Stage
   readonly confirming: Stage
 }
 
-/** Holds a handle's messages until they are validated and confirmed, and releases them in order. */
+/**
+ * Holds a topic handle's messages until this node has validated them and other members have confirmed them. Releases
+ * the messages in order.
+ */
 export class ValidationQueue<T> {
   readonly #host: ValidationHost
   readonly #options: TopicOptions<T>
@@ -172,8 +175,9 @@ export class ValidationQueue<T> {
   }
 
   /**
-   * Processes a lane, in a microtask unless the caller is {@link add}. The deferral keeps listeners from running while
-   * this node handles a member's confirmation. Their running time would be charged to that member.
+   * Processes a lane. A call from {@link add} runs at once, and other calls are deferred to a microtask. Otherwise,
+   * listeners could run while this node handles a member's confirmation, and their running time would be charged to
+   * that member.
    */
   #advance(lane: Lane): void {
     this.#ready.add(lane)

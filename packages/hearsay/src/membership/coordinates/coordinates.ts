@@ -103,8 +103,8 @@ export class Coordinates implements Layer {
   }
 
   /**
-   * Returns the coordinate that a member had when it was last probed. This node has no coordinate until its first
-   * measurement.
+   * Returns the coordinate that a member had when it was last probed. For this node's own name, returns the current
+   * coordinate, or undefined before the first measurement.
    */
   of(node: string): Coordinate | undefined {
     if (node === this.#node) return this.#own.updates > 0 ? this.#own.coordinate : undefined

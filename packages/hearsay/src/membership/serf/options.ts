@@ -3,8 +3,8 @@ export interface SerfOptions {
   /** How often to check whether failed or departed members should be removed, in milliseconds. */
   readonly reapIntervalMs: number
   /**
-   * How long a failed member stays in the member list, in milliseconds. After this time, this node stops pinging the
-   * member. Pings continue if this node is on the minority side of a partition.
+   * How long a failed member stays in the member list, in milliseconds. After this time, this node normally stops
+   * pinging the member. However, it keeps pinging while it is on the minority side of a partition.
    */
   readonly reconnectTimeoutMs: number
   /** How long a member is remembered after it leaves, in milliseconds. */

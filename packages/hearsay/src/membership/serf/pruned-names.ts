@@ -29,8 +29,8 @@ export class PrunedNames {
   }
 
   /**
-   * Returns whether an alive record could be older than the member's pruning, which means that the incarnation has not
-   * increased since. Returns `false` if the member was not pruned.
+   * Returns whether an alive record could predate the member's pruning. That is the case if the member's incarnation
+   * has not increased since the pruning. Returns `false` if the member was never pruned.
    */
   isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)

@@ -66,8 +66,8 @@ export class Queries {
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
   /**
-   * Deadlines for the queries that this node has missed. After the time `overAt`, it ignores queries older than
-   * `ltime`.
+   * Deadlines for the queries that this node has missed. Once `overAt` has passed, the node ignores queries older than
+   * the Lamport time `ltime`.
    */
   #missed: { readonly ltime: number; readonly overAt: number }[] = []
   #matchesTags: TagMatcher = () => false
@@ -163,7 +163,7 @@ export class Queries {
 
   /**
    * Sends a query directly to some members, because gossip might not reach new members yet. If the query is addressed
-   * to specific members, those members are chosen first.
+   * to specific members, the recipients are chosen from those members.
    */
   #sendDirectly(query: Query): void {
     const named = query.filters.find((filter) => filter.kind === 'nodes')?.nodes

@@ -82,7 +82,5 @@ const MAX_PER_TIME = 1024
  * too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
-/**
- * How many bytes must be free before a slot is created for a new Lamport time. Older slots are evicted to make room.
- */
+/** Before a slot is created for a new Lamport time, older slots are evicted until this many bytes are free. */
 const RESERVED_BYTES = 1 << 20

@@ -11,7 +11,8 @@ export type InstanceOf = (meta: Uint8Array) => number | undefined
 /** The average number of members that ping lost members in each interval. It does not depend on the cluster size. */
 const PINGERS = 3
 /**
- * The local health score at which this node assumes that it is cut off. It then pings lost members in every interval.
+ * If the local health score reaches this value, this node assumes that it is cut off, and pings lost members in every
+ * interval.
  */
 const CUT_OFF_HEALTH = 2
 /**
@@ -33,8 +34,9 @@ const RECENCY_RANGES = [
 /** The maximum number of reaped members that this node still tries to reconnect to. */
 const MAX_REAPED = 32
 /**
- * The schedule for reconnecting to reaped members that are no longer pinged. The cluster as a whole makes about one
- * attempt every `intervals` × `reconnectIntervalMs`. Attempts stop after `timeouts` × `reconnectTimeoutMs`.
+ * The reconnection schedule for dormant members: reaped members that this node has stopped pinging. The cluster as a
+ * whole makes about one attempt every `intervals` × `reconnectIntervalMs`. Attempts stop after `timeouts` ×
+ * `reconnectTimeoutMs`.
  */
 const DORMANT = { intervals: 6, timeouts: 30 } as const
 
@@ -132,9 +134,9 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members. If this node is on the majority side of a partition, it stops pinging the
-   * remaining ones. It still tries to reconnect to them occasionally, because each side may believe that it is the
-   * majority.
+   * Forgets the oldest reaped members. On the majority side of a partition, this node also stops pinging all other
+   * reaped members. It still tries to reconnect to them occasionally, because both sides might believe that they are
+   * the majority.
    */
   prune(): void {
     const now = this.#env.now()

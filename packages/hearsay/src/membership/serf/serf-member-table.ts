@@ -91,12 +91,14 @@ export class SerfMemberTable {
     return this.#intents.get(node)?.leaving === true
   }
 
-  /** Returns whether an intent for this unknown member can be buffered. */
+  /** Returns whether there is room to buffer an unknown member's join or leave message (an "intent" in Serf). */
   hasRoomForIntent(node: string): boolean {
     return this.#intents.size < MAX_INTENTS || this.#intents.has(node)
   }
 
-  /** Buffers an intent for an unknown member. Returns whether it was stored. */
+  /**
+   * Buffers a join or leave message (an "intent" in Serf) for an unknown member. Returns whether the intent was stored.
+   */
   rememberIntent(node: string, leaving: boolean, ltime: number, now: number): boolean {
     const known = this.#intents.get(node)
     if (known !== undefined && known.ltime >= ltime) return false

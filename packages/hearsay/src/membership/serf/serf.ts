@@ -32,13 +32,13 @@ const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query:
  */
 const LEAVING_TIMEOUT_MS = 60_000
 /**
- * How many members are sent each leave intent or user event directly. The message is gossiped too, but gossip alone
+ * Each leave intent or user event is sent directly to this many members. The message is gossiped too, but gossip alone
  * misses about 1% of recipients in small clusters.
  */
 const DIRECT_FANOUT = 16
 /**
- * The minimum interval between direct sends of user events, in milliseconds. An event that falls within this interval
- * is spread by gossip alone.
+ * In a small cluster, a user event is also sent directly to the members. If the last direct send was less than this
+ * long ago, the event spreads by gossip alone.
  */
 const DIRECT_SEND_GAP_MS = 20
 /** The size of memberlist's type byte, which precedes a Serf message. */
@@ -197,8 +197,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Marks a failed member as left, which stops reconnect attempts. A member that is still running refutes this status.
-   * With `prune`, the member is also deleted from the table once it is gone.
+   * Sets a failed member's status to `left`, which stops reconnect attempts. If the member is in fact still running, it
+   * refutes this status. With `prune`, the member is also deleted from the table once it is gone.
    * @param onSent - Called once the broadcast has been sent.
    */
   remove(node: string, prune: boolean, onSent: () => void): void {
@@ -338,7 +338,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Handles an ack. If the sender was pruned and is not leaving, it is accepted as a member again. */
+  /** Handles an ack. A member that was pruned becomes a member again when it sends an ack, unless it is leaving. */
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
@@ -414,7 +414,7 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  /** Removes a member from the member list. A member that is still leaving is removed once it has left. */
+  /** Removes a member from the member list. If the member is still leaving, the removal waits until it has left. */
   #prune(entry: SerfMemberEntry): void {
     this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now())
     if (entry.status === 'left') this.#forget(entry)
@@ -503,8 +503,8 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Returns the names that a push-pull reports as having left. Includes this node's own name while it is leaving.
-   * Otherwise, peers would think that it is joining.
+   * Returns the names of the members that have left, for a push-pull. While this node is leaving, the list includes
+   * this node. Otherwise, peers would think that this node is joining.
    */
   #leftMembers(): readonly string[] {
     const left = this.#members.namesWithStatus('left')
@@ -556,9 +556,7 @@ export class Serf implements Layer<SerfMessage> {
     )
   }
 
-  /**
-   * Returns whether this node has yet to make its first join, and will skip the cluster's earlier events when it does.
-   */
+  /** Returns whether this node's first join is pending and will skip the cluster's earlier events. */
   #isAboutToSkip(): boolean {
     return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
   }
@@ -569,8 +567,9 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Sends this node's restored Lamport clocks to members whose clocks are behind, for example after a cluster restart.
-   * Without this, their new events and queries would have old Lamport times, and this node would ignore them.
+   * Sends the Lamport clocks that this node restored at startup to members whose clocks are behind. That can happen
+   * after a cluster restart. Otherwise, those members would give new events and queries old Lamport times, and this
+   * node would ignore them.
    */
   #shareResumedClocks({ eventLtime, queryLtime }: SerfState): void {
     const resumed = this.#resumed

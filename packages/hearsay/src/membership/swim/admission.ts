@@ -6,7 +6,8 @@ import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 
 /**
- * After this many members have been added without a ping, each new member must answer a ping until an audit succeeds.
+ * How many members may be added without a ping. Beyond this limit, each new member must first answer a ping. A
+ * successful audit frees up room again.
  */
 const MAX_NEWCOMERS = 2048
 /**
@@ -15,17 +16,17 @@ const MAX_NEWCOMERS = 2048
  */
 const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriods: 10 } as const
 /**
- * An audit fails if too many unproven members are dead or have left. The limit is this number or the number of live
- * members, whichever is higher.
+ * The limit on unproven members that are dead or have left. An audit fails if the limit is exceeded. If the number of
+ * live members is higher, that number is the limit instead.
  */
 const MAX_GONE = 128
 /**
- * The number of challenge pings that one budget allows per period. Each proven member has its own budget, for pinging
- * the members that it announces. All unproven senders share one budget. A separate budget covers pings to members that
- * are already in the table.
+ * The size of each budget for challenge pings, in pings per period. Each proven member has its own budget, which this
+ * node spends on the members announced by that member. All unproven senders share one budget. A separate budget covers
+ * pings to members that are already in the table.
  */
 const CHALLENGES_PER_PERIOD = 256
-/** The maximum number of unanswered challenges, and also the maximum number of unproven senders to track. */
+/** The limit for two tables: unanswered challenges, and unproven senders. */
 const MAX_PENDING = 4096
 /** An unproven member is evicted after this many unanswered challenge pings. */
 const ATTEMPTS = 5
@@ -58,7 +59,7 @@ export class Admission implements AdmissionRules {
   excluded = 0
   readonly #context: SwimContext
   readonly #owner: AdmissionOwner
-  /** The name of the proven member at each address, indexed by peer id. */
+  /** For each peer id, the name of the member that has answered a ping at that address. */
   readonly #proven: (string | undefined)[] = []
   #pending: BoundedMap<number, Alive | Pick<Alive, 'node' | 'peer'>> | undefined
   /** The live unproven members, oldest first. Undefined outside of challenge mode. */

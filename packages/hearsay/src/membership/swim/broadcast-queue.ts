@@ -190,7 +190,7 @@ const MAX_MESSAGE_BYTES = 0xffff
  */
 const TRANSMIT = MAX_MESSAGE_BYTES + 1
 const REMOVED = 0x7fffffff
-/** The upper limit for a message's transmission count. This limit keeps every rank below `REMOVED`. */
+/** The upper limit for a message's transmission count. This limit keeps every sort key below `REMOVED`. */
 const MAX_TRANSMISSIONS = 0x7fff
 
 function sizeOf(rank: number): number {

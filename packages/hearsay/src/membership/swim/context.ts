@@ -6,7 +6,7 @@ import { type Alive, SWIM_TAGS, type Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import type { TransportHealth } from './transport-health.ts'
 
-/** The rules for unproven members, as used by SWIM's components. See `admission.ts`. */
+/** The rules for unproven members: members that have not yet answered a ping. See `admission.ts`. */
 export interface AdmissionRules {
   /**
    * The number of live members that this node is ignoring because they have not yet answered a challenge. Updated once
@@ -16,13 +16,13 @@ export interface AdmissionRules {
   /** Returns whether a member must be ignored because it has not yet answered a challenge ping. */
   isExcluded(row: Row): boolean
   /**
-   * Returns whether to add the subject of an alive message immediately. If not, the member must first answer a ping.
-   * Call this method only for members that are not already live.
+   * Returns whether the member in an alive message can be added immediately. If not, the member must first answer a
+   * ping. Call this method only for members that are not already live.
    */
   admits(from: PeerId, alive: Alive): boolean
   /**
-   * Records that a member has answered at an address. Returns `false` if another live member has already proven that
-   * the address is its own.
+   * Records that a member has answered at an address. Returns `false` if another live member has already proven
+   * ownership of that address.
    */
   prove(node: string, peer: PeerId): boolean
   onProbeEnd(row: Row): void
@@ -38,7 +38,7 @@ export interface Schedule {
 }
 
 /**
- * The state shared by the components of the SWIM layer. It is a class because an object literal causes more cache
+ * The state shared by the components of the SWIM layer. It is a class, because an object literal would cause more cache
  * misses in large simulations.
  */
 export class SwimContext {

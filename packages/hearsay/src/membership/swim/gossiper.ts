@@ -59,8 +59,8 @@ export class Gossiper {
   }
 
   /**
-   * Queues a message, and replaces any queued message with the same name. A message that cannot fit in a packet is
-   * dropped and counts as sent.
+   * Queues a message, and replaces any queued message with the same name. If the message cannot fit in a packet, drops
+   * it but still calls `onSent`.
    */
   broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void {
     const { env } = this.#context
@@ -196,7 +196,7 @@ export class Gossiper {
 
   /**
    * Returns how many times each broadcast is sent. This is normally memberlist's limit. In clusters of up to nine
-   * members, hearsay raises that limit if it is too low to reach every member.
+   * members, that limit can be too low to reach every member, so hearsay raises it where needed.
    */
   #transmitLimit(): number {
     const { options, size } = this.#context

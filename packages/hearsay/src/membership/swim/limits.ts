@@ -16,7 +16,8 @@ export const MAX_INCARNATION_STEP = 1024
 
 /**
  * Returns the highest valid incarnation: 2^30, plus one per second since 1970. The limit must grow, because a member
- * refutes an accusation by raising its incarnation. A member that was accused at a fixed limit could not do so.
+ * refutes an accusation by raising its incarnation. With a fixed limit, an accusation at that limit could never be
+ * refuted.
  */
 export function maxIncarnation(wallMs: number): number {
   return Math.min(0x40000000 + Math.floor(Math.max(0, wallMs) / 1000), 0xffff0000)

@@ -23,8 +23,8 @@ interface Poll {
  * ack clears the suspect, and nacks from a majority declare it dead. The method is from Rapid (Suresh et al., "Stable
  * and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 4).
  *
- * Observers must send nacks much later than acks, so that an overloaded node still reads an ack first. A node that is
- * cut off receives no nacks, so it cannot declare a member dead by vote (see docs/decisions/0025).
+ * Observers must send nacks much later than acks, so that this node reads an ack first even when it is overloaded. A
+ * node that is cut off receives no nacks, so it cannot declare a member dead by vote (see docs/decisions/0025).
  */
 export class Observers {
   readonly #context: SwimContext

@@ -23,8 +23,8 @@ export interface SwimOptions {
   /**
    * A hearsay extension: how long a member may pause without being declared dead, in milliseconds. If a member is
    * silent for longer, a few other members vote on whether it is dead. The tolerance does not grow with the cluster
-   * size. The option applies only if all members are hearsay nodes. If the value is 0, only the suspicion timeouts
-   * apply, as in memberlist. Default: `suspicionMult` × `probeIntervalMs`.
+   * size. It is ignored unless all members are hearsay nodes. Set it to 0 to use only the suspicion timeouts, as
+   * memberlist does. Default: `suspicionMult` × `probeIntervalMs`.
    */
   readonly pauseToleranceMs: number
   /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
@@ -59,7 +59,7 @@ export interface SwimOptions {
    * a false report of its death. After this time, SWIM drops the member.
    */
   readonly gossipToTheDeadMs: number
-  /** The local health score always stays below this value. Equals S + 1 in the Lifeguard paper. */
+  /** The exclusive upper bound on the local health score. This option equals S + 1 in the Lifeguard paper. */
   readonly awarenessMaxMultiplier: number
   /**
    * How long a member must be dead before another address may take its name, in milliseconds. With 0 (memberlist's
@@ -86,13 +86,13 @@ export interface SwimOptions {
   /** Whether an unanswered probe is retried over TCP. */
   readonly streamPing: boolean
   /**
-   * Extension: whether new updates are gossiped immediately. These extra rounds are at least a tenth of the gossip
-   * interval apart.
+   * Whether new updates trigger an extra gossip round immediately (a hearsay extension). The extra rounds are at least
+   * a tenth of the gossip interval apart.
    */
   readonly eagerGossip: boolean
   /**
    * Whether some members probe a suspect out of turn, so that the suspicion is confirmed sooner (a hearsay extension).
-   * More members do so when more confirmations are missing.
+   * The more confirmations are missing, the more members probe.
    */
   readonly probeSuspectsFirst: boolean
   /**
@@ -101,8 +101,8 @@ export interface SwimOptions {
    */
   readonly refusalEvidence: boolean
   /**
-   * An extension that starts indirect probes after 40% of the probe timeout. It also ends a probe as soon as every
-   * helper has sent a nack.
+   * Whether to start indirect probes after 40% of the probe timeout. This extension to SWIM also ends a probe as soon
+   * as every helper has sent a nack.
    */
   readonly earlyIndirectProbes: boolean
   /**
@@ -112,8 +112,8 @@ export interface SwimOptions {
    */
   readonly notifySuspects: boolean
   /**
-   * Extension: when most members stop answering, this node pings all members at once. Members that do not answer this
-   * ping are declared dead.
+   * An extension that detects mass failures. When most members stop answering, this node pings all members at once.
+   * Members that do not answer this ping are declared dead.
    */
   readonly rollCall: boolean
   /**

@@ -23,8 +23,8 @@ export class ProbeSchedule {
   #order: readonly Row[] | undefined = []
   #revision = -1
   /**
-   * The current round of probes over all members. For each period, `distances` holds the distance from this node to the
-   * probe target on the ring.
+   * The current round, in which this node probes each member once. `distances` has one entry per period: how far that
+   * period's target is from this node on the ring.
    */
   #round = { number: -1, distances: [] as number[] }
 

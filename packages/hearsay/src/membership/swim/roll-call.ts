@@ -17,9 +17,11 @@ const MAX_ROLL = 1024
 const ENOUGH_SURVIVORS = 0.4
 /** A roll call pings every silent member once within this many protocol periods. */
 const PASS_PERIODS = 6
-/** The minimum number of pings per member. It is enough to try each kind of ping: direct, indirect and TCP. */
+/**
+ * The minimum number of pings per member. This number allows at least one ping of each kind: direct, indirect and TCP.
+ */
 const MIN_CALLS = 4
-/** The timeout of a roll call that has received at least one answer, as a fraction of the maximum suspicion timeout. */
+/** Once any member has answered, the roll call's timeout is multiplied by this factor. */
 const WITNESSED_TIMEOUT = 2 / 3
 
 /** A member that has not answered. */
@@ -67,8 +69,8 @@ export class RollCall {
   }
 
   /**
-   * Treats any message from a member as an answer to the roll call. If this node is overloaded, it might read the
-   * member's ack too late.
+   * Treats any message from a member as an answer to the roll call, because an overloaded node might read the actual
+   * ack too late.
    */
   onTraffic(from: PeerId): void {
     const sequence = this.#sequences.get(from)
@@ -103,8 +105,8 @@ export class RollCall {
   }
 
   /**
-   * Returns whether the roll call is over. After any answer, every silent member must be pinged again, because the
-   * network may have just healed.
+   * Returns whether the roll call is over. Any answer extends the roll call until every silent member has been pinged
+   * again, because the network may have just healed.
    */
   #isOver(): boolean {
     if (this.#absent.size === 0) return true

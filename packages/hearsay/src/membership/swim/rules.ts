@@ -173,7 +173,9 @@ export class StateRules {
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /** Tells a node that the member name it was denied earlier is now free, so that it can claim the name again. */
+  /**
+   * Notifies a node whose claim to a member name was rejected. The name is now free, so the node can claim it again.
+   */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
@@ -198,8 +200,8 @@ export class StateRules {
 
   /**
    * Sends a suspect its last warning, or declares the suspect dead once its time is up. In a cluster of hearsay nodes,
-   * this node may first ask observers whether it missed a refutation. It stops asking once the suspicion has reached
-   * its maximum timeout.
+   * this node may delay the declaration to ask observers whether the suspect has refuted the suspicion. This node stops
+   * asking once the suspicion has reached its maximum timeout.
    * @param poll - Asks the observers, and returns whether there are any.
    */
   onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
@@ -410,13 +412,14 @@ const MAX_CLAIMANTS = 1024
 /** The number of probe intervals between polls of the observers, once a suspicion has timed out. */
 const POLL_RETRY_PERIODS = 4
 /**
- * A multiplier for the maximum suspicion timeout. It applies while an overloaded node waits for the observers to vote.
+ * An overloaded node waits longer for the observers' votes on a suspect: up to this multiple of the maximum suspicion
+ * timeout.
  */
 const BACKLOG_TIMEOUTS = 3
 
 /**
- * The delay before the last attempt to connect to a suspect that refuses connections. It is a fraction of the probe
- * timeout, and is measured from the start of the suspicion.
+ * If a suspect refuses connections, this node makes one last attempt to connect. The attempt comes this fraction of the
+ * probe timeout after the suspicion started.
  */
 const FINAL_CHECK_FRACTION = 0.8
 

@@ -54,8 +54,8 @@ export function differingIndexes(theirs: readonly MemberRecord[], ours: readonly
 }
 
 /**
- * Returns whether two lists derive from the same base list, and both still have the base list's protocol versions for
- * every member.
+ * Returns whether two lists derive from the same base list, and neither list has changed any member's protocol
+ * versions.
  */
 export function haveVersionsOfBase(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {
   return originOf(a).base === originOf(b).base && [a, b].every(keepsVersions)

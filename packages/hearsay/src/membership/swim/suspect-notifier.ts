@@ -66,7 +66,7 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
-  /** Replies with an `alive` message when a member has reported this node as suspect or dead. */
+  /** Sends an `alive` message to a member that has reported this node as suspect or dead. */
   reply(to: PeerId): void {
     const { env, options, leaving, table, selfRow } = this.#context
     if (!options.notifySuspects || !options.refute || leaving || !table.isAlive(selfRow)) return
@@ -94,8 +94,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells `claimant` that the name it wants is free, by sending it a `dead` message for that name. The claimant takes
-   * over the name by refuting the message.
+   * Tells `claimant` that the name it wants is free. To do so, sends the claimant a `dead` message for that name. The
+   * claimant then takes over the name by refuting the message.
    */
   notifyClaimant(row: Row, claimant: PeerId): void {
     const { table, node: from, options } = this.#context
@@ -110,8 +110,8 @@ export class SuspectNotifier {
   }
 
   /**
-   * Tells a peer that a member has left, when the peer still gossips the member as alive. Without this correction, the
-   * peer would keep the member's name reserved, and reject a new node with the same name.
+   * Corrects a peer that still gossips a member as alive after the member has left. Otherwise, the peer would keep the
+   * member's name reserved, and reject a new node with the same name.
    */
   reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
     const { table, options } = this.#context

@@ -46,7 +46,9 @@ export class Suspicion {
     return this.#k - this.#confirmations
   }
 
-  /** Whether the suspicion has all the evidence it can use. Further suspect messages then change nothing. */
+  /**
+   * Whether the suspicion has reached the maximum amount of evidence. If so, further `suspect` messages change nothing.
+   */
   get isSettled(): boolean {
     return this.missing <= 0 && this.#secondWitness !== undefined
   }
@@ -76,8 +78,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns whether the suspect has refused a connection from `self` and a connection from another member. If there are
-   * no other members (`others` is 0), the first condition is enough.
+   * Returns whether the suspect has refused connections from both `self` and another member. If there are no other
+   * members (`others` is 0), refusing `self` is enough.
    */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true
@@ -90,8 +92,8 @@ export class Suspicion {
   }
 
   /**
-   * Returns the milliseconds left until the suspicion has lasted `times` × its maximum timeout. Returns 0 if the
-   * suspect's process is known to have exited.
+   * Returns the milliseconds left in the grace period, which is `times` × the suspicion's maximum timeout. Returns 0 if
+   * the suspect's process is known to have exited.
    */
   graceMs(now: number, times: number): number {
     return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0

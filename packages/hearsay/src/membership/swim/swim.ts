@@ -65,15 +65,15 @@ export interface SwimIdentity {
   /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
   /**
-   * Returns the milliseconds since the Unix epoch. Counters such as the incarnation have an upper limit that grows with
-   * this value. By default, always returns 0.
+   * Returns the milliseconds since the Unix epoch. The upper limit for counters, such as the incarnation number, grows
+   * with this time. The default function always returns 0.
    */
   readonly wallClock?: () => number
   /** Returns how many bytes of a member's metadata count toward the 512-byte limit. By default, all bytes count. */
   readonly metaSize?: (meta: Uint8Array) => number
   /**
-   * Returns the last known incarnation of the process that sent `alive`, if that process was removed from the member
-   * table. By default, always returns `undefined`.
+   * Looks up the process that sent `alive` among those removed from the member table. Returns its last known
+   * incarnation, or `undefined` if it is not found. The default function always returns `undefined`.
    */
   readonly formerIncarnation?: (alive: Alive) => number | undefined
   /**
@@ -86,7 +86,10 @@ export interface SwimIdentity {
    * members are hearsay nodes. If this option is omitted, memberlist's rules always apply.
    */
   readonly isHearsay?: ((meta: Uint8Array) => boolean) | undefined
-  /** Enables admission control. `secureRandom` returns a uint32 that other members cannot predict. Default: off. */
+  /**
+   * Enables admission control, which defends against fake members. `secureRandom` returns a uint32 that other members
+   * cannot predict. Default: off.
+   */
   readonly admission?: { readonly secureRandom: () => number } | undefined
 }
 
@@ -364,14 +367,17 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.provideState(provider)
   }
 
-  /** Adds a field to each push-pull. The field says whether the sender is still waiting to reach a cluster. */
+  /**
+   * Adds the `waiting` field to each push-pull message. The field says whether the sender is still waiting to reach a
+   * cluster.
+   */
   exchangeWaiting(waiting: WaitingExchange): void {
     this.#exchange.waiting = waiting
   }
 
   /**
-   * Makes a join pull before it pushes, whenever `isNeeded` returns true. This node then fetches the peer's member
-   * table before sending its own, so a refused join leaves the peer's table unchanged.
+   * Changes the order of the exchange during a join. Whenever `isNeeded` returns true, this node fetches the peer's
+   * member table before it sends its own. A refused join then leaves the peer's table unchanged.
    */
   askBeforeJoining(isNeeded: () => boolean): void {
     this.#exchange.asksFirst = isNeeded

@@ -1,11 +1,11 @@
 import type { Channel, PeerId } from '../../core/env.ts'
 import type { TransportKind, TransportState, TransportStates } from '../../core/ports.ts'
 
-/** The number of consecutive lost datagrams after which the UDP path to a peer counts as blocked. */
+/** The UDP path to a peer counts as blocked after this many datagrams in a row are lost. */
 const MAX_CONSECUTIVE_MISSES = 3
 /**
- * Once datagrams to this many peers have failed, this node assumes that datagrams are blocked for all peers. Any
- * successful datagram resets the count.
+ * If datagrams fail for this many peers, this node assumes that datagrams are blocked for all peers. Any successful
+ * datagram resets the count of failed peers.
  */
 const MAX_BLOCKED_PEERS = 2
 
@@ -22,8 +22,8 @@ export class TransportHealth {
   /** False until a transport fails or a peer opens a connection. Until then, all packets go out as datagrams. */
   #mayNeedConnections = false
   /**
-   * The number of peers that became unreachable by datagram since the last successful datagram. The count starts one
-   * below the limit, so at startup a single blocked peer makes this node switch to connections.
+   * The number of peers that became unreachable by datagram since the last successful datagram. The count starts at
+   * `MAX_BLOCKED_PEERS - 1`, so at startup a single blocked peer makes this node switch to connections.
    */
   #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
@@ -125,7 +125,7 @@ const INBOUND_CONNECTION = 1 << 6
 const MISSED_SHIFT = 7
 const MISSED = -1 << MISSED_SHIFT
 
-/** Returns the failure flags that are cleared once a transport works. */
+/** Returns the failure flags to clear when `transport` is found to work. */
 function failureFlags(transport: TransportKind): number {
   return transport === 'datagram' ? CONNECTION_UNSUPPORTED | INBOUND_CONNECTION | MISSED : STREAM_FAILED
 }

@@ -32,7 +32,7 @@ export interface EtcdOptions {
  * etcd's JSON gateway on first use. If an endpoint fails, the store switches to the next one. Close the nodes that use
  * the store before you close the store.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BAD_CERTIFICATE` if a TLS file cannot be used.
+ * @throws {HearsayError} `ERR_BAD_CERTIFICATE` if a TLS file cannot be used; `ERR_BAD_OPTION`.
  * @example
  * const store = etcdStore({ endpoints: ['http://etcd-1:2379', 'http://etcd-2:2379', 'http://etcd-3:2379'] })
  * const { succeeded } = await store.transact({

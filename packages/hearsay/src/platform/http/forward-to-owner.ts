@@ -66,8 +66,8 @@ const IDLE_CONNECTION_MS = 4000
  */
 const ABORT_GRACE_MS = 4000
 /**
- * A member can appear in the ring before its tags arrive, so its port tag is checked up to this many times. The checks
- * take about 2 s in total.
+ * How many times to look for a member's port tag. Retries are needed because a member can appear in the ring before its
+ * tags arrive. The attempts take about 2 s in total.
  */
 const MISSING_TAG_ATTEMPTS = 12
 
@@ -91,7 +91,7 @@ const STATUS: Partial<Record<HearsayErrorCode, number>> = {
  * On failure, the middleware responds with the JSON `{ code, message }` and does not call `next`. If the status is 400,
  * 500, 503 or 508, the handler has not run. If it is 502 or 504, the handler may have run.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED` if the ring is closed.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid; `ERR_CLOSED` if the ring is closed.
  * @example
  * import { createServer } from 'node:http'
  * const node = await createNode({ plugins: [ring()] })

@@ -27,8 +27,8 @@ export interface Budget {
 }
 
 /**
- * Reads the hop count and the remaining time from a request's headers. A client can forge these headers, so they cannot
- * override the configured limits.
+ * Reads the hop count and the remaining time from a request's headers. The time is capped at `maxTimeoutMs`, because a
+ * client can forge headers.
  */
 export function readBudget({ headers }: IncomingMessage, maxTimeoutMs: number): Budget {
   const read = (name: string): number | undefined =>

@@ -5,7 +5,7 @@ import { lifecycleOf } from '../../node/leave.ts'
 
 /**
  * How long a request waits for a ring key to move to its new owner. After this time, the request borrows the key from
- * the old owner. Without borrowing, a handler would deadlock if it awaited the request while holding the key.
+ * the old owner. This prevents a deadlock when a handler holds the key and awaits another request for the same key.
  */
 const BORROW_AFTER_MS = 500
 

@@ -55,7 +55,7 @@ const JOIN_WAIT_MS = 2000
  */
 const MAX_REPORTS = 100
 
-/** The number of shutdowns in progress. If a process has several nodes, it exits when the last shutdown finishes. */
+/** The number of shutdowns in progress, one per node. The process exits when the last shutdown finishes. */
 let running = 0
 
 /**

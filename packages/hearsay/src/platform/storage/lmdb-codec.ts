@@ -75,7 +75,10 @@ let last: { readonly source?: Uint8Array; readonly buffer: ArrayBufferLike; read
   offset: 0,
 }
 
-/** Stores records unchanged. Small records are read into a shared buffer, to save allocations. */
+/**
+ * An LMDB encoder that stores records unchanged. When it reads a small record, it copies the record into a shared
+ * buffer to save an allocation.
+ */
 export const recordEncoder = {
   encode: (record: Uint8Array): Uint8Array => record,
 

@@ -198,7 +198,7 @@ class TreeCheck {
     return count
   }
 
-  /** Checks that a page's keys are sorted and within the page's bounds. Skips the keys before index `first`. */
+  /** Checks that a page's keys are sorted and within the page's key range. Skips the keys before index `first`. */
   #checkKeys(number: number, page: DataView, first: number, { bounds }: Level, index: number): void {
     const count = page.getUint16(PAGE.lower, true) >> 1
     if (first === count) return

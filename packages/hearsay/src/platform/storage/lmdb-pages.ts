@@ -96,8 +96,8 @@ export class LmdbPages {
   }
 
   /**
-   * Reads pages in file order. `flags` is their expected type. The pages are fetched in a few large reads, and the next
-   * read runs concurrently with `visit`.
+   * Reads pages in file order, and calls `visit` for each. `flags` is the expected page type. Pages are read in large
+   * batches, and the next batch loads while the current one is visited.
    * @param visit - Receives bytes that are valid only during the call.
    */
   async scan(pages: readonly number[], flags: number, visit: (number: number, page: DataView) => void): Promise<void> {

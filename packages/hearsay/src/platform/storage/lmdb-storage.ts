@@ -182,7 +182,8 @@ export class LmdbStorage implements RecordStorage {
 }
 
 /**
- * Calls `onDurable`. An exception from it must not look like a storage failure, so it is rethrown outside the flush.
+ * Calls `onDurable`. If the callback throws, the error is rethrown outside the flush, so that it does not look like a
+ * storage failure.
  */
 function acknowledge(onDurable: () => void): void {
   try {

@@ -49,7 +49,9 @@ export class OnDemandOverlay extends HyParView {
     this.#peers = peers
   }
 
-  /** Joins the overlay. Any member picked as a neighbor joins too, so the overlay spreads to the whole cluster. */
+  /**
+   * Joins the overlay. A member that is picked as a neighbor also joins, so the overlay spreads to the whole cluster.
+   */
   activate(): void {
     if (this.#isActive) return
     this.#isActive = true

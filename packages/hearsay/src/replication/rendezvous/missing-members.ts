@@ -2,17 +2,19 @@ import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { MissingMember, MissingMembers } from './protocol/witness.ts'
 
-/** The minimum interval for checking whether a missing member has exited. */
+/** The minimum time between two checks of whether a missing member has exited. */
 const CHECK_INTERVAL_MS = 1000
-/** The time that members of a small cluster need to register their interests with a new member. */
+/** When a node joins a small cluster, the other members need this long to register their interests with that node. */
 const REGISTRATION_MS = 500
 /**
- * Predecessors are tracked only if the cluster has at most this many other members. The value equals the number of
- * trackers per interest.
+ * A predecessor is a member that was already alive when this node joined. Predecessors are tracked only if there are at
+ * most this many other members. The limit equals the number of trackers per interest.
  */
 const MAX_PREDECESSORS = 3
 
-/** Tracks the members that are suspected or have failed, until there is evidence that they are gone. */
+/**
+ * Tracks the members that are suspected or have failed. A member is dropped when it recovers or is known to be gone.
+ */
 export function trackMissingMembers({
   host,
   membership: { swim, serf },
@@ -30,8 +32,8 @@ export function trackMissingMembers({
       if (name === member.node || peer === member.peer) missing.delete(name)
   })
   /**
-   * The members that were alive when this node last joined a small cluster. Each member maps to true once it has
-   * answered a probe.
+   * The members that were alive when this node last joined a small cluster. A member's value becomes true when the
+   * member answers a probe.
    */
   let predecessors = new Map<string, boolean>()
   let joinedAt = 0

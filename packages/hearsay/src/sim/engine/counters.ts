@@ -18,7 +18,7 @@ export class Counters {
   /** The number of datagrams that were dropped because the receiver had crashed or its receive buffer was full. */
   datagramsDropped = 0
   datagramsDuplicated = 0
-  /** Datagrams with a flipped bit. If the decoder rejects such a datagram, it also counts as lost. */
+  /** Datagrams with a flipped bit. Those that the decoder rejects also count as lost. */
   datagramsCorrupted = 0
   datagramBytes = 0
   streamsOpened = 0

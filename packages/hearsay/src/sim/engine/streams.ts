@@ -44,7 +44,7 @@ export class Streams {
     else this.#reply(waiting, message)
   }
 
-  /** Handles the arrival of an exchange's connection attempt, request or reply. */
+  /** Handles the arrival of one part of an exchange: the connection attempt, the request or the reply. */
   arrive(id: number): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined) return
@@ -199,8 +199,8 @@ export class Streams {
   }
 
   /**
-   * Returns the exchange in which `to` awaits a reply from `node`. If there are several, returns the one that `node` is
-   * handling now, or else the oldest.
+   * Returns the exchange in which `to` awaits a reply from `node`. If there are several, prefers the one that `node` is
+   * handling now. Otherwise, returns the oldest.
    */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
     const pending = this.#pendingRequests.get(node.index)
@@ -326,7 +326,7 @@ export interface Exchange {
   readonly from: number
   readonly to: number
   /**
-   * The accepting node's start count when the connection was made. If the current count differs, the node has
+   * How many times the accepting node had started when the connection was made. If that count has changed, the node has
    * restarted.
    */
   toProcess: number

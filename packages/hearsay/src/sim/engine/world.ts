@@ -100,7 +100,8 @@ export class World {
   }
 
   /**
-   * Moves a node's events in time by `ticks`, preserving their order. Applies to all events from {@link scheduleOwned}.
+   * Shifts a node's events in time by `ticks`, preserving their order. Affects all events that were scheduled with
+   * {@link scheduleOwned}.
    */
   shiftAllOwned(node: number, ticks: number): void {
     for (const entry of this.timers.entriesOf(node)) {

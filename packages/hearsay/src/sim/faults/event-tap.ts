@@ -31,8 +31,8 @@ export class EventTap {
   }
 
   /**
-   * Counts events from now on, and runs `action` as soon as the counts satisfy `trigger`. The action runs only once,
-   * after the current handler has returned.
+   * Starts counting events, and runs `action` once when the counts satisfy `trigger`. The action is deferred until the
+   * current event handler returns.
    */
   once(trigger: Trigger, action: () => void): void {
     this.#pending = [...this.#pending, { trigger, counts: new Map(), action }]

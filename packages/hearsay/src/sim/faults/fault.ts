@@ -13,8 +13,9 @@ export interface Repetition {
 }
 
 /**
- * Delays a fault until the given events have been emitted a certain number of times. Counting starts at the fault's
- * `at` time. Events from all nodes are added together, so a failure that ten nodes report counts as ten events.
+ * Delays a fault until enough events have been emitted. You set the required count for each type of event. Counting
+ * starts at the fault's `at` time. Events from all nodes are added together, so a failure that ten nodes report counts
+ * as ten events.
  */
 export interface Trigger {
   readonly joins?: number

@@ -47,7 +47,7 @@ export interface RandomScheduleOptions {
 
 /** The kinds of event that can trigger a randomly generated fault. */
 const TRIGGER_COUNTERS = ['suspicions', 'refutations', 'deaths'] as const
-/** The maximum number of events that a random trigger waits for. */
+/** A randomly generated trigger fires after at most this many events. */
 const MAX_TRIGGER_COUNT = 5
 const MAX_TIMES = 10
 

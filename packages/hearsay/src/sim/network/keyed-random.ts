@@ -16,7 +16,7 @@ export class KeyedRandom {
     this.#seedHigh = (seed / 0x100000000) | 0
   }
 
-  /** Selects the message for which {@link purpose} generates random numbers. */
+  /** Selects the current message. `purpose()` then generates random numbers for that message. */
   select(from: number, to: number, tick: number, ordinal: number): void {
     const ends = mix((this.#seedLow ^ from) + Math.imul(to, 0x9e3779b1))
     const time = mix((this.#seedHigh ^ ends) + (tick | 0))

@@ -34,7 +34,7 @@ export interface NetworkOptions {
   readonly receiveBuffer?: number
 }
 
-/** The probability and length of the extra delay that reorders datagrams. */
+/** Reorders datagrams by delaying some of them at random. */
 export interface Reordering {
   readonly probability: number
   /** The maximum extra delay, in milliseconds. Delays are uniformly distributed. */

@@ -93,7 +93,8 @@ export class BucketPair implements AsyncDisposable {
   /**
    * Scans both buckets, and updates their indexes in memory only. Returns any warnings. Also returns the URL of each
    * bucket that appears to have been wiped, restored or replaced.
-   * @param isAllowed - Returns true if a change should not count as a sign of a wiped, restored or replaced bucket.
+   * @param isAllowed - Returns true for an expected change. Such a change does not make a bucket look wiped, restored
+   *   or replaced.
    */
   async scan(
     isAllowed: (id: string) => boolean,

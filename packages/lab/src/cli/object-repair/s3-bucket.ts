@@ -253,8 +253,8 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Returns an If-Match condition for the object. Throws if the object has already changed. The extra check is needed
-   * because If-Match misses metadata changes.
+   * Throws if the object has changed, and otherwise returns an If-Match condition for it. If-Match alone is not enough,
+   * because it misses metadata changes.
    */
   async #ifUnchanged(object: ObjectInfo): Promise<{ readonly IfMatch: string }> {
     if (!isUnchanged(object, await this.stat(object.key))) throw new Error(CHANGED)

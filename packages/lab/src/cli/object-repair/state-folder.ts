@@ -179,7 +179,7 @@ export class StateFolder implements AsyncDisposable {
   }
 }
 
-/** Locks the folder. If it is already locked, waits in case the holder has been killed and the lock expires. */
+/** Locks the folder. If it is already locked, retries for a while, because the lock of a killed process expires. */
 async function lockFolder(path: string, stop: AbortController): Promise<() => Promise<void>> {
   const onCompromised = (): void => stop.abort(new CliError(EXIT.failed, `the lock on ${path} was lost`))
   for (let retries = 0; retries < LOCK_RETRIES; retries++) {

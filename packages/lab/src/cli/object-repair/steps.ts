@@ -12,7 +12,7 @@ export interface Step {
   readonly key: string
   /** The size of the object that is written or deleted. */
   readonly bytes: number
-  /** The key under which the losing object of a conflict is kept. */
+  /** For a conflict, the key that keeps a copy of the losing object. */
   readonly keptAs: string | undefined
 }
 
@@ -30,8 +30,8 @@ export function stepOf(bucket: string, { kind, local, version }: Action): Step {
 }
 
 /**
- * Returns the follow-up step for a conflict, which copies the losing version to `otherBucket`. Returns an empty list if
- * the action is not a conflict.
+ * Returns the follow-up step for a conflict. The step copies the losing version to `otherBucket`. Returns an empty list
+ * if the action is not a conflict.
  */
 export function followUpOf(otherBucket: string, { kind, local }: Action): Step[] {
   if (kind !== 'conflict' || local === undefined) return []

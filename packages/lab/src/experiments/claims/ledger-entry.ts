@@ -12,8 +12,7 @@ export type CheckMethod = 'simulation' | 'loopback' | 'formula' | 'public record
 /** The result of a check, and the verdict that it implies. */
 export interface CheckResult {
   /**
-   * The computed values, along with the values needed for the statement to be true. The name of each figure includes
-   * its unit.
+   * The computed values, and the values that would make the statement true. The name of each value includes its unit.
    */
   readonly figures: Measurements
   /** The verdict that follows from the figures alone. It must match the verdict of the ledger entry. */
@@ -55,9 +54,9 @@ export interface LedgerEntry {
   /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
   /**
-   * Identifies a claim in a case study. That claim tests this statement. The claim must hold if the verdict is `right`
-   * or `plausible`. It must fail if the verdict is `dubious` or `wrong`. The `studies` check enforces this. For
-   * `unverifiable`, any result is accepted.
+   * The case study claim that tests this statement. The claim must hold if the statement's verdict is `right` or
+   * `plausible`, and must fail if it is `dubious` or `wrong`. The `studies` check enforces both rules. If the verdict
+   * is `unverifiable`, any result is accepted.
    */
   readonly study?: { readonly name: string; readonly claim: string }
   readonly run?: LedgerCheck

@@ -36,7 +36,7 @@ export interface SwimClusterOptions {
   readonly wrap?: (env: Env, create: (env: Env) => Layer) => Layer
 }
 
-/** Creates a gate between a node's stack and its `Env`. */
+/** Creates a gate, which can block a node. The gate sits between the node's protocol stack and its `Env`. */
 export type GateFactory = (env: Env, create: (env: Env) => Layer) => Gate & Layer
 
 /** A listener for membership events. `node` is the index of the node that emitted the event. */

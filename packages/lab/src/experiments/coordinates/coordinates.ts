@@ -41,10 +41,7 @@ const SEEDS = 100
 const RADIUS = 0.1
 /** The maximum ratio of a measured median to its reference value. It allows for sampling error. */
 const ALLOWANCE = 1.15
-/**
- * The tolerance for hearsay's pass rate: it can be this much lower than Serf's. The tolerance is about three standard
- * deviations.
- */
+/** How far the fraction of passing seeds may fall below Serf's. This is about three standard deviations. */
 const SHARE_TOLERANCE = 0.15
 /**
  * The limits in Serf's circle test: the minimum Vivaldi height of the center node, and the maximum height of any other
@@ -200,8 +197,8 @@ function heightClaims(): readonly Claim[] {
 }
 
 /**
- * Creates the claims about how often Serf's test passes with a random seed. Serf itself fails the test for many seeds,
- * so hearsay only has to match Serf's pass rate roughly.
+ * Creates the claims about how many random seeds pass Serf's test. Serf's own code fails the test for many seeds, so
+ * hearsay only needs a similar pass rate.
  */
 function seedsClaims({ name, text, serf }: Trial): readonly Claim[] {
   const seeds = `${name}, seeds`

@@ -83,10 +83,7 @@ export class BitFlipCluster {
   }
 }
 
-/**
- * How often the members' state is checked. The checks are more frequent than the rounds of eager gossip, which are 20
- * ms apart.
- */
+/** The interval between checks of the members' state. It is shorter than the 20 ms between rounds of eager gossip. */
 const POLL_MS = 10
 /** How long to wait for an update to spread. Reaching every member takes about a fifth of this time. */
 const SPREAD_MS = 1500

@@ -15,7 +15,8 @@ export interface FlipTarget {
 }
 
 /**
- * A wire codec that flips one bit in the first matching datagram. The network must be set to corrupt every datagram.
+ * A wire codec that flips one bit in the first datagram that matches the target. Set the network to corrupt every
+ * datagram: this codec leaves all the others intact.
  */
 export class BitFlipWire implements Wire {
   readonly #wire: Wire

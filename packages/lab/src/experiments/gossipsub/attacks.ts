@@ -19,7 +19,7 @@ const ATTACKS: readonly Attack[] = [
  */
 const DEFEATS_V1_0 = ['eclipse of the network', 'cold boot']
 
-/** Explains why one claim is only informational: the claim about the fraction of Sybil peers in the meshes. */
+/** Explains why the claim about the fraction of Sybil peers in the meshes is only informational. */
 const SYBIL_SHARE_NOTE =
   'a Sybil that follows the protocol is pruned only once mesh deliveries are scored, after the report’s 60 s activation, and another peer is then tried: three minutes allow three attempts'
 

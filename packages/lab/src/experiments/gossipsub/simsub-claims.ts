@@ -82,7 +82,7 @@ function deliveryClaim(id: string, text: string, measure: string): Claim {
   return { id, text, measure, published: 1, provenance: 'source', band: { min: 1, max: 1 } }
 }
 
-/** Creates a claim that a count is at most `factor` times higher or lower than the published value. */
+/** Creates a claim that a count is within a factor of `factor` of the published value. */
 function countClaim(id: string, text: string, measure: string, published: number, factor: number): Claim {
   return {
     id,

@@ -41,7 +41,7 @@ export const VERSION_1_0: GossipSubConfig = {
 /** simsub's v1.1 configuration: flood publishing, with gossip to a quarter of the peers. */
 export const VERSION_1_1: GossipSubConfig = { options: { dontWantBytes: 0x40000000 } }
 /**
- * The lazy configuration. If a mesh peer delivers duplicates, it switches from sending full messages to sending only
+ * The lazy configuration. A mesh peer that delivers duplicates is switched from sending full messages to sending only
  * announcements.
  */
 export const LAZY: GossipSubConfig = {

@@ -29,7 +29,7 @@ export interface TopicNetOptions {
   readonly links: readonly ReadonlySet<number>[]
   readonly network: NetworkOptions
   readonly configOf: (node: number) => GossipSubConfig
-  /** The number of nodes whose delays are recorded, starting from the first node. Default: all nodes. */
+  /** Delays are recorded only for the first `counted` nodes. Default: all nodes. */
   readonly counted?: number
   /** Creates a custom layer for a node, or returns undefined to use a regular GossipSub layer. */
   readonly customLayer?: (node: number, env: Env<Rpc>) => Layer | undefined

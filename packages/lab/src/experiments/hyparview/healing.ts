@@ -14,12 +14,13 @@ const MESSAGES_BEFORE = 40
 /** If more than this fraction of links is dead, the overlay counts as not healed and its reliability is not tested. */
 const MAX_DEAD_LINKS = 0.005
 /**
- * A tolerance, in percentage points. The overlay has not healed if a cycle's first test message falls this far below
- * the reliability before the failure.
+ * A tolerance, in percentage points. Each cycle's first test message is compared with the baseline from before the
+ * failure. If its reliability is lower by this much, the overlay has not healed.
  */
 const MAX_SHORTFALL = 0.5
 /**
- * With n nodes and a fan-out of 4, the standard deviation of the reliability is this value divided by √n, in percent.
+ * The standard deviation of the reliability, in percent, is this value divided by √n. This holds for n nodes and a
+ * fan-out of 4.
  */
 const RELIABILITY_DEVIATION = 15
 /** The number of cycles after which the measurement gives up. */

@@ -4,7 +4,7 @@ import { yieldToEventLoop } from '../measure.ts'
 import { type Anomaly, type AnomalyOutcome, type Blocking, runAnomaly } from './anomaly-run.ts'
 import { type VariantName, VARIANTS } from './variants.ts'
 
-/** The counts of one protocol variant, summed over all parameter combinations. */
+/** The outcome counters of one protocol variant, summed over all parameter combinations. */
 export type Totals = Record<keyof AnomalyOutcome, number>
 
 /** Returns every combination of the parameters. `concurrent` varies fastest and `intervalsMs` slowest. */
@@ -44,7 +44,7 @@ export interface GridRun {
 
 /**
  * Runs every protocol variant with every parameter combination. For a given combination, all variants use the same
- * random seed, so the same members are blocked.
+ * random seed, so that they block the same members.
  */
 export async function runGrid<V extends VariantName>(
   variants: readonly V[],

@@ -133,8 +133,8 @@ function sweepOf(totals: Readonly<Record<(typeof SWEEP)[number], Totals>>): Reco
 }
 
 /**
- * Returns Lifeguard's median latency to full detection, for three values of alpha. Each result is a percentage of plain
- * SWIM's latency.
+ * Returns Lifeguard's median time to full detection, as a percentage of plain SWIM's time. There is one result for each
+ * of three alpha values.
  */
 async function fullLatencies(grid: GridRun, repeats: number): Promise<Record<string, Measurement>> {
   const swim = await medianFullLatency('swim', grid, repeats)

@@ -10,15 +10,15 @@ const PUBLISHED = { grid: 27.8, line: 12.006, tree4: 11.99, total: 290.6 } as co
 /** The median stable latencies in Maelstrom's guide, in milliseconds. */
 const MEDIANS = { grid: 452, tree4: 386, total: 77 } as const
 /**
- * The stable latencies that Maelstrom's guide reports for the grid topology, in milliseconds. Link latencies are
+ * The stable latencies from Maelstrom's guide, in milliseconds. They are for a grid whose link latencies are
  * exponentially distributed, with a mean of 100 ms.
  */
 const EXPONENTIAL = { median: 229, '95 %': 431, '99 %': 520 } as const
 /** The relative tolerance for comparing message counts with `ORACLE`. */
 const ORACLE_SLACK = 0.03
 /**
- * The allowed relative difference between the measured message counts and those in Maelstrom's guide. It allows 5.2%
- * (four standard deviations) for the random number of broadcasts, and 1.2% for the final reads.
+ * The allowed relative difference between the measured message counts and those in Maelstrom's guide. Of this, 5.2%
+ * (four standard deviations) covers random variation in the number of broadcasts, and 1.2% covers the final reads.
  */
 const PUBLISHED_SLACK = 0.065
 /** The tolerance for latency quantiles, which depend on the random timing of reads. */

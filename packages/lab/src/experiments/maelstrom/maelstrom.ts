@@ -134,7 +134,7 @@ function flooding(topology: Topology): Subject {
 /**
  * Configures hearsay's Maelstrom node.
  *
- * @param side - Nodes that are temporarily partitioned from the others.
+ * @param side - The nodes to cut off from the others during a temporary partition.
  */
 function production(options: { readonly batchMs?: number } = {}, side: readonly number[] = []): Subject {
   const createNode: Subject['createNode'] = (env) => new ProductionNode(env, NODES, options)

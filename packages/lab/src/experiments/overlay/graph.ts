@@ -17,7 +17,7 @@ export function reachedByFlood(links: Links): number {
   return first === undefined ? 0 : distancesFrom(links, first).size
 }
 
-/** Returns the distance in hops from `start` to each reachable node, including itself. */
+/** Returns the distance in hops from `start` to each reachable node, including `start` itself. */
 export function distancesFrom(links: Links, start: number): ReadonlyMap<number, number> {
   const distances = new Map([[start, 0]])
   for (const [node, distance] of distances) {

@@ -119,8 +119,8 @@ export class OverlayRun<N extends OverlayNode> {
   }
 
   /**
-   * The delivery statistics of the broadcast that is starting. `#deliveries` needs the message id, but the gossip layer
-   * delivers the message locally before it returns the id.
+   * The delivery statistics of the broadcast that is starting. They cannot be stored in `#deliveries` yet, because the
+   * gossip layer delivers the message locally before it returns the message id.
    */
   #starting: Delivery | undefined
 

@@ -45,8 +45,8 @@ export function candidates({ latencyMs }: Conditions): Settings[] {
 }
 
 /**
- * Measures how much `settings` differ from the LAN profile. The planner recommends the closest candidate that meets the
- * targets.
+ * Measures how much `settings` differ from the LAN profile. Among the candidates that meet the targets, the planner
+ * recommends the one that differs least.
  */
 function distanceFromDefaults(settings: Settings): number {
   const keys = ['probeIntervalMs', 'suspicionMult', 'gossipIntervalMs'] as const

@@ -92,7 +92,7 @@ const MAX_CHURN = 30
 /** The minimum cluster size for churn. Churn never removes the last two members. */
 const MIN_NODES_WITH_CHURN = 3
 
-/** The maximum latency. At a higher latency, probes would time out with all candidate settings. */
+/** The maximum latency. Above it, probes would time out whichever candidate settings were used. */
 const MAX_LATENCY_MS = MAX_PROBE_INTERVAL_MS / LATENCIES_PER_PROBE
 
 function inRange(name: string, value: number, min: number, max: number): void {

@@ -81,8 +81,8 @@ export class DynamicCluster {
   }
 
   /**
-   * Starts tracking which members emit a matching event. Expects the event from every member in `settled`, unless that
-   * member is `except` or departs.
+   * Starts tracking which members emit a matching event. Expects the event from every member in `settled` other than
+   * `except`. Members that depart are no longer expected to emit it.
    */
   expectEvent(matches: (event: SerfEvent) => boolean, except: number): PendingEvent {
     const pending = new PendingEvent(

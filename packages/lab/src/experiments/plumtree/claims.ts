@@ -18,7 +18,7 @@ function claim(id: string, text: string, measure: string, band: Band, extra: Cla
   return { id, text, measure, band, provenance: 'source', ...extra }
 }
 
-/** Explains why a claim is not graded if it concerns a tree built by several senders. */
+/** Explains why claims about a tree built by several senders are not graded. */
 const OVERLAP_NOTE =
   'the paper does not say how messages from multiple senders overlap while building the tree; sent one at a time they produce a tree of about 16 hops (see the README)'
 const STABLE_TREE_NOTE =

@@ -39,8 +39,8 @@ export interface TreePlan {
   readonly seed: number
   readonly plumtree: Partial<PlumtreeOptions>
   /**
-   * Whether the nodes shuffle their views periodically. Default: false, because shuffles affect a node's neighbors only
-   * after a failure.
+   * Whether the nodes shuffle their views periodically. Default: false, because shuffles have no effect on a node's
+   * neighbors until a failure occurs.
    */
   readonly cycles?: boolean
 }

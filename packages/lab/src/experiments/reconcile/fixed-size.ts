@@ -16,7 +16,9 @@ const MARGIN = 0.03
 const SMALL_DIFFERENCE = 10
 const SUCCESS_RATE = 0.99
 
-/** Measures how large a fixed-size table must be to decode, and compares it with rateless coded symbols. */
+/**
+ * Finds the size that a fixed-size IBLT needs for decoding to succeed. Compares the result with rateless coded symbols.
+ */
 export const fixedSize: Experiment = {
   id: 'reconcile-fixed-size',
   title: 'Fixed-size IBLTs: the size at which they decode, and the overhead of small tables',
@@ -89,7 +91,8 @@ async function measure(context: RunContext): Promise<Measurements> {
 }
 
 /**
- * Returns the number of table cells needed per symbol to decode a small set difference with probability `SUCCESS_RATE`.
+ * Returns how many table cells per symbol are needed to decode a small set difference. Decoding must succeed with
+ * probability `SUCCESS_RATE`.
  */
 async function cellsForSmallDifference(runner: SeriesRunner): Promise<number> {
   for (let subtableCells = 1; subtableCells < MAX_SUBTABLE_CELLS; subtableCells++) {

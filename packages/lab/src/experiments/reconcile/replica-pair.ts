@@ -25,7 +25,7 @@ export class ReplicaPair {
     }
   }
 
-  /** Gives the remote replica different values for `keys` random keys, for the duration of a call to `measure`. */
+  /** Makes the remote replica differ in `keys` random keys while `measure` runs. */
   whileDiffering<T>(keys: number, measure: () => T): T {
     const before = this.#sample(keys)
     const after = before.map((item) => this.#source.rewritten(item))

@@ -13,8 +13,7 @@ const FEWER_RUNS = 100
 const MEDIAN_COUNTER = 12.2
 
 /**
- * Measures the fewest transmissions with which the production layer reaches every node. The layer has no global
- * knowledge.
+ * Measures how few transmissions the production rumor layer needs to reach every node. No node has global knowledge.
  */
 export const fewestTransmissions: Experiment = {
   id: 'rumor-layer-fewest-transmissions',

@@ -17,8 +17,8 @@ import type { RumorRun } from './rumor-cluster.ts'
 const RUNS: Readonly<Record<number, number>> = { 10: 60, 12: 12 }
 const POWERS = [10, 12] as const
 /**
- * The standard deviation of the number of rounds per run, in the `population` model. Runs with 20% call loss use
- * `LOSSY_DEVIATION` instead.
+ * The standard deviation of the round count across runs of the `population` model. Runs that lose 20% of their calls
+ * use `LOSSY_DEVIATION` instead.
  */
 const DEVIATION = 0.53
 const LOSSY_DEVIATION = 0.79

@@ -84,9 +84,7 @@ function seriesOf(mode: RumorMode): [key: string, series: RumorSeries][] {
   return [...sizes, ...fanouts]
 }
 
-/**
- * Describes a series of runs. Each run needs a new cluster, because nodes never stop spreading an earlier run's rumor.
- */
+/** Describes a series of runs. Each run needs a new cluster, because nodes never stop spreading a rumor. */
 function oneSeries(mode: RumorMode, size: string, fanout: number): RumorSeries {
   const options = { mode, stop: 'no-end', bodies: 'at-once', fanout } as const
   return { plan: { nodes: Number(size), options }, runs: RUNS[size] as number, perCluster: 1, until: 'all-know' }

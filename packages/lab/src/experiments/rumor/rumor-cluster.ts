@@ -110,8 +110,8 @@ export class RumorCluster {
   /**
    * Spreads a rumor from the node `from`, or from a random node.
    *
-   * @param until - The run always ends when no node is spreading the rumor. With 'all-know', it ends earlier if every
-   *   node has the rumor.
+   * @param until - With 'silence', the run ends when no node is spreading the rumor. With 'all-know', it also ends as
+   *   soon as every node has the rumor.
    */
   spread(until: 'silence' | 'all-know' = 'silence', from?: number): RumorRun {
     const { nodes } = this.#plan

@@ -18,7 +18,7 @@ const SECOND = MAP.sites - MAP.first
 const CROSSINGS = (2 * MAP.first * SECOND) / (MAP.sites - 1)
 /** The distance exponents in tables 4 and 5 of Demers et al. The value 0 stands for uniform peer selection. */
 const EXPONENTS = [0, 1.2, 1.4, 1.6, 1.8, 2]
-/** The number of runs for each distance exponent. The exponents that claims depend on get more runs. */
+/** The number of runs for each distance exponent. An exponent gets more runs if a claim depends on it. */
 const RUNS: Readonly<Record<number, number>> = { 0: 150, 1.2: 10, 1.4: 10, 1.6: 10, 1.8: 10, 2: 80 }
 const LIMITS = { free: 1000, limited: 1 } as const
 type Limit = keyof typeof LIMITS
@@ -32,7 +32,7 @@ const LINE_LAWS = [
 ]
 const LINE_SIZES = [64, 128, 256, 512]
 const LINE_CYCLES = 60
-/** Multiplies the length of a run if the distance exponent is 2, because the traffic is then noisy. */
+/** A run with distance exponent 2 is this many times longer, because its traffic is noisy. */
 const CYCLE_FACTOR_A2 = 12
 /**
  * The counter limit k for uniform peer selection. With this limit, only one rumor in several thousand fails to reach

@@ -15,7 +15,10 @@ export interface AgreementOptions {
   readonly replaced?: readonly string[]
 }
 
-/** A member whose status is checked: a `SimNode` for a current member, or a name for a replaced member. */
+/**
+ * A member whose status is checked. A current member is given as a `SimNode`. A member that has been replaced is given
+ * by name.
+ */
 type Subject = SimNode | string
 
 /** Checks whether every running node has a correct view of which nodes are alive. */

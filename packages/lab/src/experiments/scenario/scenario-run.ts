@@ -37,10 +37,7 @@ export interface ScenarioOutcome {
   /** The number of member events of each type. The counts include events that exceeded the recording limit. */
   readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
-  /**
-   * The time from the end of a member's process until the other nodes declared the member dead. Excludes graceful
-   * leaves.
-   */
+  /** The time from a member's process exit until the other nodes declared it dead. Excludes graceful leaves. */
   readonly detection: Delays
   /** The delivery statistics, with one entry per topic and per store. */
   readonly deliveries: readonly Deliveries[]
@@ -127,9 +124,9 @@ export class ScenarioRun {
   }
 
   /**
-   * Runs the simulation until `events` events have run or virtual time reaches `untilMs`. If the cluster uses default
-   * nodes, the simulation always finishes the current virtual millisecond. Stopping sooner would reorder promise
-   * callbacks.
+   * Advances the simulation by the given number of `events`, or until virtual time reaches `untilMs`. If the cluster
+   * uses default nodes, the simulation always finishes the current virtual millisecond. Stopping sooner would reorder
+   * promise callbacks.
    *
    * @returns The number of events run.
    */

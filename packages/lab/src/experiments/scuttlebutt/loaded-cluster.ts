@@ -23,7 +23,7 @@ export interface LoadedOptions {
 export interface Staleness {
   /** The age of the oldest update that some node is missing, in milliseconds. */
   readonly maxMs: number
-  /** The number of outdated participant maps on a node, averaged over the nodes. */
+  /** The mean number of participants for which a node has an outdated copy. */
   readonly participants: number
   /** The mean number of outdated mappings per node. */
   readonly mappings: number

@@ -35,7 +35,7 @@ function row(figures: string, runs = 2000): DemersRow {
   return { k: Number(k), residue, traffic, tAve, tLast, runs }
 }
 
-/** Tables 1 to 3 of Demers et al. Rows with a higher variance are run more often. */
+/** Tables 1 to 3 of Demers et al. Rows with a higher variance get more runs. */
 export const DEMERS_TABLES: readonly DemersTable[] = [
   {
     ...{ id: 't1', name: 'push, feedback, counter', mode: 'push', kind: 'feedback-counter', tLastBand: 0.3 },
@@ -72,15 +72,15 @@ export const DEMERS_MIXED = [
 export const DEMERS_MIXED_K = 2
 
 /**
- * Tolerances for an experiment with few runs. Each is four standard errors. If the default tolerance is larger, the
- * default is used.
+ * Tolerances for an experiment with few runs. Each tolerance is four standard errors or the default tolerance,
+ * whichever is larger.
  */
 export interface DemersErrors {
   readonly residue: number
   readonly traffic: number
   readonly tAve: number
   readonly tLast: number
-  /** The tolerance for |ln s + m|, where s is the residue and m is the traffic. */
+  /** The tolerance for the law s = e^-m, measured as |ln s + m|. Here s is the residue and m is the traffic. */
   readonly law: number
 }
 
@@ -134,8 +134,8 @@ function meanCaveat({ mode }: DemersTable): { informative?: string } {
 }
 
 /**
- * A number as printed in the paper, and its tolerance. A result is allowed to differ by the tolerance plus the number's
- * rounding error.
+ * A number as printed in the paper, and its tolerance. A measured result may differ from the number by the tolerance
+ * plus the paper's rounding error.
  */
 interface PrintedFigure {
   readonly id: string

@@ -63,7 +63,8 @@ function formulaClaim(id: string, text: string, value: number, tolerance: number
 }
 
 /**
- * @param tolerance - The margin for sampling error and rounding in `hop`. The value of `hop` comes from a pilot run.
+ * @param tolerance - The margin around `hop`. It allows for sampling error and rounding, because `hop` comes from a
+ *   pilot run.
  */
 function lastHopClaim(fanout: string, hop: number, tolerance: number): Claim {
   const id = `last-hop-f${fanout}`

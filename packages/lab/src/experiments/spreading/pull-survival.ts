@@ -7,8 +7,8 @@ import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 const N = 1000
 const RUNS = 2000
 /**
- * The number of cycles in a run that starts with half of the sites informed. This is usually enough for push to inform
- * all sites.
+ * The number of cycles per run, for runs that start with half of the sites informed. Push gossip usually informs all
+ * sites within this many cycles.
  */
 const CYCLES = 10
 const HALF = 500

@@ -8,8 +8,8 @@ export interface LossyJoin {
   readonly seed: number
   readonly swim: Partial<SwimOptions>
   /**
-   * A protocol variant from the SWIM paper. If unset, hearsay's behavior applies: a member can rejoin after being
-   * falsely declared dead.
+   * A protocol variant from the SWIM paper. If unset, the run uses hearsay's behavior, which lets a member rejoin after
+   * it was falsely declared dead.
    */
   readonly variant?: ProtocolVariant
 }

@@ -121,7 +121,10 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     else this.#env.send(next, { tag: CYCLON_TAGS.walk, newcomer, hops }, 'datagram')
   }
 
-  /** Adds the new node to this view. If that evicts a random peer, tells the new node about the evicted peer. */
+  /**
+   * Adds a new node to this node's view. If the view is full, evicts a random peer and tells the new node about that
+   * peer.
+   */
   #placeNewNode(newcomer: PeerId): void {
     if (newcomer === this.#env.self || this.#view.has(newcomer)) return
     const replaced = this.#view.isFull ? this.#view.pick(this.#random) : undefined

@@ -28,7 +28,10 @@ export interface CyclonWalk extends Message {
   readonly hops: number
 }
 
-/** Tells a new node which peer it has replaced in the sender's view. The new node adds that peer to its own view. */
+/**
+ * Tells a new node that it has replaced a peer in the sender's view. The new node adds the replaced peer to its own
+ * view.
+ */
 export interface CyclonPlace extends Message {
   readonly tag: typeof CYCLON_TAGS.place
   readonly peers: readonly AgedPeer[]

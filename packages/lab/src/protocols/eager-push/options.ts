@@ -4,7 +4,7 @@ import type { Channel } from 'hearsay/core'
 /** Options for eager push. By default, messages are flooded as datagrams. The defaults are not from a paper. */
 export interface EagerPushOptions {
   /**
-   * How many peers each message is forwarded to. The peer that sent the message is not counted. Default: 1000, which in
+   * The number of peers to forward each message to, not counting the peer that it came from. Default: 1000, which in
    * practice means all neighbors.
    */
   readonly fanout: number

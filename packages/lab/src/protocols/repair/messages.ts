@@ -15,8 +15,8 @@ export interface LogState {
   /** The highest sequence number received. */
   readonly highest: number
   /**
-   * The sequence number of the oldest message that was published within the retention period. When a node discovers the
-   * publisher, it requests messages starting at this number.
+   * The sequence number of the oldest message in the retention period. A node that discovers the publisher requests
+   * messages from this number on.
    */
   readonly floor: number
 }

@@ -28,7 +28,7 @@ export class PublisherLog {
   readonly #ahead = new Set<number>()
   /** The log starts after this sequence number. Earlier publications are not expected. */
   readonly #begin: number
-  /** The received sequence numbers that are at or below `#begin`. */
+  /** The sequence numbers that were received although they precede the log's start (at or below `#begin`). */
   readonly #early = new Set<number>()
   #through: number
   #known: number
@@ -63,8 +63,8 @@ export class PublisherLog {
   }
 
   /**
-   * Accepts a publication that precedes the start of the log, and returns whether it is new. Such a publication arrives
-   * if it was still in flight when a digest caused the log to be created.
+   * Accepts a publication that precedes the start of the log, and returns whether it is new. This case occurs when a
+   * digest creates the log while the publication is still in flight.
    */
   acceptEarly(sequence: number): boolean {
     if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false

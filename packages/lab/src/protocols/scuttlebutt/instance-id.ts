@@ -6,8 +6,7 @@ import { randomInt } from 'hearsay-common'
  */
 const PER_GENERATION = 0x100000
 /**
- * The exclusive upper limit for received instance ids. It ensures that a node can always pick an id higher than any
- * that it has accepted.
+ * Received instance ids must be below this limit, so that a node can always pick a higher id than any it has accepted.
  */
 const ID_LIMIT = 0x10000000000000
 

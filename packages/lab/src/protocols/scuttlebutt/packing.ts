@@ -95,9 +95,9 @@ function findBacklogs(
 }
 
 /**
- * Finds participants whose map has the same version on this node and on the peer, but a different checksum. This can
- * happen when a node skips an update that a newer one has overwritten. The mismatch remains if the participant dies
- * before the newer update spreads.
+ * Finds participants whose map differs between this node and the peer: the versions match, but the checksums do not.
+ * This can happen when a node skips an overwritten update. If the participant dies before the newer update spreads, the
+ * mismatch remains.
  *
  * Returns the updates to resend for each such participant: either its whole map or a random suffix of it. The
  * participants are shuffled, because some mismatches never resolve and would otherwise fill every message.
@@ -137,7 +137,10 @@ class Packing {
     this.#size = this.#emptySize
   }
 
-  /** Adds a participant's new instance to the message, without any updates. Returns false if there is no room. */
+  /**
+   * Adds an entry with no updates to the message, to announce a participant's new instance. Returns false if there is
+   * no room.
+   */
   announce(backlog: Backlog): boolean {
     return this.#fits(this.#groupSize(backlog, [])) && this.#open(backlog, [])
   }

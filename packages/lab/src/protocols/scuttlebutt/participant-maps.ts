@@ -22,7 +22,7 @@ export interface ApplyResult {
 export interface RejectionCounts {
   /** The number of delta groups that were rejected because earlier updates were missing. */
   gaps: number
-  /** How many rejections were caused by a limit. A rejection applies to a delta group or to a single update. */
+  /** The number of delta groups and single updates that were rejected for exceeding a limit. */
   overLimit: number
 }
 

@@ -210,8 +210,8 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   }
 
   /**
-   * Raises this node's instance id if a peer has state from this node's previous run that would override the current
-   * state.
+   * Raises this node's instance id if a peer still has state from this node's previous run. This keeps the old state
+   * from overriding the current state.
    */
   #supersede({ instance, version }: DigestEntry): void {
     const { own } = this.#replicas

@@ -58,8 +58,8 @@ export function announce(context: Context, payloads: readonly Uint8Array[], tric
 }
 
 /**
- * Relays a compact block. If `isSketch` is true, each node pushes the block to all peers. Otherwise it pushes only to
- * its high-bandwidth peers.
+ * Relays a compact block. Each node pushes the block to its high-bandwidth peers, or to all peers if `isSketch` is
+ * true.
  */
 export function compact(context: Context, block: Block, overlap: number, isSketch = false): Spread {
   const [hash, random] = [memoizedSha256(), context.random('mempools')]

@@ -279,8 +279,8 @@ function percent(share: number): string {
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes at which lie rates the point system is at least as good as hearsay. The better system quarantines more
- * attackers. In a tie, the faster system is better.
+ * Describes the lie rates at which the point system does at least as well as hearsay. Doing better means quarantining
+ * more attackers, or quarantining the same number sooner.
  */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)

@@ -9,8 +9,8 @@ type Parameter = OutageParameter | 'layerNodes' | 'watched'
 const INTERVALS_MS = [1000, 500, 250]
 const CLAIMED_SECONDS = 10
 /**
- * Traffic is measured only in clusters up to this size. Larger clusters cost too much, because the tables need nodes²
- * entries.
+ * The maximum cluster size for measuring traffic. Larger clusters cost too much, because their endpoint tables need
+ * nodes² entries.
  */
 const MAX_FULL_TABLE_NODES = 100
 

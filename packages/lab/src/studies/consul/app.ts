@@ -95,7 +95,7 @@ export class LoadBalancer {
   #instances: readonly ServiceInstance[] = []
   #turn = 0
 
-  /** Follows the service until the node closes or the query's `signal` aborts. */
+  /** Watches the service's instances until the node closes or the query's `signal` aborts. */
   constructor(node: DiscoveryNode, service: string, query: FederatedQuery = {}) {
     void this.#follow(node.federation.watch(service, query))
   }

@@ -82,8 +82,8 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Starts the design proposed in the research notes. In that design, each service registration is sent once, to a few
- * members. The registration is never forwarded and never expires. This study assumes that the receivers treat the
+ * Sets up the service discovery design that the research notes propose. Each service registration is sent once, to a
+ * few members. The registration is never forwarded and never expires. This study assumes that the receivers treat the
  * instance as healthy.
  */
 function startSketch(nodes: readonly DiscoveryNode[], targetsOf: (nodes: DiscoveryNode[]) => DiscoveryNode[]) {

@@ -7,16 +7,16 @@ const TRIALS = 100_000
 const MIN_SAMPLES = 8000
 
 /**
- * Returns an identifier as the research notes define it: a hash of the user id, the time and a salt. Other phones need
- * the salt for matching.
+ * Returns a phone's identifier: a hash of the user id, the time and a salt, as in the research notes. Other phones need
+ * the salt to match identifiers.
  */
 export function sketchIdentifier(person: number, atS: number): string {
   return hash('sha256', `salt user-${person} ${Math.floor(atS / SKETCH_EPOCH_S)}`)
 }
 
 /**
- * Guesses each user's identifiers by brute force. It hashes every pair of user id and epoch, for all epochs that have a
- * beacon.
+ * Guesses each user's identifiers by brute force. For each epoch that has a beacon, it hashes every user id together
+ * with that epoch.
  */
 export function guessSketchIdentifiers(people: number, beacons: readonly Beacon[]): string[][] {
   const epochs = [...new Set(beacons.map(({ atS }) => atS - (atS % SKETCH_EPOCH_S)))]

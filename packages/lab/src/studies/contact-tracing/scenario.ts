@@ -108,7 +108,7 @@ export function replay(context: StudyContext<never>, { people, contacts, diagnos
 }
 
 /**
- * Computes the alerts from the trace alone, without keys or identifiers.
+ * Computes the alerts directly from the contacts and diagnoses, without keys or identifiers.
  *
  * @param isOnline - Whether all phones learn of a diagnosis at once, instead of through contacts.
  */

@@ -114,8 +114,8 @@ export class Beacon extends EventEmitter<{ block: [Block]; vote: [Vote]; slashed
   }
 
   /**
-   * Validates a header. The block is downloaded before the header is accepted and forwarded, because peers that get the
-   * header will ask this node for the block.
+   * Validates a header. Downloads the block before accepting the header: an accepted header is forwarded, and peers
+   * then ask this node for the block.
    */
   async #onHeader(signed: Uint8Array, via: string): Promise<'accept' | 'ignore' | 'reject'> {
     const header = verifyHeader(this.#trust, this.#options, signed)

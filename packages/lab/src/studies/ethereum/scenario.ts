@@ -27,8 +27,8 @@ type Send = (slot: number, body: Uint8Array) => Promise<unknown>
 const [EPOCH_SLOTS, EXECUTION_MS, STATE_BYTES, TIMEOUT_MS, CLEAN_BLOCKS] = [32, 50, 128 * 1024, 120_000, 3]
 
 /**
- * Runs a baseline design that sends whole blocks. The `sketch` design comes from the research notes. In it, the
- * proposer sends a block to 20 peers, and each receiver forwards the block to 10.
+ * Runs a baseline design that sends whole blocks. The `sketch` design comes from the research notes. In that design,
+ * the proposer sends a block to 20 peers, and each receiver forwards the block to 10.
  */
 export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub'): Promise<Propagation> {
   const { net, parameters } = setting

@@ -78,7 +78,7 @@ export interface Sale {
   /** How long after the announced start time each surviving shop opened. */
   readonly startsMs: readonly number[]
   readonly sketchStartsMs: readonly number[]
-  /** The number of shops that opened too early or too late, even allowing for the clock error bounds. */
+  /** The number of shops that opened too early or too late by more than the clock's error bound. */
   readonly outsideBound: number
 }
 

@@ -18,7 +18,7 @@ const MAX_ORPHANS = 1000
 export class ChannelGossip {
   readonly graph: ChannelGraph
   readonly plugin: ReturnType<typeof relay>
-  /** The number of signatures in the accepted messages. `node.stats().relay` counts the rejected messages. */
+  /** The number of signatures in the messages that this node has accepted. */
   verifiedSignatures = 0
   /** The updates that arrived before their channel was announced, oldest first. Maps each update to its channel id. */
   readonly #orphans = new Map<Uint8Array, string>()

@@ -17,7 +17,10 @@ export class Player {
     switches: 0,
     /** The number of quality increases that came too soon after a decrease. */
     flaps: 0,
-    /** How often other viewers' reports raised the chosen quality level, or lowered it by at least two levels. */
+    /**
+     * The number of times that reports from other viewers misled this player. The player is misled if the reports raise
+     * its quality level, or lower it by two or more levels.
+     */
     misled: 0,
   }
   readonly #policy: Policy
@@ -77,7 +80,7 @@ export class Player {
   }
 }
 
-/** Plays one second of the stream. The downloads in a cell share its capacity with max-min fairness. */
+/** Plays one second of the stream. The downloads in a radio cell share the cell's capacity with max-min fairness. */
 export function playSecond(players: readonly Player[], radio: Radio, atS: number): void {
   const cells = Array.from({ length: radio.cells }, (): { player: Player; linkKbps: number }[] => [])
   for (const [i, player] of players.entries())

@@ -27,7 +27,8 @@ export interface Radio {
 }
 
 /**
- * Gives each viewer a bandwidth trace, and each cell a capacity. Other traffic periodically reduces a cell's capacity.
+ * Assigns a bandwidth trace to each viewer and a capacity to each radio cell. Other traffic periodically reduces a
+ * cell's capacity.
  */
 export function createRadio(context: StudyContext<'cellSize' | 'durationS' | 'congestion' | 'steady'>): Radio {
   const { nodes, cellSize, durationS, congestion, steady } = context.parameters

@@ -12,8 +12,9 @@ type Context = StudyContext<Parameter>
  */
 const CYCLES = 8
 /**
- * The safety factors to try. A viewer uses at most this fraction of its estimated throughput. Viewers that ignore
- * reports are tested with every factor; viewers that use reports always get the first.
+ * The safety factors to try. A safety factor is the largest fraction of its estimated throughput that a viewer uses.
+ * Viewers that ignore their cell's throughput reports are tested with every factor. The other viewers always use the
+ * first factor.
  */
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
@@ -135,7 +136,7 @@ function score(players: readonly Player[]) {
 
 type Score = ReturnType<typeof score>
 
-/** Estimates one field of the score at the bitrate `kbps`. Interpolates linearly between the scores in `alone`. */
+/** Estimates the score field `key` at the bitrate `kbps`, by linear interpolation between the measured scores. */
 function interpolate(alone: readonly Score[], kbps: number, key: keyof Score): number {
   const curve = alone.toSorted((a, b) => a['bitrate-kbps'] - b['bitrate-kbps'])
   const low = curve.reduce((last, point) => (point['bitrate-kbps'] <= kbps ? point : last))

@@ -146,7 +146,7 @@ export class EdgeServer {
 /** A phone's connection to the nearest running server. Its two methods reject if the connection drops. */
 export interface Uplink {
   submit(chat: Chat): Promise<void>
-  /** Until the connection ends, passes each incoming message to `onChat` and confirms it. */
+  /** Passes each incoming message to `onChat` and confirms the message. Runs until the connection ends. */
   listen(onChat: (chat: Chat) => void): Promise<void>
 }
 
@@ -157,8 +157,8 @@ export interface Screen {
 }
 
 /**
- * A chat client. It keeps its counter, its unsent messages and the ids of displayed messages in memory. A production
- * client would persist them.
+ * A chat client. It keeps its message counter, its unsent messages and the ids of displayed messages in memory. A
+ * production client would persist them.
  */
 export class Phone {
   readonly #user: string

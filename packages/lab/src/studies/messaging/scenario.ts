@@ -28,8 +28,8 @@ interface Edge {
 }
 
 /**
- * Runs the workload until every message is either shown or reported as expired. If `crashes` is 0, the run ends as soon
- * as the servers have accepted the messages.
+ * Runs the workload until every message is either shown or reported as expired. If `crashes` is 0, the run ends
+ * earlier, when the servers have accepted all messages.
  */
 export async function runScenario(
   net: StudyNetwork,

@@ -25,7 +25,10 @@ function audit(fates: readonly Fate[]): { lost: number; duplicated: number } {
   }
 }
 
-/** Returns a percentile of the time from a message's first arrival at a server until its acceptance. */
+/**
+ * Returns a percentile of the acceptance delay. The delay starts when a message first arrives at a server, and ends
+ * when the message is accepted.
+ */
 function acceptanceMs(fates: readonly TimedFate[], percentile: number): number {
   const times = fates.flatMap(({ arrivedAt = 0, acceptedAt }) =>
     acceptedAt === undefined ? [] : acceptedAt - arrivedAt,

@@ -68,8 +68,8 @@ export interface Fate {
 }
 
 /**
- * Generates the users and their messages. Of the users, 60% are rural and 5% are absent. The messages follow a Poisson
- * process, with one period of peak traffic.
+ * Generates the users and their messages. 60% of the users are rural, 35% are urban and 5% are absent. The messages
+ * follow a Poisson process, with one period of peak traffic.
  */
 export function createWorkload({ parameters, random: randomFor }: StudyContext<Parameter>): Workload {
   const { nodes, phones, rate, peak, peakMs, coverage, cycleMs } = parameters

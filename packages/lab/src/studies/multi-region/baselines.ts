@@ -60,8 +60,8 @@ export function topicChannel(node: HearsayNode): Channel {
 }
 
 /**
- * The cache from the research notes. It has no staleness bound. It caches a row even if the row was invalidated during
- * the load.
+ * The naive cache that the research notes describe. It has no staleness bound, and it caches a row even if the row was
+ * invalidated while loading.
  */
 export function naiveProducts(channel: Channel, { database, onChange }: ProductOptions): Products {
   const entries = new Map<string, Product>()

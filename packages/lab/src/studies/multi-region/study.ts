@@ -35,7 +35,8 @@ export function loadTrace(data: DataFolder, random: Random, length: number): num
 }
 
 /**
- * The assumed size of a product page. The study reports the cluster's traffic as a percentage of the page bytes served.
+ * The assumed size of a product page. The study reports the cluster's traffic as a percentage of the traffic for
+ * serving pages.
  */
 const PAGE_BYTES = 20_000
 const PLOTTED_MS = [0, 25, 50, 75, 100, 125, 150, 175, 200, 250, 300, 400, 500, 600, 700, 800, 900, 1000]

@@ -47,13 +47,13 @@ export interface ScanOptions {
   /** Returns whether to read an unchanged object again, to check it for corruption. */
   readonly verify?: (key: string) => boolean
   /**
-   * Returns whether a change is expected. After too many unexpected changes, the region assumes that its bucket was
-   * wiped or replaced.
+   * Returns whether a change to an object is expected. If a scan finds too many unexpected changes, the region assumes
+   * that its bucket was wiped or replaced.
    */
   readonly isAllowed?: (key: string, object: ObjectInfo | undefined) => boolean
   /**
-   * Returns whether a peer has yet to copy a change from an earlier scan. Such a change still counts when the scan
-   * checks for a wiped or replaced bucket.
+   * Returns whether a peer still needs to copy a change from an earlier scan. Such pending changes count as evidence
+   * that the bucket was wiped or replaced.
    */
   readonly isPending?: (version: Version) => boolean
   /** A custom version of {@link inspect}, such as one with a cache. It is used for new and changed objects. */
@@ -198,8 +198,8 @@ export class Region {
   }
 
   /**
-   * Runs repair rounds until the signal aborts. Each round repairs this region from one peer, and the peers take turns.
-   * Every fifth round also verifies all objects.
+   * Runs repair rounds until the signal aborts. Each round repairs this region from one peer, chosen round-robin. Every
+   * fifth round also verifies all objects.
    */
   async run(intervalMs: number, signal: AbortSignal, onError: (error: unknown) => void): Promise<void> {
     for (let round = 0; !signal.aborted; round++) {
@@ -222,8 +222,8 @@ export class Region {
   }
 
   /**
-   * Checks an object's metadata and records any change, because bucket listings do not show metadata changes. Returns
-   * whether the metadata changed.
+   * Checks an object's metadata, records any change, and returns whether there was one. This separate check is needed
+   * because bucket listings do not show metadata changes.
    */
   async #checkMetadata(key: string): Promise<boolean> {
     const { bucket, clock } = this.#options
@@ -297,8 +297,8 @@ export class Region {
   }
 
   /**
-   * Offers an object's version to peers. Skips a corrupt object, so that corruption cannot spread and this region
-   * fetches an intact copy.
+   * Offers an object's version to peers, unless the object is corrupt. That keeps corruption from spreading, and makes
+   * this region fetch an intact copy.
    */
   #offer({ version, isCorrupt }: Entry): void {
     if (isCorrupt || version.rank === 0) return

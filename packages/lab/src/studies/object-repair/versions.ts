@@ -5,8 +5,8 @@ import type { Content, ObjectInfo } from './bucket.ts'
 export interface Version {
   readonly key: string
   /**
-   * The version vector, with one counter per region. A region counts the writes to this key that it finds in its own
-   * bucket.
+   * The version vector, with one counter per region. Each counter is the number of writes to this key that the region
+   * has found in its own bucket.
    */
   readonly vector: Readonly<Record<string, number>>
   /** A timestamp that decides which version wins a conflict. It increases with every version of the key. */
@@ -25,8 +25,8 @@ export interface Entry {
    */
   readonly isDoubtful?: boolean | undefined
   /**
-   * A hash of the object's metadata. The metadata is first read back from this bucket, because a server might have
-   * altered it.
+   * A hash of the object's metadata, as read back from this bucket. It is read back because a server might alter the
+   * metadata.
    */
   readonly metadataTag?: string | undefined
   /**

@@ -22,8 +22,8 @@ type Context = StudyContext<Parameter>
 const LATENCY_MS = 20
 const UNIFORM_SHARES = [0, 0.1, 0.2, 0.4]
 /**
- * The maximum number of extra national items. To rule out bad luck, the study keeps publishing them until every Indian
- * state has received an item.
+ * The maximum number of extra national items to publish. The study adds these items until every Indian state has
+ * received one, to rule out bad luck.
  */
 const EXTRA_ITEMS = 50
 

@@ -93,14 +93,11 @@ export type Score = {
   readonly 'relevant-reach-percent': number
   /** The percentage of all servers that received a regional item. */
   readonly 'copies-percent': number
-  /**
-   * The percentage of servers that use the same language as a regional item. Ideally, `copies-percent` equals this
-   * value.
-   */
+  /** The percentage of servers that serve a regional item's language. Ideally, `copies-percent` equals this value. */
   readonly 'audience-percent': number
   /** The delivery rate of national items in the worst-served Indian state, in percent. */
   readonly 'worst-state-percent': number
   readonly 'starved-states': number
-  /** The 80th percentile delay until a regional item reaches a server for the same language. */
+  /** The 80th percentile of the time that a regional item takes to reach the servers that serve its language. */
   readonly 'delay-p80-s': number
 }

@@ -36,8 +36,8 @@ type Cell = { isSplit: boolean; readonly places: Map<string, Place> }
 /** The search radius. Places farther away are never returned. */
 export const RADIUS_KM = 3
 /**
- * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). The search radius is
- * `ROOT_RINGS` large cells.
+ * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search covers `ROOT_RINGS`
+ * rings of the largest cells.
  */
 const [ROOT_RESOLUTION, MAX_RESOLUTION, ROOT_RINGS] = [7, 9, 3]
 const MAX_PLACES = 5000

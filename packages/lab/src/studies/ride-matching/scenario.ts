@@ -22,8 +22,8 @@ export interface Search {
 export interface Outcome {
   readonly searches: readonly Search[]
   /**
-   * The requests per second that each node's driver index received before the partition. There are ten rows, each
-   * covering one tenth of that time.
+   * The load on each node's driver index before the partition, in requests per second. That period is divided into ten
+   * intervals, with one row for each.
    */
   readonly loads: readonly number[][]
   readonly counts: Readonly<Record<'split-cells' | 'moved-cells' | 'keys-handed-over' | 'failed-splits', number>>

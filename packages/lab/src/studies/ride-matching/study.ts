@@ -121,8 +121,8 @@ export const study: Study<Parameter> = {
 }
 
 /**
- * Loads the pickup locations. If real data is missing, locations are generated for downtown, the city and the
- * outskirts. The busiest cells then get the same share of pickups as in the real data.
+ * Loads the pickup locations. If real data is missing, generates locations downtown, in the rest of the city and in the
+ * outskirts. The mix gives the busiest cells the same share of pickups as in the real data.
  */
 function loadPickups({ data, random: randomFor }: StudyContext<Parameter>): Point[] {
   const file = 'nyc-taxi-pickups.csv'

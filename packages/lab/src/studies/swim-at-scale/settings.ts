@@ -17,9 +17,9 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the settings from the research notes, for a cluster size. The notes' YAML gives two suspicion timeouts (3
- * periods and 60 s). Each `yaml-` entry is one interpretation of that YAML. `sketch` matches the notes'
- * `ProductionSWIM` class, which has no Lifeguard or push/pull.
+ * Returns the SWIM settings that the research notes propose, adapted to the cluster size. The YAML configuration in the
+ * notes is ambiguous: it gives two suspicion timeouts (3 periods and 60 s). Each `yaml-` entry is one interpretation.
+ * The `sketch` entry matches the `ProductionSWIM` class in the notes, which has no Lifeguard or push/pull.
  */
 export function settingsOfTheNotes(
   nodes: number,
@@ -45,8 +45,8 @@ export function settingsOfTheNotes(
 }
 
 /**
- * Returns settings for a constant suspicion timeout of `timeoutMs`. However, hearsay never goes below log10(nodes)
- * probe intervals, which is 1.7 s at 2,500 nodes.
+ * Returns settings for a constant suspicion timeout. The timeout is `timeoutMs` or hearsay's minimum, whichever is
+ * longer. The minimum is log10(nodes) probe intervals: 1.7 s at 2,500 nodes.
  */
 function fixedSuspicion(timeoutMs: number, probeIntervalMs: number, nodes: number): Settings {
   const suspicionMult = Math.max(1, timeoutMs / suspicionTimeoutMs(1, nodes, probeIntervalMs))

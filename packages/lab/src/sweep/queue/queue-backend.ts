@@ -24,7 +24,7 @@ const BATCH_MS = 100
 /** The limit on jobs in flight while the duration of a batch is still unknown. */
 const FIRST_JOBS = 8
 const MAX_JOBS = 1024
-/** How often overdue jobs are polled. Each poll checks at most `MAX_POLLED_JOBS` jobs, oldest first. */
+/** The interval between checks for overdue jobs. Each check covers at most `MAX_POLLED_JOBS` jobs, oldest first. */
 const POLL_MS = 1000
 const MAX_POLLED_JOBS = 64
 /** Redis is considered unreachable if a poll takes longer than this. */

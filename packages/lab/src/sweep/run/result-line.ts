@@ -7,7 +7,8 @@ export function resultLine(task: SweepTask, point: SweepPoint, results: Results)
 }
 
 /**
- * Returns the part of a point's result line that comes before the results. This prefix shows which sweep wrote a file.
+ * Returns the start of a point's line in the result file, up to the results. This prefix identifies the sweep that
+ * wrote the file.
  */
 export function linePrefix({ name }: SweepTask, { index, seed, parameters }: SweepPoint): string {
   const known = JSON.stringify({ point: index, task: name, seed, parameters })

@@ -121,7 +121,7 @@ function Service({ name }: { readonly name: string }) {
 }
 
 /**
- * Returns the checks of the instances. Nodes with problems come first. A node's check appears once, even if several
+ * Returns the instances' checks, starting with the least healthy instance. A node's check appears once, even if several
  * instances share it.
  */
 function checksOf(instances: ServiceResponse['instances']): CheckSummary[] {

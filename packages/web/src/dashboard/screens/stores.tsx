@@ -13,8 +13,8 @@ import { KeyEditor, previewText, Value } from './value.tsx'
 type Divergence = StoreLine['divergent'][number]
 
 /**
- * The store behind the Consul KV API. Each value starts with a header. The KV screen is the only dashboard screen that
- * reads and writes this header.
+ * The store behind the Consul KV API. Each value starts with a header. In the dashboard, only the KV screen reads and
+ * writes this header.
  */
 const KV_STORE = 'consul-kv'
 

@@ -9,7 +9,7 @@ export interface Stop {
   /** The name of the case study that this tour stop demonstrates on a small scale. */
   readonly study?: string
   readonly setup: RunInput & { readonly durationMs: number }
-  /** The action that the user should try. This text is also the label of the action's button. */
+  /** Tells the user which action to try. */
   readonly task: string
   readonly button: string
   /** The change that the user tries. Its settings and actions are added to those of `setup`. */

@@ -18,7 +18,7 @@ export interface AnnounceOptions {
   /** The maximum number of missing messages that are tracked at once. Default: 20000. */
   readonly maxMissing: number
   /**
-   * The maximum number of announced messages, per neighbor, that this node has not requested yet. Default: 5000
+   * The maximum number of messages that one neighbor has announced and this node has not yet requested. Default: 5000
    * (Bitcoin).
    */
   readonly maxAnnounced: number

@@ -108,7 +108,7 @@ export class Reconciliation {
     this.#conclude(from, link, outgoing.set, difference)
   }
 
-  /** Doubles the capacity of the sketch and sends the additional sums. */
+  /** Handles a peer's request to double the sketch's capacity. Sends only the new half of the sketch. */
   #onExtend(from: PeerId, { set, capacity }: IncomingRound): void {
     const sums = set.sketch(2 * capacity).bytes(capacity)
     this.#ports.send(from, { tag: RELAY_TAGS.sketch, round: set.round, sums })
@@ -152,8 +152,8 @@ export class Reconciliation {
 }
 
 /**
- * The maximum capacity of the first sketch in a reconciliation round. For a larger difference, announcing the ids is
- * faster than decoding a larger sketch.
+ * The maximum capacity of the first sketch in a reconciliation round. If two peers differ by more ids than this,
+ * announcing the ids is faster than decoding a sketch.
  */
 const MAX_SUMS = 64
 /** The assumed fraction of differing items in the first round. The value is from the example in BIP330. */

@@ -154,7 +154,7 @@ export class BatchRelay implements Layer<BatchMessage> {
     return this.#pool.size
   }
 
-  /** The neighbors that push new compact batches to this node right away, because this node has asked them to. */
+  /** The neighbors that this node has asked to push new compact batches immediately. */
   get highBandwidthPeers(): readonly PeerId[] {
     return this.#highBandwidth.peers
   }
@@ -329,8 +329,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   }
 
   /**
-   * Counts a message as rejected. If this node expected the batch from the message's sender, it asks another peer
-   * instead.
+   * Counts a message as rejected. If this node expected batch `id` from the peer `from`, this node asks another peer
+   * for the batch.
    */
   #reject(from: PeerId, id: number): void {
     this.#counters.rejected++
@@ -357,8 +357,8 @@ export class BatchRelay implements Layer<BatchMessage> {
   /**
    * Asks `peer` to push future batches without waiting for a request (high-bandwidth mode).
    *
-   * @param wasAsked - Whether this node had to request the last batch. If so, the mode message is resent even if the
-   *   peer is already promoted.
+   * @param wasAsked - Whether this node had to request the last batch. If so, it asks again, even if it has asked
+   *   `peer` before.
    */
   #promote(peer: PeerId, wasAsked: boolean): void {
     if (this.#setup.push === 'root' || this.#options.maxHighBandwidthPeers === 0 || !this.#links.has(peer)) return
@@ -438,8 +438,7 @@ export class BatchRelay implements Layer<BatchMessage> {
 }
 
 /**
- * Tracks the neighbors that were the first to deliver a recent batch. This node asks those neighbors to push future
- * batches.
+ * Tracks which neighbors were first to deliver recent batches. This node asks those neighbors to push future batches.
  */
 class HighBandwidthPeers {
   readonly #limit: number

@@ -32,11 +32,11 @@ interface EmbargoedMessage {
 
 /** Counters of the stem relay, for metrics. */
 export interface StemCounters {
-  /** The number of messages that this node has sent along a stem, including its own. */
+  /** The number of messages that this node has sent along a stem, including messages that it published. */
   forwarded: number
   /** Messages that this node broadcast (fluffed), for any reason. */
   fluffed: number
-  /** The number of stem messages that this node broadcast because no other node broadcast them in time. */
+  /** The number of stem messages whose embargo expired: no other node broadcast them in time, so this node did. */
   embargoes: number
   /** The number of messages that this node broadcast because their stem path formed a loop. */
   loops: number

@@ -1,6 +1,6 @@
 /**
- * Decides how long a node keeps spreading one rumor. An instance is created when the rumor arrives, and is consulted
- * once per cycle.
+ * Decides how long a node keeps spreading one rumor. The node creates an `Interest` when the rumor arrives, and
+ * consults it once per cycle.
  */
 export abstract class Interest {
   /** The stopping rule's state for this rumor, which is sent to peers. It is 0 if the rule has no state. */

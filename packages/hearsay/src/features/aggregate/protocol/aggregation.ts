@@ -20,13 +20,13 @@ const TIMER = { cycle: 0, retry: 1 } as const
 /** How many times per period an unanswered push is retransmitted. */
 const RETRIES_PER_PERIOD = 4
 /**
- * After this many attempts to send a push, the sender is allowed to give up on the peer. The published algorithm has no
- * such limit.
+ * The sender can give up on an unresponsive peer after this many attempts to send a push. The published algorithm has
+ * no such limit.
  */
 const MAX_ATTEMPTS = 8
 /** The maximum number of peers that a leaving node asks to take over its partial sums and weights. */
 const HANDOVER_PEERS = 3
-/** How many responses are cached per epoch, at most. The cache answers retransmitted pushes. */
+/** The maximum number of responses cached per epoch. A cached response is sent again if its push is retransmitted. */
 const MAX_CACHED_RESPONSES = 1024
 
 /**

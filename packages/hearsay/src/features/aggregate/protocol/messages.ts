@@ -74,8 +74,8 @@ export interface Push extends Transfer {
 }
 
 /**
- * The response to a push. `share` is undefined if the receiver refused the push. The receiver refuses if it is leaving,
- * or if the push is from an earlier epoch.
+ * The response to a push. `share` is undefined if the responder refused the push. A node refuses a push if the node is
+ * leaving, or if the push is from an earlier epoch.
  */
 export interface PushResponse extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.response

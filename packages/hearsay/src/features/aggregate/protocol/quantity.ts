@@ -28,7 +28,8 @@ export class Quantity {
   }
 
   /**
-   * Splits off half of the sum and half of each weight, and returns those halves. `min` and `max` are copied unchanged.
+   * Halves this quantity's sum and weights, and returns the other half as a share. The share has the same `min` and
+   * `max`.
    */
   split(): QuantityShare {
     this.#weight /= 2
@@ -52,7 +53,7 @@ export class Quantity {
   /**
    * @param nodes - The estimated cluster size.
    * @param count - Converts a weight to a node count.
-   * @returns The aggregate, or undefined if this node holds no mass of the quantity.
+   * @returns The aggregate, or undefined if this node's weight for the quantity is 0.
    */
   result(nodes: Estimate, count: (weight: number) => Estimate): Aggregate | undefined {
     if (this.#weight === 0) return undefined

@@ -91,8 +91,8 @@ export class AlertmanagerState implements Layer {
   }
 
   /**
-   * Merges state received from a peer, and gossips the resulting changes if they are small. The author of a large
-   * change sends it to every member directly.
+   * Merges state received from a peer, and gossips small changes. Large changes need no gossip, because their author
+   * sends them directly to every member.
    */
   #onPart(from: PeerId, part: StatePart): void {
     const update = this.#merge(part, from)

@@ -1,6 +1,6 @@
 import { sameBytes, utf8Length } from 'hearsay-common'
 
-/** Limits on the number and total size of stored parts. */
+/** The maximum number of stored parts. `MAX_BYTES` limits their total size. */
 const MAX_PARTS = 256
 const MAX_BYTES = 4 * 1024 * 1024
 

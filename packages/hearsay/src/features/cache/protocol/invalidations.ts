@@ -26,7 +26,7 @@ const MAX_EARLY_BATCHES = 256
  * about 250 reports a second.
  */
 const REPORT_MS = { min: 1000, perMember: 4 }
-/** How often the coordinator sends a probe. Each probe goes to one failed member. */
+/** How often the coordinator probes a failed member. It probes one member at a time. */
 const PROBE_INTERVAL_MS = 2000
 /** How long a member counts as leaving after it has sent its final batch. */
 const MAX_LEAVE_MS = 30_000
@@ -40,8 +40,9 @@ const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 interface FailedMember extends ViewMember {
   readonly since: number
   /**
-   * If a probe shows before this time that the member has stopped, this node no longer waits for the member. A later
-   * probe is not enough: the member might have admitted unknown nodes behind a partition by then.
+   * The deadline for a probe to show that the member has stopped. If a probe does so in time, this node stops waiting
+   * for the member. After the deadline, a probe is not enough, because the member might have admitted unknown nodes
+   * behind a partition.
    */
   readonly silentAt: number
   probedAt: number
@@ -65,8 +66,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   #flushedAt = Number.NEGATIVE_INFINITY
   #sequence = 0
   /**
-   * The batches published while some members did not know this node yet. These batches are resent to each newly
-   * discovered member.
+   * The batches that this node published before all members knew about it. They are resent to each newly discovered
+   * member.
    */
   #early: { readonly batch: Batch; readonly since: number }[] = []
   readonly #newcomers = new Set<PeerId>()
@@ -91,7 +92,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return [...this.#failed].map(({ name }) => name)
   }
 
-  /** The names of the unreachable members that this newly started node is waiting for. */
+  /** The names of the unreachable members that this node is waiting for. Only a newly started node waits for them. */
   get lost(): string[] {
     const { isInDoubt, lost, searching = [] } = this.watermark
     return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
@@ -128,7 +129,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   /**
    * Stops reporting to the coordinator. If `isComplete` is true and no invalidation is pending, also sends a final
-   * batch. That batch lets the members keep their caches.
+   * batch. The other members can then keep their caches.
    */
   leave(isComplete: boolean): void {
     this.#hasLeft = true
@@ -142,8 +143,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Handles a refused connection to a failed member. The refusal shows that the member's process has stopped. This node
-   * reports that to all members.
+   * Called when a failed member refuses a connection. The refusal shows that the member's process has stopped, so this
+   * node tells all members.
    */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
@@ -277,8 +278,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Stops waiting for the failed members that match. Their invalidations may have been lost, so any match makes all
-   * members clear their caches.
+   * Stops waiting for each failed member that satisfies `matches`. If there are any, all members clear their caches,
+   * because invalidations from the failed members may have been lost.
    */
   #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
@@ -299,7 +300,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Starts a new epoch if this node has waited too long for a lost member. A new epoch makes all members clear their
+   * Starts a new epoch if a member has been in `watermark.lost` for too long. A new epoch makes all members clear their
    * caches, even members that are discovered later.
    */
   #checkLost(): void {

@@ -29,8 +29,8 @@ export interface Batch {
   /** The publisher's epoch. It is present only in the last batch before the publisher leaves. */
   readonly finalEpoch?: number | undefined
   /**
-   * The digest of the publisher's member list. It is set only in a final batch, and only if the publisher is sure that
-   * the list is complete.
+   * The digest of the publisher's member list. Only the last batch before the publisher leaves can have it. The
+   * publisher omits it unless the list is known to be complete.
    */
   readonly finalView?: number | undefined
   /** The instance id of a member that is known to have stopped, because its address refused a connection. */
@@ -57,7 +57,10 @@ export interface Push {
   readonly forward: readonly PeerId[]
 }
 
-/** Acknowledges the push with this `id`. The sender and the members in `reached` have applied its batch. */
+/**
+ * Acknowledges the push with this `id`. The pushed batch has been applied by the ack's sender and by the members in
+ * `reached`.
+ */
 export interface Ack {
   readonly tag: typeof INVALIDATION_TAGS.ack
   readonly id: number
@@ -67,8 +70,8 @@ export interface Ack {
 /** How certain a node is that its member list includes all running members. */
 export interface Knowledge {
   /**
-   * Whether every member has learned of this node. Once true, it stays true. An established node hears of every member
-   * failure.
+   * Whether every member has learned of this node. From then on, this node hears of every member failure. Once true,
+   * the flag stays true.
    */
   readonly isEstablished: boolean
   /**
@@ -101,7 +104,7 @@ export interface Reply {
   readonly coordinator: number
   readonly clock: number
   /**
-   * Tells the recipient that it has applied every invalidation older than `ageMs`. The watermark is valid only if the
+   * Confirms that the recipient has applied every invalidation older than `ageMs`. The watermark is valid only if the
    * recipient's epoch equals `epoch`.
    */
   readonly watermark?: { readonly epoch: number; readonly ageMs: number } | undefined

@@ -27,8 +27,8 @@ interface Delivery {
   /** The time of the batch's first invalidation. It is meaningful only for this node's own batches. */
   readonly since: number
   /**
-   * Set if this node is relaying the batch. `peer` is the member that sent the batch, and it expects an ack for `id`.
-   * `reached` lists the members that have received the batch so far.
+   * Set if this node is relaying the batch. `peer` sent the batch to this node, and expects an ack for `id`. `reached`
+   * lists the members that have received the batch so far.
    */
   readonly parent?: { readonly peer: PeerId; readonly id: number; reached: PeerId[] }
   attempts: number

@@ -24,8 +24,7 @@ export class Watermark {
   #lastId: number
   #unanswered: { readonly to: PeerId; readonly report: Report } | undefined
   /**
-   * The coordinator's instance id and clock offset. This node's clock plus `offset` is a lower bound for the
-   * coordinator's clock.
+   * The coordinator's instance id and clock offset. The coordinator's time is at least this node's time plus `offset`.
    */
   #clock: { readonly coordinator: number; readonly offset: number } | undefined
   /** This node has received every invalidation up to this time. The time is on `InvalidationNode.clock`. */
@@ -43,8 +42,8 @@ export class Watermark {
   searching: readonly string[] | undefined
 
   /**
-   * @param settledAt - Returns a time such that all known members have applied this node's invalidations up to that
-   *   time. Returns undefined if no such time is known.
+   * @param settledAt - Returns a timestamp, or undefined if none is known. All known members have applied this node's
+   *   invalidations up to that timestamp.
    */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
     this.#env = env
@@ -152,8 +151,8 @@ export class Watermark {
   }
 
   /**
-   * Computes a member's watermark from the latest reports of all members. `revision` is the view revision that added
-   * the member. Returns undefined if any report is missing or predates `revision`.
+   * Computes a member's watermark from the latest reports of all members. The member was added to the view at
+   * `revision`. Returns undefined if any report is missing or predates `revision`.
    */
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()

@@ -32,8 +32,8 @@ const PULL_TIMEOUT_MS = 250
  */
 const FULL_SYNC_MS = 2000
 /**
- * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES` for two reasons. A replica holds both old
- * and new entries during a transfer, and an owner can exceed `MAX_STATE_BYTES` by 50%.
+ * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES`, because a replica holds both old and new
+ * entries during a transfer. Also, the state's owner can exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
 /** An upper bound on an entry's size in bytes, not counting its value. */
@@ -60,7 +60,8 @@ interface Replica {
   readonly createdAt: number
   pulledAt: number
   /**
-   * The version after which changes must be forwarded to other members. Forwarding waits until the replica is complete.
+   * The changes after this version still have to be forwarded to other members. They are forwarded once the replica is
+   * complete.
    */
   pushFrom: number | undefined
   /** In strict mode, the most recently applied signed deltas. Only signed deltas can be forwarded to other members. */
@@ -86,8 +87,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   /** The states whose changes have not been pushed yet. Each maps to its version before those changes. */
   readonly #unpushed = new Map<OwnerState, number>()
   /**
-   * Rejects large version jumps, so that a forgery cannot reach the maximum version. This node can override a forgery
-   * only with a higher version.
+   * Rejects large version jumps. This node overrides a forged update by using a higher version, so a forged update must
+   * never reach the maximum version.
    */
   readonly #versions = new StepLimit()
   /** Caches the result of each delta's signature check. Filled by {@link prepare}. */
@@ -128,8 +129,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Sends this node's changes after version `since` over reliable connections, in addition to the normal push. Call it
-   * when there is no time to recover from a lost datagram.
+   * Uses reliable connections to send this node's changes that are newer than version `since`. The normal push still
+   * happens. Call this method when there is no time to recover from a lost datagram.
    */
   pushReliably(since: number): void {
     const deltas = this.#deltasFor(this.own, { version: since, floor: 0 }, CHUNK_BYTES)
@@ -226,7 +227,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
 
   /**
    * Returns the deltas that a replica at `cursor` lacks. In strict mode, only signed deltas can be forwarded. If this
-   * node does not have the signed deltas, it just announces the latest version.
+   * node lacks the signed deltas, the result only announces the latest version.
    */
   #deltasFor(state: OwnerState, cursor: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): readonly Delta[] {
     const signatures = this.#signatures
@@ -390,7 +391,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   }
 
   /**
-   * Requests all incomplete states from one member. It asks either a random member or the owner of one of those states.
+   * Asks one member for all the states that are incomplete on this node. That member is either a random member or the
+   * owner of one of the states.
    */
   #catchUp(attempt: number): void {
     const replicas = this.#notBeingPulled([...this.#incomplete])
@@ -411,8 +413,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
 
   /**
    * Requests updates for `replicas` from the member `from`. Also sets each replica's `pulledAt`, which briefly blocks
-   * further requests. In strict mode, only a request to the replica's owner sets `pulledAt`, so that requests to other
-   * members cannot block it.
+   * further requests. In strict mode, `pulledAt` is set only if `from` owns the replica, so that asking other members
+   * never delays asking the owner.
    */
   #pull(from: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     for (const replica of replicas)

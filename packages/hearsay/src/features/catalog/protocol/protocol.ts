@@ -9,7 +9,7 @@ export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
 export const CHUNK_BYTES = 131_072
 /** The maximum number of owners in one message. */
 export const MAX_OWNERS = 4096
-/** The number of groups into which owners are divided. Each group has its own checksum. */
+/** The number of buckets. Each owner of catalog entries belongs to one bucket, and each bucket has its own checksum. */
 export const BUCKETS = 32
 
 /** A key and its value. An entry without a value is a tombstone. */
@@ -53,8 +53,8 @@ export type CatalogMessage =
   | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
   | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
   /**
-   * A request for updates. A node sets `isFirstSync` when its first sync is overdue. `cursors` then lists every state
-   * that the node lacks.
+   * A request for updates. A node sets `isFirstSync` if its first sync is overdue and `cursors` covers every state that
+   * the node lacks.
    */
   | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
   | {

@@ -10,10 +10,10 @@ const MIN_INTERVAL_MS = 1000
 const MAX_INTERVAL_MS = 64_000
 /** The maximum rate of summary traffic for a value that changes constantly, in bytes per millisecond. */
 const MAX_RATE = 256
-/** Every Nth anti-entropy round prefers a peer in another region. This constant is N. */
+/** One in this many anti-entropy rounds prefers a peer in another region. */
 const ROUNDS_PER_REMOTE_ROUND = 4
 
-/** Schedules the comparisons of a value with its peers, and picks the peer for each one. */
+/** Decides when to compare the local replica of a value with a peer's replica, and picks the peer. */
 export class AntiEntropySchedule {
   readonly #value: ValueSync
   readonly #random: () => number

@@ -4,9 +4,9 @@ import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * Brings a replica up to date by fetching the state of one synced peer. A replica that has never seen a synced peer
- * fetches from all peers instead. Any other replica waits until a synced peer is available, because fetching from
- * unsynced peers could wrongly make the value look empty.
+ * Brings a replica up to date by fetching the state of one synced peer. If the replica has never seen a synced peer, it
+ * fetches from all peers instead. If it has seen one but none is available now, it waits, because fetching from
+ * unsynced peers could make the value look empty.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -44,9 +44,9 @@ export class CatchUp {
   }
 
   /**
-   * Sends the next requests, and returns whether the replica has caught up. To catch up, a replica must also fetch its
-   * peers' drafts (updates that have no writer id yet). Two replicas could therefore deadlock if they waited to catch
-   * up before publishing their drafts.
+   * Sends the next requests, and returns whether the replica has caught up. Catching up includes fetching the peers'
+   * drafts (updates that have no writer id yet). A replica must therefore not wait for catch-up before it publishes its
+   * own draft, or two replicas could deadlock.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean): boolean {

@@ -50,7 +50,7 @@ export function decodeChanges(payload: Uint8Array): Change[] | undefined {
 }
 
 /**
- * Returns whether a broadcast's signatures are valid and trusted, which is required for forwarding it. Also reports any
+ * Returns whether a broadcast's signatures are valid and trusted. Only such broadcasts are forwarded. Also reports any
  * forged signature.
  */
 export function verifyChanges(signatures: Signatures, sender: string | undefined, payload: Uint8Array): boolean {

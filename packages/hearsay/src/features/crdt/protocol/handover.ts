@@ -15,7 +15,7 @@ type State =
   | 'publishing'
   /** No successor has confirmed the last local change. */
   | 'copying'
-  /** This replica is durable, and is waiting until a durable successor confirms the handover. */
+  /** This replica is durable, and is waiting for a durable successor to confirm the handover. */
   | 'copying-to-disk'
   /**
    * The replica is durable. An in-memory successor has confirmed the handover, but the replica is still looking for a
@@ -26,9 +26,9 @@ type State =
   | 'releasing'
 
 /**
- * Hands the state of a closing replica to a peer that is not closing. A durable replica prefers a durable peer.
- * Confirmations are ignored if they predate the close. Otherwise, two replicas could close together, each relying on
- * the other.
+ * Hands the state of a closing replica to a peer that is not closing. A durable replica prefers a durable peer. A
+ * peer's confirmation counts only if it comes after the close began. Without this rule, two replicas could close
+ * together, each relying on the other.
  */
 export class Handover {
   readonly #value: ValueSync
@@ -61,7 +61,7 @@ export class Handover {
     return { reason: peers.some(({ isDurable }) => isDurable) ? 'timeout' : 'no-peer', detail, isInMemoryOnly: true }
   }
 
-  /** Whether the search for replicas is complete and found none that can take over. */
+  /** Whether the search has finished without finding a replica that can take over. */
   get hasNoSuccessor(): boolean {
     return this.#search.isComplete && this.#successors.length === 0
   }

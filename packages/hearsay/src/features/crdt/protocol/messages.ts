@@ -39,7 +39,7 @@ export interface ValueDigest extends Message, ValueHeader {
   readonly request: number
   /** If true, the receiver only reports whether the states differ, and does not start a sync. */
   readonly isQuery: boolean
-  /** Whether this digest answers a message from the receiver. A reply does not trigger another round of syncing. */
+  /** Whether this digest is a reply. A reply does not trigger another round of syncing. */
   readonly isReply: boolean
 }
 
@@ -48,8 +48,8 @@ export interface ValueStatus extends Message, ValueHeader {
   readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /**
-   * Whether the responder has merged all the state that the requester had when it sent `request`. A responder with
-   * durable storage reports true only once the merged state is on disk.
+   * Whether the responder has merged the requester's whole state, as of the time of `request`. A responder with durable
+   * storage reports true only once the merged state is on disk.
    */
   readonly hasMerged: boolean
   /** Whether the requester already had all of the responder's state. */
@@ -82,7 +82,7 @@ export interface ValueDelta extends Message, ValueHeader {
   readonly bytes: Uint8Array
 }
 
-/** The response of a node that does not have the value open. */
+/** A response that says that the requested value is not open on the responding node. */
 export interface ValueNotOpen extends Message {
   readonly tag: typeof CRDT_TAGS.notOpen
   readonly name: string

@@ -19,7 +19,10 @@ import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
 import { WriterIdSearch } from './writer-id-search.ts'
 
-/** The maximum number of exchanges per step between a closing replica and its local replacement. */
+/**
+ * A closing replica exchanges updates with the replica that replaces it on this node. One `step()` runs at most this
+ * many exchanges.
+ */
 const MAX_ROUND_TRIPS = 4
 
 /**
@@ -110,12 +113,12 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   /** The search for a writer id. It exists only while updates are waiting for an id. */
   #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
-  /** Whether this replica still has to emit the outcome of its sync: `value-ready` or `value-unavailable`. */
+  /** Whether this replica has yet to emit the outcome of its sync: `value-ready` or `value-unavailable`. */
   #isAwaited = false
   #handover: Handover | undefined
   #waitsForSuccessor = false
   /**
-   * The most recent time at which finding a successor still seemed possible. Undefined if this node has seen no other
+   * The last time that this replica still expected to find a successor. Undefined if this node has seen no other
    * members.
    */
   #hopefulAt: number | undefined
@@ -178,7 +181,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
   }
 
-  /** Makes this value the successor of `previous`. This value takes over the unfinished handovers. */
+  /** Takes over from `previous`, including its unfinished handovers. */
   succeed(previous: UntypedValue): void {
     const old = previous as OpenValue<S, Api>
     // another copy of the class cannot merge the draft
@@ -253,7 +256,10 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.replica.hooks.onReplicaGone?.(`${node}/`)
   }
 
-  /** Advances the catch-up, the verification and the handover. Call it after any event that could unblock them. */
+  /**
+   * Advances any catch-up, verification or handover that is in progress. Call it after any event that could unblock one
+   * of them.
+   */
   step(isPeriodic = false): void {
     if (this.#isStepping) return // a tracker on this node responds synchronously
     this.#isStepping = true

@@ -22,7 +22,7 @@ export class PieceSet<S extends CrdtState<S>> {
   readonly scope: PieceScope
   readonly #type: Crdt<S, unknown>
   readonly #byAuthor = new Map<string, readonly Piece[]>()
-  /** Maps each replica id or writer id to the highest update number that its owner has signed. */
+  /** The highest signed update number of each replica id or writer id. Only signatures by the id's owner count. */
   readonly #positions = new Map<string, number>()
   readonly #mismatches = new WeakMap<Piece, number>()
   #bytes = 0
@@ -41,8 +41,8 @@ export class PieceSet<S extends CrdtState<S>> {
   }
 
   /**
-   * Signs one of this node's pieces and adds it to the set. The new piece includes the `replaced` pieces, so they are
-   * removed.
+   * Signs one of this node's pieces and adds it to the set. Also removes the `replaced` pieces, because the new piece
+   * includes their content.
    */
   sign(content: UnsignedPiece, replaced: readonly Piece[] = []): Piece {
     const piece = signPiece(this.scope, content)
@@ -55,7 +55,8 @@ export class PieceSet<S extends CrdtState<S>> {
 
   /**
    * Adds verified pieces atomically: either all are added, or none. Returns whether any piece was new.
-   * @param merge - Receives the merged state and the size of the new pieces before they are added. It may throw.
+   * @param merge - Called before the pieces are added. Its arguments are the merged state and the size of the new
+   *   pieces. It may throw.
    * @param remote - Set if the pieces come from a peer. Pieces that this node has signed or stored are not subject to
    *   limits.
    * @throws {DecodeError}

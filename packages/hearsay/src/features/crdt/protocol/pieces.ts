@@ -8,14 +8,11 @@ export const MAX_PIECES = 32_768
 /** A signed delta from one member. It can also be several of that member's deltas, merged and then signed. */
 export interface Piece {
   /**
-   * The name of the member that made the updates. Empty if the updates predate strict mode, in which case any member
-   * may sign the piece.
+   * The name of the member that made the updates. Empty if the updates predate strict mode. Any member is allowed to
+   * sign a piece with an empty author.
    */
   readonly author: string
-  /**
-   * The start of the range of pieces that this piece claims to replace. The range ends at `last`. Each author numbers
-   * its own pieces.
-   */
+  /** This piece claims to replace the pieces numbered `first` to `last`. Each author numbers its own pieces. */
   readonly first: number
   readonly last: number
   readonly delta: Uint8Array

@@ -14,7 +14,10 @@ export interface CrdtReplicatorPorts {
   readonly signatures?: Signatures | undefined
   /** Returns whether this node has joined its cluster. Until then, `members` is incomplete. Default: true. */
   hasJoined?(): boolean
-  /** Returns whether `members` contains a node with this name. Without this method, the answer counts as unknown. */
+  /**
+   * Returns whether `members` contains a node with this name. If this method is omitted, the node's membership counts
+   * as unknown.
+   */
   isMember?(node: string): boolean
   /**
    * Returns the names of the live members that run an incompatible protocol version and might hold a replica. Default:

@@ -6,10 +6,7 @@ import { encodePieces, MAX_PIECES, type Piece, verifyPieces } from './pieces.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
 import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
-/**
- * A signed delta is called a piece. Pieces up to this size are merged into the next piece, so that one signature covers
- * both.
- */
+/** The maximum size of a piece (a signed delta) that is merged into the next piece. One signature then covers both. */
 const MAX_REPEATED_BYTES = 256
 /** The maximum number of pieces per author. Above this limit, the author merges its newest pieces. */
 const MAX_OWN_PIECES = 16
@@ -102,8 +99,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Signs a delta as a new piece. The piece number is based on the current time, so numbers rarely repeat after a
-   * restart.
+   * Signs a delta. A signed delta is called a piece. Piece numbers are based on the current time, so they rarely repeat
+   * after a restart.
    */
   #signDelta(delta: Uint8Array): void {
     const { node: author, pieces } = this.#signing
@@ -116,8 +113,8 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
   }
 
   /**
-   * Compacts this node's pieces (signed deltas). Merging pieces of similar size means that each update is re-signed
-   * only O(log n) times.
+   * Compacts this node's signed deltas, which are called pieces. It merges pieces of similar size, so each update is
+   * re-signed only O(log n) times.
    */
   #compact(): void {
     const { node: author, pieces } = this.#signing

@@ -25,8 +25,8 @@ const MAX_RETRY_MS = 64_000
 /** How long to wait for a delta while the connection stays up. The time is enough to transfer 8 MiB at 5 Mbit/s. */
 const DELTA_TIMEOUT_MS = 15_000
 /**
- * In strict mode, one anti-entropy round in this many sends a full summary instead of a hash. Hashes alone are not
- * enough, because a malicious member could craft a collision.
+ * In strict mode, every Nth anti-entropy round sends a full summary instead of a hash. This constant is N. Hashes alone
+ * are not enough, because a malicious member could craft a collision.
  */
 const ROUNDS_PER_SUMMARY = 8
 const HASH = new SipHash(new Uint8Array(16))
@@ -68,13 +68,13 @@ export class ValueSync {
   handedOver = 0
   /** Like `handedOver`, but counts only durable peers. */
   handedOverToDisk = 0
-  /** The sequence number of the last request that fetched the full state from a synced peer. */
+  /** The sequence number of the last request that fetched a synced peer's full state. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
   summaryBytes = 0
   readonly #setup: ValueSyncSetup
   /**
-   * The first sequence number. It is random, because a late response to this node's previous replica must not match a
+   * The first sequence number. It is random, so that a late response to an earlier replica on this node cannot match a
    * new request.
    */
   readonly #firstSequence: number
@@ -148,7 +148,7 @@ export class ValueSync {
   }
 
   /**
-   * Asks peers to sync again if they last synced while this replica had unpublished updates. Call it after publishing
+   * Syncs again with the peers that last synced while this replica had unpublished updates. Call it after publishing
    * those updates.
    */
   announceDraft(): void {

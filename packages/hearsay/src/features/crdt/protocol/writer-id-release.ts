@@ -26,7 +26,7 @@ export class WriterIdRelease {
     this.#closingPeers = value.peers.live.filter(({ replica, canTakeOver }) => isEnabled && replica && !canTakeOver)
   }
 
-  /** Sends any requests that are still needed. Returns true once there is nothing left to wait for. */
+  /** Sends the pending requests of the release. Returns true once the release has finished or timed out. */
   step(successors: readonly ValuePeer[], now: number): boolean {
     const value = this.#value
     const { writerIds } = value.replica

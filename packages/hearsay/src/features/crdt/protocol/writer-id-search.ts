@@ -3,8 +3,8 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * The maximum total time that updates wait for a reusable writer id. It allows for syncing and borrowing an id across a
- * wide-area network.
+ * The maximum total time that updates wait for a reusable writer id. The time is long enough to sync and to borrow an
+ * id across a wide-area network.
  */
 const DRAFT_TIMEOUT_MS = 3000
 /** How long to wait for a peer. The wait is limited because the peer may have crashed. */
@@ -38,8 +38,8 @@ export class WriterIdSearch {
   }
 
   /**
-   * Asks peers for a writer id to reuse. If the search fails or times out, the unsent updates are published under a new
-   * id.
+   * Asks peers for a writer id that this replica can reuse. If the search fails or times out, the replica publishes its
+   * unsent updates under a new id.
    */
   step(now: number, isDurable: boolean): void {
     const { replica, knowsLenders } = this.#value
@@ -62,8 +62,8 @@ export class WriterIdSearch {
   }
 
   /**
-   * Asks a replica for a writer id. Asks again only after the replica has responded, and at most `maxCount` times in
-   * total. Returns whether a response is expected.
+   * Asks a replica for a writer id. Each replica gets at most `maxCount` requests, one at a time. Returns whether a
+   * response is expected.
    */
   #ask(replica: string, now: number, maxCount: number): boolean {
     const value = this.#value

@@ -53,10 +53,7 @@ export abstract class LazyPush implements Layer<LazyPushMessage> {
       this.env.send(to, { tag: LAZY_PUSH_TAGS.offer, ids: ids.slice(at, at + MAX_IDS) }, 'connection')
   }
 
-  /**
-   * Returns the peers that follow `key` on the hash ring, one for each of the `distances`. The result excludes this
-   * node.
-   */
+  /** Returns the peers at the given `distances` after `key` on the hash ring. The result excludes this node. */
   protected successors(distances: readonly number[], key: string = this.#name): PeerId[] {
     const ring = (this.#ring ??= [this.env.self, ...this.peers.neighbors]
       .map((peer) => ({ hash: placeOf(this.peers.nameOf(peer) ?? this.#name), peer }))

@@ -18,7 +18,7 @@ export function isWellFormed({ stream, first, last, digest }: SignedStatement): 
   return first <= last && digest.length === 32 && stream.length <= MAX_STREAM_LENGTH
 }
 
-/** Returns whether two statements by the same instance make conflicting claims about one position. */
+/** Returns whether two statements by the same instance make conflicting claims about the same position in a stream. */
 export function contradict(a: SignedStatement, b: SignedStatement): boolean {
   const isSame = a.first === b.first && a.last === b.last && sameBytes(a.digest, b.digest)
   return a.stream === b.stream && a.first <= b.last && b.first <= a.last && !isSame
@@ -51,8 +51,8 @@ export function decodeStatements(bytes: Uint8Array, count: number): SignedStatem
 }
 
 /**
- * Decodes and verifies a proof. Its two statements must have the same signer, which means the same key, member name and
- * instance id.
+ * Decodes and verifies a proof. Both of its statements must have the same signer: the key, member name and instance id
+ * must match.
  */
 export function checkProof(
   bytes: Uint8Array,

@@ -121,8 +121,7 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Stores a proposal, unless it is outdated or has failed. Returns false only if the limit on proposals prevented
-   * storing it.
+   * Stores a proposal, unless it is outdated or has failed. Returns false only if there is no room for the proposal.
    */
   #addProposal(proposal: Configuration): boolean {
     if (proposal.number <= this.#agreed.number || this.#hasFailed(proposal)) return true

@@ -17,13 +17,13 @@ export interface PartitionView<P = PeerId> {
   readonly members: number
   /** The unreachable members. They may have crashed or be behind a partition; this node cannot tell which. */
   readonly missing: readonly P[]
-  /** The broken links between members that are both still reachable. */
+  /** The broken links. The members at both ends of each link are still reachable. */
   readonly brokenLinks: readonly BrokenLink<P>[]
 }
 
 /**
- * Two nodes that cannot reach each other directly, although other nodes can reach both. If `isOneWay` is set, traffic
- * is lost only in the direction `from` → `to`.
+ * A broken link: two nodes cannot reach each other directly, although other nodes can reach both. If `isOneWay` is set,
+ * traffic is lost only in the direction `from` → `to`.
  */
 export interface BrokenLink<P = PeerId> {
   readonly from: P
@@ -68,7 +68,7 @@ export interface HealingEvent extends LayerEvent, PhaseProgress {
 export interface HealingReport<P = PeerId> {
   /** The members that were unreachable from this node and have returned. */
   readonly returned: readonly P[]
-  /** The longest time that any returning member had been unreachable, in milliseconds. */
+  /** How long the returning members were unreachable, in milliseconds. If their times differ, this is the longest. */
   readonly missingMs: number
   /** For each healing phase that ran: its progress, and its duration in milliseconds. */
   readonly phases: readonly (PhaseProgress & { readonly ms: number })[]

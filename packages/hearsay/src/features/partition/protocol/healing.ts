@@ -79,8 +79,8 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node is done once it is in `members` and its record is from repair
- * round `round` or later. An older record is not enough, because the node might have opened another store since then.
+ * Returns the progress of the membership phase. A node is done when it is in `members` and has reported on repair round
+ * `round` or later. An older report does not count, because the node might have opened another store since.
  */
 function membership(
   present: readonly InstanceRecord[],

@@ -28,7 +28,8 @@ export interface ReturnedMember {
 
 /**
  * Stores the latest record of every known instance. The table pins each record's peer id so that the id is not
- * recycled. If this node were given a recycled id, it would wrongly conclude that it had replaced the instance.
+ * recycled. Otherwise this node could be assigned the same id, and would wrongly conclude that it had replaced the
+ * record's instance.
  */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
@@ -76,7 +77,10 @@ export class InstanceTable {
     this.#remove(instanceId)
   }
 
-  /** Returns the ended instances that peers must be told about: those that ended recently, and those in `voters`. */
+  /**
+   * Returns the ended instances to report to peers. An ended instance is reported if it ended recently or is in
+   * `voters`.
+   */
   ended(voters: ReadonlySet<InstanceId>, now: number): EndedInstance[] {
     const { maxMembers, forgetMs } = this.#limits
     const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])].filter((id) => this.hasEnded(id))
@@ -186,15 +190,15 @@ export class InstanceTable {
   }
 
   /**
-   * Estimates when a newly discovered instance lost contact with this node. Returns undefined if one of the two is new
-   * to the cluster, because then they were never in contact.
+   * Estimates when contact was lost between this node and a newly discovered instance. Returns undefined if either of
+   * them is new to the cluster, because then they were never in contact.
    */
   #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)
     return agreed > 0 && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
   }
 
-  /** Evicts a missing instance to make room. Returns whether an instance was evicted. */
+  /** Makes room by evicting an instance that counts as missing. Returns whether an instance was evicted. */
   #evict(now: number): boolean {
     const instanceId = this.missing(now)[0]?.instanceId
     return instanceId !== undefined && this.#remove(instanceId)

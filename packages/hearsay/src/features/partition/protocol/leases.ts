@@ -51,8 +51,8 @@ export class Leases implements QuorumLease {
   #round = 0
   #term = 0
   /**
-   * A census counts only if its request number is at least this value. Undefined if this node needs no census. A census
-   * is a lease request that also asks the voters to list all lease holders.
+   * A census is a lease request that also asks the voters to list all lease holders. This field is the lowest request
+   * number that counts as a census. Undefined if this node needs no census.
    */
   #censusFrom: number | undefined = 0
 
@@ -98,7 +98,10 @@ export class Leases implements QuorumLease {
     return this.#announce(0)
   }
 
-  /** Asks the voters again for the lease holders, because the departed member might still hold a lease. */
+  /**
+   * Handles a member's departure. The member might still hold a lease, so this node asks the voters again who holds
+   * leases.
+   */
   onMemberGone(): void {
     this.#censusFrom = this.#round + 1
   }
@@ -123,8 +126,8 @@ export class Leases implements QuorumLease {
   }
 
   /**
-   * Merges received lease records. In strict mode, only the holder of a lease can shorten it. Returns false if any
-   * record did not fit or had its duration capped.
+   * Merges received lease records. In strict mode, only the holder of a lease can shorten it. Returns false if a record
+   * was dropped for lack of room, or if a record's duration was capped.
    */
   merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
     const { maxMembers, missingAfterMs } = this.#options

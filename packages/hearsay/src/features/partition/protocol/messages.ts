@@ -47,7 +47,7 @@ export interface RepairProgress {
 export interface DataState extends RepairProgress {
   /** The number of the repair round. A new round starts whenever a missing member returns. */
   readonly round: number
-  /** Whether every instance that the node can reach is back in the node's member list. */
+  /** Whether all reachable instances are back in the node's member list. */
   readonly isConnected: boolean
 }
 
@@ -68,7 +68,7 @@ export interface InstanceRecord {
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
-  /** Whether this instance has lost its majority, and all missing voters refuse its connections. */
+  /** True if this instance has lost its majority and every missing voter has refused a connection from it. */
   readonly isRefused: boolean
 }
 
@@ -82,7 +82,7 @@ export interface AgedRecord {
 export interface LeaseRecord {
   /** The instance id of the node, as in its member metadata. */
   readonly instance: number
-  /** Increases with each lease request. The record with the higher round wins. */
+  /** Increases with each lease request. Of two records for one instance, the one with the higher round wins. */
   readonly round: number
   /**
    * The time left on the lease, in milliseconds. Other nodes must respect the lease for this long. Negative once the
@@ -102,8 +102,8 @@ export interface Renewal extends Message {
 }
 
 /**
- * Sent by a voter to grant a lease. The voter sends {@link Configurations} instead if the requester asked for all
- * leases, or if the requester's configuration may be outdated.
+ * Sent by a voter to grant a lease. If the requester asked for all leases or might have an outdated configuration, the
+ * voter sends {@link Configurations} instead.
  */
 export interface Grant extends Message {
   readonly tag: typeof PARTITION_TAGS.grant
@@ -112,8 +112,8 @@ export interface Grant extends Message {
 }
 
 /**
- * Carries the instance records that the sender knows of. Records that do not fit follow in messages with the tag
- * `more`.
+ * Carries the instance records that the sender knows of. If they do not all fit, the rest are sent in messages with the
+ * tag `more`.
  */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more

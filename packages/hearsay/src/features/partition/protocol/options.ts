@@ -27,14 +27,14 @@ export interface PartitionOptions<P = PeerId> {
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * How long a member may stay silent before it counts as missing, in milliseconds. Its heartbeats count whether they
-   * arrive directly or through other members. Default: 12000 (twelve periods), which is enough for an update to reach a
-   * thousand nodes.
+   * How long a member may stay silent before it counts as missing, in milliseconds. A heartbeat that arrives through
+   * other members counts the same as a direct one. Default: 12000 (twelve periods), which is enough for an update to
+   * reach a thousand nodes.
    */
   readonly missingAfterMs: number
   /**
-   * How long a change must be stable before it takes effect, in milliseconds. The delay applies to regaining a majority
-   * and to membership changes, except graceful leaves. Default: 5000.
+   * How long a change must be stable before it takes effect, in milliseconds. The delay applies when the node regains a
+   * majority and when the membership changes. Graceful leaves are not delayed. Default: 5000.
    */
   readonly settleMs: number
   /** How long a missing member is remembered, in milliseconds. Default: one hour. */

@@ -33,9 +33,9 @@ import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './valida
  * loss.
  */
 const LINK_SILENCE_PERIODS = 10
-/** How many times per period a leaving node polls its peers. This is also the retry rate of lease requests. */
+/** How many times per period a leaving node polls its peers. Lease requests are retried at the same rate. */
 const POLLS_PER_PERIOD = 4
-/** How many members a new node contacts as soon as it learns of them. */
+/** A new node immediately contacts the first members that it discovers, up to this number. */
 const FIRST_CONTACTS = 3
 const TIMER = { period: 0, poll: 1, lease: 2 } as const
 
@@ -197,7 +197,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#agreement.mayBootstrap = mayBootstrap
   }
 
-  /** Releases the pinned peer ids. Call it when the node has stopped. */
+  /** Unpins this guard's peer ids, so that the address book can reuse them. Call it when the node has stopped. */
   close(): void {
     this.#table.clear()
   }
@@ -364,8 +364,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Merges an instance's record. An earlier instance at this node's address is marked as ended, because this node has
-   * replaced it.
+   * Merges an instance's record. If the record describes an earlier instance at this node's address, marks that
+   * instance as ended.
    */
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
@@ -439,9 +439,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Restores a lost majority by removing crashed voters without a vote. This has two preconditions. New nodes must have
-   * brought the cluster back to its full size, and every reachable node must report that the missing voters refuse
-   * connections. One node's report is not enough, because a firewall could cause the refusals.
+   * Removes crashed voters without holding a vote, to restore a lost majority. There are two preconditions. First, new
+   * nodes must have brought the cluster back to its full size. Second, every reachable node must report that the
+   * missing voters refuse connections. One node's report is not enough, because a firewall could cause the refusals.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -510,8 +510,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Returns whether this node may skip the `settleMs` delay. It may if it has never had a majority and knows every
-   * configuration that its peers know.
+   * Returns whether this node may skip the `settleMs` delay. To skip it, the node must never have had a majority, and
+   * must know every configuration that its peers know.
    */
   #isNewAndInformed(): boolean {
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false
@@ -595,7 +595,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * Returns whether a peer may be out of date. That is the case if the peer lacks the latest configuration or has not
-   * voted on a proposal. It is also the case after a voter's instance has ended, because the peer might not know.
+   * voted on a proposal. It is also the case after a voter's instance has ended, because the peer might not have heard
+   * of that.
    */
   #mayBeBehind(record: Pick<InstanceRecord, 'agreed' | 'votes'> | undefined): boolean {
     const { agreed, proposed, voters } = this.#agreement

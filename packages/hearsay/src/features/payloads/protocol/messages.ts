@@ -34,8 +34,8 @@ export interface PartsBitfield extends PayloadMessage {
   readonly first: number
   readonly bits: Uint8Array
   /**
-   * If true, this message starts a new exchange. The receiver forgets which parts the sender had, and replies with its
-   * own bitfield.
+   * If true, this message starts a new exchange. The receiver discards its record of the sender's parts, and replies
+   * with its own bitfield.
    */
   readonly wantsReply: boolean
 }

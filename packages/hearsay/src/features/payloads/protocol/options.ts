@@ -18,7 +18,7 @@ export interface TransferOptions {
    * doubles each time the peer stalls. Default: 5000.
    */
   readonly stallTimeoutMs: number
-  /** How often to look for peers, in milliseconds. Applies while no known peer can supply parts. Default: 500. */
+  /** How often to look for more peers while no known peer can supply parts, in milliseconds. Default: 500. */
   readonly lookupIntervalMs: number
   /** How long to collect new parts before announcing them together, in milliseconds. Default: 20. */
   readonly announceDelayMs: number

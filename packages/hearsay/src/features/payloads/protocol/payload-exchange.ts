@@ -187,8 +187,8 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   }
 
   /**
-   * Returns the state that a transfer keeps for the sender. If there is no state yet and `message` starts an exchange,
-   * creates the state, unless the peer limit has been reached.
+   * Returns the transfer's state for the peer `from`. If `message` starts an exchange with a new peer, creates that
+   * state. Returns undefined for a new peer once `maxPeers` is reached.
    */
   #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)

@@ -2,11 +2,11 @@ import { DURATION, invalidOption, numbers, type Overrides, resolveOptions } from
 
 /** The settings for detecting faulty members with a statistical test, and for quarantining them. */
 export interface ReputationOptions {
-  /** The share of an honest member's messages that may be rejected. Default: 0.001. */
+  /** The rejection rate that is tolerated for an honest member, as a fraction of its messages. Default: 0.001. */
   readonly toleratedRate: number
   /**
-   * The fraction of a faulty member's messages that are assumed to be rejected. The test is tuned to detect this rate.
-   * Default: 0.05.
+   * The rejection rate that the test is tuned to detect. The test assumes that this fraction of a faulty member's
+   * messages is rejected. Default: 0.05.
    */
   readonly faultyRate: number
   /**

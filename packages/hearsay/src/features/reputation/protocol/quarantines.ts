@@ -68,7 +68,10 @@ export class Quarantines implements Layer<QuarantineNotice> {
     this.#startTimer()
   }
 
-  /** Ends a quarantine. It counts toward the length of the member's next quarantine only if `isExpired` is true. */
+  /**
+   * Ends a member's quarantine. If `isExpired` is true, the quarantine is remembered, and affects the length of the
+   * next one.
+   */
   release(name: string, isExpired = false): boolean {
     const record = this.active.get(name)
     this.#ended.delete(name)
@@ -112,8 +115,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. Sends nothing for a quarantine that is based on a proof.
-   * Otherwise every node would notify the same member.
+   * Tells a member whether this node has quarantined it. Sends nothing if the quarantine is based on a proof of
+   * misconduct, because every node would then notify the same member.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

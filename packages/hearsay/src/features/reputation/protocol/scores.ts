@@ -55,8 +55,8 @@ export class Scores {
   }
 
   /**
-   * Records that `count` messages were accepted or rejected. Returns the member's score if it has reached the
-   * threshold, in this scope or overall.
+   * Records that `count` messages from a member were accepted or rejected. The member has a score for `scope` and an
+   * overall score. If either score has reached the threshold, returns that score.
    */
   add(name: string, scope: string, isRejected: boolean, count: number, now: number): Score | undefined {
     const weight = isRejected ? this.#rejectWeight : this.#acceptWeight
@@ -67,7 +67,7 @@ export class Scores {
 
   /**
    * Penalizes a member for an invalid signature. Valid signatures do not cancel the penalty. If one of the member's
-   * scores has reached the threshold, returns that score.
+   * scores has reached the quarantine threshold, returns that score.
    */
   addForgery(name: string, now: number): Score | undefined {
     const last = this.#members.get(name)?.get(FORGERY_SCOPE)

@@ -12,19 +12,20 @@ import {
   type RingStatus,
 } from './protocol.ts'
 
-/** The minimum and maximum delay between requests for a peer's status. */
+/** The minimum delay between requests for a peer's status. `MAX_POLL_MS` is the maximum. */
 const MIN_POLL_MS = 100
 const MAX_POLL_MS = 1000
 /**
- * After a peer's version changes, this node ignores the peer's lower-version statuses for this long. The time is
- * limited in case the recorded version was wrong.
+ * After a peer's version changes, this node ignores statuses with a lower version for this long. It does not ignore
+ * them forever, because the recorded version might be wrong.
  */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
 /** A {@link History} is discarded when `rivals.length` exceeds the number of peers plus this value. */
 const MAX_HISTORY = 1024
 /**
- * If there are more peers than this, a status exchange starts with datagrams and uses digests instead of member lists.
+ * A ring with more peers than this counts as large. In a large ring, a status exchange starts with datagrams and uses
+ * digests instead of member lists.
  */
 const MAX_DIRECT_PEERS = 32
 /**
@@ -78,10 +79,7 @@ class Peer {
   sentHeld = 0
   /** The digest in the peer's last status. */
   digest = 0
-  /**
-   * Whether this node has postponed confirming the peer's status. It confirms once both nodes have the same digest of
-   * the member list.
-   */
+  /** Whether this node has postponed confirming the peer's status until their member list digests match. */
   isWithheld = false
   /** When this node began its latest status exchange with the peer. */
   firstSentAt = 0
@@ -94,8 +92,8 @@ class Peer {
 }
 
 /**
- * The changes to the ring since all peers last confirmed this node's status. Until they confirm it again, this node
- * serves only the shards that it has owned the whole time.
+ * The changes to the ring since all peers last confirmed this node's status. Until the next confirmation, this node
+ * serves only the shards that it has owned throughout those changes.
  */
 interface History {
   /** All versions of this node's weight and claims since this history began. The peers' versions are in `rivals`. */
@@ -121,8 +119,8 @@ export class Ownership {
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
   /**
-   * For each departed peer, the members that might have received its keys. A member is removed from the list once this
-   * node hears from it.
+   * Maps each departed peer to the members that might have received the peer's keys. When this node hears from one of
+   * those members, it removes the member from the list.
    */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
@@ -141,8 +139,8 @@ export class Ownership {
   /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
   /**
-   * The ownership history. While the history is undefined, this node serves no shard. A new history starts when all
-   * peers have confirmed this node's status.
+   * The ownership history. A new history starts when all peers have confirmed this node's status. While there is no
+   * history, this node serves no shard.
    */
   #history: History | undefined
   #timer: TimerId = 0
@@ -269,8 +267,8 @@ export class Ownership {
   }
 
   /**
-   * Makes this node the owner of `shards`. Returns false if this node's weight is 0, or if it would exceed its limit on
-   * claims.
+   * Makes this node the owner of `shards`. Returns false if this node's weight is 0, or if this node would claim more
+   * than `MAX_CLAIMS` shards.
    */
   claim(shards: readonly number[]): boolean {
     const claims = new Map(this.#self.claims)

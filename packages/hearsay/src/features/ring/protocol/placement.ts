@@ -6,7 +6,7 @@ const SHARD_BITS = 17
  * deviation).
  */
 export const SHARD_COUNT: number = 1 << SHARD_BITS
-/** The number of lookups before the lookup table is allocated. The table takes 256 KiB. */
+/** The lookup table takes 256 KiB, so it is allocated only after this many lookups. */
 const LOOKUPS_WITHOUT_TABLE = 256
 
 /** A member that competes for shards. Only these fields determine its rank for a shard. */

@@ -37,12 +37,12 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** Acknowledges the receiver's status with this `version`. A value of 0 acknowledges nothing. */
+  /** The `version` of the status that the sender is acknowledging. 0 if the sender acknowledges nothing. */
   readonly seen: number
   readonly held: readonly number[]
   /**
-   * The other ring members, as known to the sender. The sender may have handed keys to any of them. A member's version
-   * is 0 until that member has answered the sender.
+   * The other ring members that the sender knows. Any of them might have received keys from the sender. A member's
+   * version is 0 until that member has answered the sender.
    */
   readonly members: readonly MemberVersion[]
   /**
@@ -76,8 +76,8 @@ type RingChange =
   /** Reports that a live peer has made no progress within the ring's timeout. This node keeps waiting for the peer. */
   | { readonly type: 'overdue' }
   /**
-   * This node has stopped waiting for a member that never answered. That member may hold keys that `peer` handed to it
-   * on leaving the ring.
+   * Reports a timeout after `peer` left the ring. `peer` might have handed keys to a member that never answered this
+   * node. This node has stopped waiting for that member.
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }

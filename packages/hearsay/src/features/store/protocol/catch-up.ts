@@ -19,12 +19,14 @@ export interface SyncHost {
 
 /** If a peer fails during a sync, this node waits this many ticks (30 seconds) for the peer to return. */
 const MAX_WAITING_TICKS = 120
-/** How often this replica syncs with its reachable peers while it waits for unreachable members: every 10 seconds. */
+/**
+ * While this replica waits for unreachable members, it syncs with its reachable peers at this interval (10 seconds).
+ */
 const RESYNC_TICKS = 40
 
 /**
- * Syncs a replica with its peers, in both directions. If a peer has already caught up, syncing with that peer is
- * enough. Otherwise, every peer might lack some records, so the replica syncs with all of them.
+ * Syncs a replica with its peers, in both directions. One peer is enough if that peer has already caught up. If no peer
+ * has caught up, each might lack some records, so the replica syncs with all of them.
  */
 export class CatchUp {
   readonly #host: SyncHost
@@ -38,7 +40,10 @@ export class CatchUp {
   /** The ticks since the last failure. */
   #ticks = 0
 
-  /** @param onDone - Its argument is true if records are still missing because their only holder has failed. */
+  /**
+   * @param onDone - Called when the catch-up ends. `wasInterrupted` is true if records are still missing because their
+   *   only holder has failed.
+   */
   constructor(host: SyncHost, onDone: (wasInterrupted: boolean) => void) {
     this.#host = host
     this.#onDone = onDone
@@ -86,8 +91,8 @@ export class CatchUp {
   }
 
   /**
-   * Fetches a peer's records, and then asks the peer to fetch this replica's records. After two refusals the sync
-   * counts as done, so that a refusing peer cannot block the catch-up forever.
+   * Fetches a peer's records, and then asks the peer to fetch this replica's records. If the peer refuses twice, the
+   * sync counts as done, so that the peer cannot block the catch-up forever.
    */
   #sync(peer: PeerId, isEnough: boolean): void {
     const { replica, peers } = this.#host

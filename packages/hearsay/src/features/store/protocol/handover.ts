@@ -4,7 +4,7 @@ import { hasStatus, type StorePeer } from './store-peers.ts'
 
 /** If no peer has confirmed after this many ticks, the handover asks one more peer. */
 const TICKS_PER_PEER = 4
-/** The maximum number of peers that fetch from a leaving replica at once. */
+/** The maximum number of peers that can fetch from a leaving replica at the same time. */
 const MAX_ASKED = 3
 
 /**
@@ -46,7 +46,10 @@ export class Handover {
     this.#onDone = onDone
   }
 
-  /** Retries failed peers. Also asks one more peer if the current peers are slow. Call this method regularly. */
+  /**
+   * Retries the peers whose handover failed. Also asks one more peer if the current peers are slow. Call this method
+   * regularly.
+   */
   onTick(): void {
     this.#failed.clear()
     this.advance(++this.#ticks % TICKS_PER_PEER === 0 ? MAX_ASKED : 1)

@@ -75,7 +75,7 @@ export class MultiplexedStore {
    * greets them directly.
    */
   #unsearchable: PeerId[] = []
-  /** How many of the `#unsearchable` members have been sent a hello during the current search. */
+  /** The number of `#unsearchable` members that this node has greeted during the current search. */
   #greeted = 0
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined

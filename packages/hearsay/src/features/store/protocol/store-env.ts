@@ -22,8 +22,8 @@ export class StoreEnv extends WrappedEnv {
   recordsSent = 0
   readonly #address: StoreAddress
   /**
-   * The most recently sent message, and a copy that has the store's header. Reusing the copy lets a message for many
-   * peers be encoded only once.
+   * The most recently sent message, and a copy of it with the store's header. If the message goes to many peers, the
+   * copy is reused, so it is encoded only once.
    */
   #last: readonly [message: Message, addressed: Message] | undefined
 

@@ -11,7 +11,7 @@ export interface StoreMembers extends PeerSampler {
   includes(peer: PeerId): boolean
   /** Returns a peer's location. Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation
-  /** Returns the random id of a live peer. All nodes see the same id for that peer. */
+  /** Returns a live peer's instance id: a random number that identifies the peer on all nodes. */
   instanceOf(peer: PeerId): number | undefined
 }
 
@@ -31,7 +31,7 @@ export interface StorePeer {
 const MAX_LOCAL_PEERS = 64
 const MAX_REMOTE_PEERS = 16
 const MAX_PEERS = 512
-/** A comparison is restricted to peers in this node's zone with probability `1 / SAME_ZONE_ODDS`. */
+/** One in this many syncs picks its peers only from this node's zone. */
 const SAME_ZONE_ODDS = 2
 
 /** The live peers, grouped by role. */
@@ -75,8 +75,8 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   /**
-   * The peers in this region that receive pushed writes. The first peers in the list are asked to acknowledge each
-   * write, so peers in other zones come first.
+   * The peers in this region that receive pushed writes. Peers in other zones come first, because the first peers are
+   * asked to acknowledge each write.
    */
   get neighbors(): readonly PeerId[] {
     return this.#current.neighbors

@@ -9,8 +9,8 @@ export interface StreamInfo {
   readonly name: string
   readonly id: number
   /**
-   * The prefix of the stream's message ids. It is the `id` field in hexadecimal, followed by a hyphen. A message id is
-   * this prefix followed by the sequence number.
+   * The common prefix of all message ids in the stream: `id` in hexadecimal, plus a hyphen. The rest of a message id is
+   * the sequence number.
    */
   readonly idPrefix: string
   readonly isBestEffort?: boolean
@@ -26,7 +26,7 @@ export interface BatchEvent {
   readonly batch: Batch
   /** The number of network hops: 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /** The latest time at which the batch can have been published, on `TopicNode.clock`. Undefined means now. */
+  /** The batch was published at or before this time, on `TopicNode.clock`. Undefined means now. */
   readonly at: number | undefined
   readonly isNew: boolean
   /** Whether all of the batch's predecessors have been emitted or reported as lost. */
@@ -40,7 +40,9 @@ export interface GapEvent {
   readonly reason: 'lost' | 'unconfirmed'
   /** The publisher's name, if it is known. */
   readonly from: string | undefined
-  /** The sequence number of the first lost message, and the number of lost messages. Undefined if unknown. */
+  /**
+   * The sequence number of the first lost message, or undefined if unknown. `missed` is the number of lost messages.
+   */
   readonly sequence: number | undefined
   readonly missed: number | undefined
 }

@@ -45,8 +45,8 @@ export interface Dependency {
   readonly publisher: number
   readonly sequence: number
   /**
-   * The time at which the batch's publisher received this dependency, by that publisher's clock. Set only in strict
-   * mode.
+   * When the dependent batch's publisher received the message at this position. The time comes from that publisher's
+   * clock. Set only in strict mode.
    */
   readonly receivedAt?: number | undefined
 }
@@ -163,8 +163,8 @@ export interface Status {
    */
   readonly isPartial: boolean
   /**
-   * The sequence number of a message that the receiver has acknowledged or requested, but that was never published. Set
-   * by the publisher.
+   * Set by the publisher if a subscriber has acknowledged or requested a message that was never published. The value is
+   * that message's sequence number.
    */
   readonly rejected?: number | undefined
 }
@@ -177,8 +177,9 @@ export interface Request {
   readonly tag: typeof TOPIC_TAGS.request
   readonly publisher: number
   /**
-   * The topic. If it is omitted, the response depends on who receives the request. The publisher responds with a hello.
-   * A subscriber responds with the status of each stream that it retains from that publisher.
+   * The topic. If it is omitted, the response depends on who receives the request. If the publisher receives it, the
+   * response is a hello. If a subscriber receives it, the response is the status of each of the publisher's streams
+   * that the subscriber retains.
    */
   readonly topic?: string | undefined
   readonly range?: { readonly first: number; readonly last: number } | undefined
@@ -239,12 +240,10 @@ export function directOf(message: DirectMessage | TracedData): DirectMessage {
 /** A message that is relayed by an intermediate member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
-  /**
-   * The final destination while the message travels to the relay. The original sender once the relay has forwarded it.
-   */
+  /** On the way to the relay, this field is the final destination. After the relay, it is the original sender. */
   readonly peer: PeerId
   readonly isSecondHop: boolean
-  /** How long the destination should keep sending its responses through the relaying member, in milliseconds. */
+  /** The destination should keep sending its responses through the relaying member for this many milliseconds. */
   readonly routeMs: number
   readonly message: DirectMessage | TracedData
 }

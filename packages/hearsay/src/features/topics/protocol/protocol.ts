@@ -159,7 +159,7 @@ const DIRECT_CODECS: Codecs<DirectMessage | TracedData> = {
   }),
 }
 
-/** Encodes a tag followed by a message. Relayed messages are not allowed. */
+/** Encodes any message except a relayed one, prefixed with its tag. */
 const DIRECT: Field<DirectMessage | TracedData> = {
   write(sink, message, addresses) {
     sink.byte(message.tag)

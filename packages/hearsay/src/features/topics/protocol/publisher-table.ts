@@ -23,8 +23,8 @@ const TOLERANCE_MS = 1000
 /** How many observation ids to remember for each departed publisher. They are used to recognize repeated reports. */
 const MAX_OBSERVATIONS = 32
 /**
- * A newly seen departure is sent to `fanout` random members. It is then resent with backoff until `ticks` ticks have
- * passed.
+ * When this node learns that a publisher has departed, it tells `fanout` random members. It repeats the report with
+ * backoff for `ticks` ticks.
  */
 const RUMOR = { fanout: 2, ticks: 8 }
 /**
@@ -32,7 +32,7 @@ const RUMOR = { fanout: 2, ticks: 8 }
  * it.
  */
 const MAX_IDLE_MS = 1e14
-/** The maximum number of concurrent requests for other members' departure lists. */
+/** The maximum number of concurrent requests that fetch a list of departed publishers from another member. */
 const MAX_PULLS = 3
 
 /** Another node that publishes, or has published. */
@@ -56,8 +56,8 @@ export interface RemotePublisher {
   /** The random id of the departure report that set `endedAt`. */
   observation: number
   /**
-   * The ids of the departure reports seen so far, used to ignore duplicates. A delayed duplicate looks more recent than
-   * the original, so it would increase `endedAt`.
+   * The ids of the departure reports seen so far. Duplicates must be ignored: a delayed duplicate looks more recent
+   * than the original, and would wrongly increase `endedAt`.
    */
   readonly observations: number[]
   isExact: boolean
@@ -65,8 +65,8 @@ export interface RemotePublisher {
   /** Whether another member has reported that this publisher is gone for good. Used only in strict mode. */
   isRumoredFinal?: boolean
   /**
-   * True if, when this node first heard of the publisher, another instance already had the publisher's name. In that
-   * case, a member that joins under this name does not count as a restart of the publisher.
+   * True if another instance was already using the publisher's name when this node first heard of the publisher. If so,
+   * a later join under that name does not count as a restart of the publisher.
    */
   wasReplaced?: boolean
 }
@@ -85,7 +85,7 @@ export interface PublisherListener {
 }
 
 /**
- * The publishers that a node knows of, including departed ones. Departures spread by gossip, so that subscribers can
+ * Tracks the known publishers, including those that have departed. Departures spread by gossip, so that subscribers can
  * report a gap even when the publisher is gone.
  */
 export class PublisherTable {
@@ -103,8 +103,8 @@ export class PublisherTable {
    */
   readonly #rumors = new Map<RemotePublisher, number>()
   /**
-   * The members that this node has asked for their lists of departed publishers. The value is the number of ticks
-   * without a response.
+   * This node asks other members which publishers have departed. Maps each asked member to the number of ticks without
+   * a response.
    */
   readonly #pulls = new Map<PeerId, number>()
   /** Whether the table has evicted any departures. */
@@ -152,7 +152,8 @@ export class PublisherTable {
   }
 
   /**
-   * Records a hello and returns its publisher. Returns undefined if the hello did not come from the publisher itself.
+   * Records a `Hello` message and returns the publisher that it describes. Returns undefined if the sender is not that
+   * publisher.
    */
   onHello(from: PeerId, { publisher: instance, topics, idleMs, clock: theirs }: Hello): RemotePublisher | undefined {
     const { peers, clock } = this.#context
@@ -255,7 +256,7 @@ export class PublisherTable {
     this.#listener.onDeparted(publisher)
   }
 
-  /** Merges a departure that another member has reported. Returns whether the report had new information. */
+  /** Merges another member's report that a publisher has departed. Returns whether the report had new information. */
   #merge(
     { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }: Departure,
     now: number,
@@ -327,8 +328,8 @@ export class PublisherTable {
   }
 
   /**
-   * Removes publishers from the front of the array, and builds a `Departures` message from them. Takes as many as fit
-   * in one datagram, but at least one.
+   * Builds a `Departures` message from the first publishers in the array, and removes those publishers. Takes as many
+   * as fit in one datagram, and always at least one.
    */
   #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
     const { env, clock } = this.#context
@@ -360,7 +361,7 @@ function isTombstone({ topics, endedAt }: RemotePublisher): boolean {
   return topics?.length !== 0 && endedAt > Number.NEGATIVE_INFINITY
 }
 
-/** Records the id of an observation that the publisher has departed. Returns false if the id was already known. */
+/** Records a report of the publisher's departure, by the report's id. Returns false if the id was already known. */
 function addObservation({ observations }: RemotePublisher, id: number): boolean {
   if (observations.includes(id)) return false
   if (observations.push(id) > MAX_OBSERVATIONS) observations.shift()

@@ -47,7 +47,7 @@ const DISCOVERY_TICKS = 4
  */
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /**
- * A subscriber's request for a batch older than `lateMs` suggests that the batch's forwarders are faulty. The publisher
+ * If a subscriber requests a batch that is older than `lateMs`, the batch's forwarders may be faulty. The publisher
  * then bypasses those forwarders for `forMs`.
  */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
@@ -72,7 +72,7 @@ interface Member {
   readonly instance: number
   /** The last known version of the member's subscriptions, or 0 if the member has not sent them yet. */
   known: number
-  /** The version of this node's hello message that the member has acknowledged. */
+  /** The member has acknowledged this version of this node's hello message. */
   hello: number
   /** How many ticks this node has waited for the member to acknowledge the hello message. */
   ticks: number
@@ -88,7 +88,10 @@ interface Cursor {
   readonly member: Member
   /** The last acknowledged sequence number, or −1. */
   acked: number
-  /** The last message that has reached the subscriber's node, whether or not the application has read it. */
+  /**
+   * The sequence number of the last message that reached the subscriber's node. The application might not have read
+   * that message yet.
+   */
   received: number
   /** The stream's last sequence number at the time when the subscription arrived. */
   readonly begin: number
@@ -137,8 +140,8 @@ class Stream {
   reliable: Outbox | undefined
   bestEffort: Outbox | undefined
   /**
-   * The end of the flow control window, measured in cumulative message cost. The window is recomputed once the stream's
-   * total cost passes this point.
+   * The end of the flow control window, as a total message cost (see `costOf`). When the stream's total cost passes
+   * this value, the window is recomputed.
    */
   windowEnd = 0
   /** The cached recipients. Cleared when a subscriber is added or removed, and when one stalls or resumes. */
@@ -196,7 +199,7 @@ export class Publisher {
    */
   readonly #abandoned = new Map<PeerId, string[]>()
   /**
-   * Holds the batches that this node sends while it is first collecting subscriptions. The batches are sent again to
+   * The batches that this node has sent during its initial collection of subscriptions. They are sent again to
    * subscribers that answer late.
    */
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
@@ -255,7 +258,7 @@ export class Publisher {
     return new Map([...this.#abandoned, ...live])
   }
 
-  /** The topics whose last messages may exist only on this node. */
+  /** The topics whose last messages might exist only on this node. */
   get stranded(): string[] {
     return [...this.#streams.values()].filter(({ isStranded }) => isStranded).map(({ log }) => log.topic)
   }
@@ -327,8 +330,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether publishing on a topic must wait. Publishing waits for slow subscribers, unless they are stalled. It
-   * can also wait for the members to report their subscriptions.
+   * Returns whether publishing on a topic must wait. The publisher waits for a slow subscriber, but not for one that
+   * has stalled completely. It can also wait for members to report their subscriptions.
    */
   isCongested(topic: string): boolean {
     if (this.#discovery !== undefined && this.#discovery.cost > WINDOW) return true
@@ -508,8 +511,8 @@ export class Publisher {
   }
 
   /**
-   * Evicts streams until only `size` remain. Only streams last used before `usedBefore` are evicted. A summary is kept,
-   * so that an evicted topic never repeats a sequence number.
+   * Evicts streams last used before `usedBefore`, stopping when `size` streams remain. Keeps a summary of each evicted
+   * stream, so that its topic never repeats a sequence number.
    */
   #evictStreams(size: number, usedBefore: number): void {
     for (const [topic, stream] of this.#streams) {
@@ -529,7 +532,9 @@ export class Publisher {
     }
   }
 
-  /** Adds a topic to this node's hello message. If this node later crashes, the topic's subscribers report a gap. */
+  /**
+   * Adds a topic to this node's hello message, so that the topic's subscribers can report a gap if this node crashes.
+   */
   #announce(topic: string): void {
     const hash = hashTopic(topic)
     if (this.#topics === undefined || this.#topics.includes(hash)) return
@@ -612,8 +617,8 @@ export class Publisher {
   }
 
   /**
-   * Temporarily bypasses the members that should have forwarded a batch to `subscriber`. These members keep their
-   * reputation, because the subscriber may be lying or the network may be at fault.
+   * Temporarily bypasses the members that should have forwarded a batch to `subscriber`. Their reputation is not
+   * lowered, because the subscriber may be lying or the network may be at fault.
    */
   #bypassForwarders(stream: Stream, subscriber: PeerId, sequence: number): void {
     const [batch, now] = [stream.log.find(sequence), this.#context.clock()]
@@ -667,8 +672,8 @@ export class Publisher {
   }
 
   /**
-   * Sends the stream's status to a subscriber whose acknowledgment is overdue. The `rerouted` set limits relay attempts
-   * to one per member per tick.
+   * Sends the stream's status to a subscriber whose acknowledgment is overdue. `rerouted` ensures that each member gets
+   * at most one relayed attempt per tick.
    */
   #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
     const { member, acked, begin } = cursor
@@ -700,7 +705,10 @@ export class Publisher {
     this.#context.wake()
   }
 
-  /** Sends the final hello to a member, if this node is leaving and the member has received everything. */
+  /**
+   * Tells a member that this node is done, by sending a final hello message. Does nothing unless this node is leaving
+   * and the member has received everything.
+   */
   #finish(member: Member): void {
     if (!this.#isLeaving || member.isDone || member.known === 0) return
     if (this.#topicsBehind(member).length > 0) return

@@ -13,21 +13,18 @@ const DEPENDENCY_BYTES = 48
  */
 const EVICTION_TARGET = 15 / 16
 
-/**
- * Limits the shared buffer into which a log packs its small batches. The maximum size is `min(bytes, share * log
- * size)`.
- */
+/** A log packs its small batches into a shared buffer. The buffer's maximum size is `min(bytes, share * log size)`. */
 const SHARED = { bytes: 65_536, share: 1 / 8 }
 const NO_BYTES = new Uint8Array(0)
 const NO_DEPENDENCIES: Batch['after'] = []
 
 /** A batch in a {@link BatchLog}. */
 export interface RetainedBatch extends Batch {
-  /** An upper bound on the message's publication time, on this node's clock. */
+  /** The message was published at or before this time, by this node's clock. */
   readonly at: number
-  /** The total cost of all batches that were appended before this one. */
+  /** The total flow-control cost of all earlier batches, in bytes. */
   readonly offset: number
-  /** The tree of subscribers that were asked to forward the batch, if any. Only the publisher sets it. */
+  /** The subscribers that were asked to forward the batch, arranged as a tree. Only the publisher sets this field. */
   readonly tree: Tree | undefined
 }
 
@@ -47,11 +44,11 @@ export class BatchLog {
   readonly topic: string
   /** The memory used by the batches, in bytes. */
   bytes = 0
-  /** The total cost of all batches that were ever appended. */
+  /** The total flow-control cost of all batches that were ever appended, in bytes. */
   cost = 0
   /** The last sequence number. */
   head: number
-  /** The last message was published at or before this time. */
+  /** An upper bound on the publication time of the last message. */
   at: number
   /** The last response sent to each peer. It is tracked to avoid resending batches that are still in flight. */
   responses: Map<PeerId, { readonly first: number; readonly until: number }> | undefined

@@ -28,7 +28,10 @@ const MAX_HOPS = 16
  * `repeated` is used if the path fails again soon afterward.
  */
 const ROUTE_MS = { first: 5000, repeated: 60_000 }
-/** This node replies through a peer's relay only if the peer will keep using that relay for at least this long. */
+/**
+ * When a peer's message arrives through a relay, this node replies through the same relay. It does not do so if the
+ * peer will use the relay for less than this time.
+ */
 const MIN_ROUTE_MS = 1000
 
 /**
@@ -63,8 +66,8 @@ export class Router {
   }
 
   /**
-   * Sends a message over the path that is believed to work. A message that is too large for a datagram goes over the
-   * connection.
+   * Sends a message to a peer, either directly or through a relay. A message that is too large for a datagram goes over
+   * the connection.
    */
   send(to: PeerId, message: DirectMessage, channel: 'datagram' | 'connection'): void {
     if (!this.#peers.includes(to)) return
@@ -146,7 +149,7 @@ export class Router {
   }
 }
 
-/** Returns the subscribers on a batch's forwarding path to `peer`. */
+/** Returns the subscribers that forward a batch on its way to `peer`. */
 export function forwardersOf({ subscribers, hasHub }: Tree, batch: Batch, peer: PeerId): PeerId[] {
   if (!hasHub && subscribers.length <= FANOUT) return []
   const groups = hasHub ? [subscribers] : groupsOf(subscribers, batch)

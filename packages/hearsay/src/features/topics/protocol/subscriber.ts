@@ -35,13 +35,13 @@ const MAX_STEP = 0x100_0000
  */
 const MAX_EARLY_MS = 500
 /**
- * The most by which a batch's timestamp may exceed this node's estimate of the publisher's clock. Later timestamps are
- * capped, unless signatures are enabled.
+ * How far a batch's timestamp can be ahead of the publisher's estimated clock. Without signatures, later timestamps are
+ * capped at this limit.
  */
 const MAX_FUTURE_MS = 1000
 /**
- * An acknowledgment is delayed by at most `maxMs`. After `minMs`, it can be piggybacked on a batch that this node
- * publishes.
+ * The delay before an acknowledgment is sent. After `minMs`, it can be piggybacked on a batch that this node publishes.
+ * After `maxMs`, it is sent on its own.
  */
 const ACK_DELAY = { minMs: 350, maxMs: 500 }
 /**
@@ -54,8 +54,8 @@ const SEARCH = { ticks: 6, members: 12 }
 /** A causal dependency may refer to an unknown publisher. This is how many ticks to wait for that publisher to join. */
 const UNKNOWN_PUBLISHER_TICKS = 40
 /**
- * If a publisher has this node's name and departs within this time after startup, it is assumed to be this node's
- * previous process.
+ * A departed publisher counts as this node's previous process if it has this node's name and departs within this time
+ * after startup.
  */
 const PREDECESSOR_MS = 15_000
 
@@ -90,16 +90,16 @@ class Stream implements StreamInfo {
   readonly idPrefix: string
   /**
    * The log of messages that were released to the application. Undefined until this node knows where the stream starts.
-   * `log.head` advances past lost messages too.
+   * `log.head` also advances when a message is lost.
    */
   log: BatchLog | undefined
   /**
-   * The highest sequence number that this node no longer waits for. Used only while the start of the stream is unknown.
+   * This node waits only for messages above this sequence number. Used only while the start of the stream is unknown.
    */
   floor: number | undefined
   /**
-   * The last request for the stream's start position. `since` is when this node subscribed, according to `peer`'s
-   * clock.
+   * The last request for the stream's start position. `peer` is the node that was asked. `since` is this node's
+   * subscription time, by that peer's clock.
    */
   asked: { readonly peer: PeerId; readonly since: number } | undefined
   /**
@@ -190,11 +190,14 @@ class Stream implements StreamInfo {
 interface Source {
   readonly streams: Set<Stream>
   /**
-   * The subscription version that the publisher confirmed when it left. Subscriptions up to this version have received
-   * all of the publisher's messages.
+   * The subscription version that the publisher confirmed when it left. A subscription with this version or an older
+   * one has received all of the publisher's messages.
    */
   confirmedVersion: number
-  /** When this node last reported gaps because the publisher departed, and which topics the publisher had then. */
+  /**
+   * The last time that this node reported gaps because the publisher had departed. `topics` holds the publisher's
+   * topics at that time.
+   */
   reported: { readonly at: number; readonly topics: TopicFilter } | undefined
 }
 
@@ -211,8 +214,8 @@ export class Subscriber implements PublisherListener {
   readonly #incomplete = new Set<Stream>()
   readonly #unacked = new Set<Stream>()
   /**
-   * The departed publishers for which this node might still report a gap. The value is the number of ticks since this
-   * node learned of the departure.
+   * Maps each departed publisher to the number of ticks since this node learned of the departure. An entry stays while
+   * this node might still report a gap for that publisher.
    */
   readonly #departures = new Map<RemotePublisher, number>()
   /** The start and end times of this process's most recent pause. */
@@ -249,7 +252,10 @@ export class Subscriber implements PublisherListener {
     if (this.#subscriptions.delete(topic)) this.announcer.onChange(topic)
   }
 
-  /** Returns the last message that was released from each publisher of a topic. Omits publishers that left long ago. */
+  /**
+   * Returns the last message that this node has passed to the application from each of a topic's publishers. Omits
+   * publishers that left long ago.
+   */
   dependenciesOf(topic: string): Dependency[] {
     const { clock, options, signatures } = this.#context
     const oldest = clock() - 2 * options.retentionMs // by now, no node can recover an older message
@@ -425,7 +431,7 @@ export class Subscriber implements PublisherListener {
     this.#ackAll([])
   }
 
-  /** Sends requests, and reports gaps that are due. Returns whether there is still work to do. */
+  /** Sends requests, and reports the gaps that are due. Returns whether there is still work to do. */
   tick(): boolean {
     this.#ticks++
     for (const stream of this.#incomplete) this.#repair(stream)
@@ -555,8 +561,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Returns whether a batch fits in the buffer. A stream's next expected batch always fits, unless the application is
-   * more than `WINDOW` behind.
+   * Returns whether a batch fits in the buffer. A stream's next expected batch always fits while the application is at
+   * most `WINDOW` behind.
    */
   #hasRoomFor(stream: Stream, { first }: Batch): boolean {
     if (stream.unconsumedCost > MAX_BUFFERED.stream) return false
@@ -635,8 +641,8 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Discards forged messages. Call it when the publisher denies having sent message number `rejected`. An ordinary
-   * status message is not a denial: it might predate a genuine batch.
+   * Discards forged messages. Call it when the publisher explicitly denies having sent message number `rejected`. Do
+   * not call it for an ordinary status message, which might just be older than a genuine batch.
    */
   #onRejected(stream: Stream, rejected: number, head: number): void {
     for (const first of stream.pending.keys()) {
@@ -842,7 +848,7 @@ export class Subscriber implements PublisherListener {
   }
 
   /**
-   * Returns the subscriptions that still need a warning that they may have missed messages from a departed publisher.
+   * Returns the subscriptions that might have missed messages from a departed publisher and have not been warned yet.
    */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
     const { name, topics, endedAt } = publisher

@@ -22,7 +22,10 @@ export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
-  /** For each member that has not yet said whether it is a publisher, the number of ticks since this node asked. */
+  /**
+   * The members that have not yet told this node whether they are publishers. The value is the number of ticks since
+   * this node asked.
+   */
   readonly #asked = new Map<PeerId, number>()
   readonly #answered = new Set<PeerId>()
   /** The topic of each recent subscription change, oldest first. The last change produced the current version. */
@@ -37,9 +40,9 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Asks each member whether it is a publisher, skipping those that have already answered. Returns a function that
-   * lists the pending members: those that have not answered, and publishers that lack this node's current
-   * subscriptions.
+   * Asks each member whether it is a publisher, unless the member has already answered. Returns a function that lists
+   * the pending members. A member is pending if it has not answered, or if it is a publisher that lacks this node's
+   * current subscriptions.
    */
   survey(): () => PeerId[] {
     const version = this.#version
@@ -52,8 +55,8 @@ export class SubscriptionAnnouncer {
   }
 
   /**
-   * Records that a member has answered the question "are you a publisher?". Call this method for every hello, whether
-   * the answer is yes or no.
+   * Records that a member has said whether it is a publisher. Call this method for every hello, even if the member is
+   * not a publisher.
    */
   onAnswer(from: PeerId): void {
     this.#answered.add(from)

@@ -3,8 +3,8 @@ import { invalidOption, numbers, type OptionTable, resolveOptions } from 'hearsa
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
   /**
-   * The desired mean time between false alarms, in milliseconds. Time is measured as the monitoring time that is passed
-   * to `observe()`. Default: one hour.
+   * The desired mean time between false alarms, in milliseconds. Only the time that you report to `observe()` counts.
+   * Default: one hour.
    */
   readonly targetIntervalMs: number
   /** The initial threshold. Default: 8, as in Akka and Cassandra. */

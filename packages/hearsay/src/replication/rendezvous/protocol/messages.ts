@@ -13,11 +13,13 @@ export const RENDEZVOUS_TAGS = {
 export interface RendezvousLookup extends Message {
   readonly tag: typeof RENDEZVOUS_TAGS.lookup
   readonly interest: Uint8Array
-  /** Whether to register the sender for the interest. If `false`, any existing registration is removed. */
+  /** Whether to register the sender for `interest`. If `false`, the sender's existing registration is removed. */
   readonly isInterested: boolean
 }
 
-/** A tracker's response. It lists some of the peers that have registered the interest. */
+/**
+ * A tracker's response to a {@link RendezvousLookup}. It lists some of the peers that are registered for `interest`.
+ */
 export interface RendezvousPeers extends Message {
   readonly tag: typeof RENDEZVOUS_TAGS.peers
   readonly interest: Uint8Array

@@ -3,8 +3,9 @@ import { integers, numbers, resolveOptions } from 'hearsay-common'
 /** Options for the rendezvous layer. The defaults are hearsay's own choices. */
 export interface RendezvousOptions {
   /**
-   * The number of trackers per interest. A tracker is a member that stores the list of interested peers. The list is
-   * lost only if all trackers for that interest fail at once. Default 3.
+   * How many trackers store each interest. An interest is something that peers register for, such as a payload that
+   * they want. A tracker is a member that stores the list of those peers. The list is lost only if all of its trackers
+   * fail at once. Default 3.
    */
   readonly trackers: number
   /**

@@ -5,7 +5,7 @@ import type { RendezvousAnswer } from './messages.ts'
 /** How many members a search queries in its first batch. Each further batch is twice as large. */
 const FIRST_BATCH = 4
 const MAX_BATCH = 128
-/** How long to wait for a batch of queries before sending the next batch. */
+/** How long to wait for the answers to a batch of queries before sending the next batch. */
 const BATCH_TIMEOUT_MS = 250
 /** The delay before a member is asked again. It doubles with each try. */
 const RETRY_MS = 500
@@ -30,8 +30,8 @@ export interface SearchHost {
 }
 
 /**
- * Asks every live member, including this node, whether it has a given interest. This is slower than a tracker lookup,
- * but can prove that no member has the interest.
+ * Asks every live member, including this node, whether it has a given interest (a rendezvous key). This is slower than
+ * a tracker lookup, but can prove that no member has the interest.
  */
 export class MemberSweep implements PeerSearch {
   readonly #host: SearchHost
@@ -40,7 +40,7 @@ export class MemberSweep implements PeerSearch {
   readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
   readonly #answered = new Set<PeerId>()
   readonly #holders = new Set<PeerId>()
-  /** For each member that has answered, the members in its answer that this node cannot reach. */
+  /** Maps each member that has answered to the unreachable members that its answer listed. */
   readonly #witnesses = new Map<PeerId, readonly string[]>()
   readonly #batch = new Set<PeerId>()
   #batchSize = FIRST_BATCH
@@ -83,7 +83,7 @@ export class MemberSweep implements PeerSearch {
     if (due.length > 0) this.#batchSize = Math.min(MAX_BATCH, 2 * this.#batchSize)
   }
 
-  /** Handles a member's answer. Returns whether the owner of the search should be notified. */
+  /** Handles a member's answer. Returns whether to notify the code that started the search. */
   onAnswer(from: PeerId, { round, isInterested, hasState, names }: RendezvousAnswer): boolean {
     this.#refresh()
     if (round !== this.#round || !this.#pending.has(from)) return false
@@ -98,9 +98,8 @@ export class MemberSweep implements PeerSearch {
   }
 
   /**
-   * Updates the search after a membership change. The search restarts if it loses a member that had state or had not
-   * answered yet. The restart is needed because that member's state might have moved to a member that has already
-   * answered.
+   * Updates the search after a membership change. The search restarts if a departed member held state or had not
+   * answered yet. Its state might have moved to a member that the search would not ask again.
    */
   #refresh(): void {
     const { self, members } = this.#host

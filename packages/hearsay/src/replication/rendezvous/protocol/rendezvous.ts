@@ -25,7 +25,10 @@ import { MAX_CONNECTED, MemberSweep, type SearchHost } from './peer-search.ts'
 import { TrackerSet } from './tracker-set.ts'
 import { lostTrackers, type MissingMembers } from './witness.ts'
 
-/** One of this node's interests, together with the trackers where the interest is registered. */
+/**
+ * An interest is a hash that identifies a resource, such as a topic. A registration holds one of this node's interests,
+ * and the trackers that it is registered with.
+ */
 interface Registration {
   readonly interest: Uint8Array
   trackers: TrackerSet
@@ -40,8 +43,8 @@ interface Registration {
 const MAX_SEARCHES = 4
 
 /**
- * Finds the peers that share an interest, such as a store. Each interest is hashed to a few members, called its
- * trackers. They keep a list of the interested peers and answer lookups.
+ * Finds the peers that share an interest. An interest is something that a node has open, such as a store. Each interest
+ * is hashed to a few members, called its trackers. The trackers keep a list of the interested peers and answer lookups.
  */
 export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
@@ -179,7 +182,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     else if (memberEvent.type === 'member-gone') this.#onGone(memberEvent.member)
   }
 
-  /** Handles a new member, which may become a tracker for this node's interests. */
+  /** Handles a new member. If the member becomes a tracker for one of this node's registrations, sends it a lookup. */
   #onJoined(name: string, peer: PeerId): void {
     this.#revision++
     if (!this.includes(peer)) return
@@ -234,8 +237,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Builds the answer to a query. The answer includes a suspected or failed member if that member was registered when
-   * it went missing.
+   * Builds the answer to a query. The answer also lists suspected and failed members that were registered when they
+   * went missing.
    */
   #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
     const registration = this.#registrations.get(toHex(interest))
@@ -262,8 +265,8 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   }
 
   /**
-   * Reports the peers found for an interest. Ignores peers that are not current members, so that a forged response
-   * cannot direct this node to arbitrary addresses.
+   * Emits a `peers-found` event. Ignores peers that are not current members, so that a forged response cannot direct
+   * this node to arbitrary addresses.
    */
   #onPeersFound({ interest, peers }: Pick<RendezvousPeers, 'interest' | 'peers'>): void {
     const others = peers.filter((peer) => this.includes(peer))

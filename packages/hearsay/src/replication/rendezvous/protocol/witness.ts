@@ -14,8 +14,8 @@ export interface MissingMembers {
   /** Returns the missing members, in the order in which they went missing. */
   list(): readonly MissingMember[]
   /**
-   * Returns the missing members that predate this node's join and have not answered this node since. Returns an empty
-   * list if any member from before the join is still alive.
+   * Considers only the members that were in the cluster before this node joined. Returns those that are missing and
+   * have not answered this node since it joined. If any of these older members is still alive, returns an empty list.
    */
   unheard(): readonly MissingMember[]
   /**
@@ -31,8 +31,8 @@ const PARTITION_WINDOW_MS = 60_000
 const DETECTION_MS = 10_000
 
 /**
- * Returns the trackers for an interest, but only if they all went missing at about the same time, as in a partition.
- * Otherwise returns an empty list.
+ * Checks whether all trackers of an interest went missing at about the same time, as in a partition. If so, returns
+ * those trackers. Otherwise returns an empty list.
  *
  * @param liveBefore - Returns the live members that joined before the given time. Newer members are excluded, because
  *   they might not have received any registrations.

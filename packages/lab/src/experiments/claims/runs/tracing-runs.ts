@@ -8,8 +8,8 @@ const [URBAN, RURAL] = [483, 897]
 const USERS = 230
 
 /**
- * The research notes assume a number of users and claim a population coverage. This check tests whether that number is
- * enough for that coverage.
+ * Checks whether the number of users in the research notes is enough to cover the share of the population that the
+ * notes claim.
  */
 export const coverageRun: LedgerCheck = {
   description:

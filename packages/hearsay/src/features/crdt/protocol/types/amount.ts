@@ -1,7 +1,7 @@
 import { HearsayError, invalidOption } from 'hearsay-common'
 import type { ReplicaContext } from './crdt.ts'
 
-/** The amount that the application has added to each replica's state. */
+/** For each replica's state, the total amount that the application has added to it. */
 const ADDED = new WeakMap<object, number>()
 
 /** Returns `amount`. @throws {HearsayError} `ERR_BAD_OPTION` unless it is an integer from 1 to 2^53 - 1. */
@@ -33,8 +33,8 @@ export function addWithinLimit(
 }
 
 /**
- * Returns the writer id under which to add `amount`. This is `context.writer`, or a fallback id if that writer's count
- * would overflow.
+ * Returns the writer id under which to add `amount`. This is normally `context.writer`. If that writer's count would
+ * overflow, a fallback id is returned.
  */
 export function writerWithRoom(
   context: ReplicaContext<object>,

@@ -24,8 +24,8 @@ export interface CrdtState<Self> {
   /** Encodes the state. Equal states must produce equal bytes. */
   write(into: ByteWriter): void
   /**
-   * Returns how many bytes the content would grow by if a local delta were merged. A delta with a growth of 0 or less
-   * is accepted even when the state is at its size limit. Default: the size of the encoded delta.
+   * Returns how many bytes a local delta would add to the content. If the result is 0 or less, the delta is accepted
+   * even when the state is at its size limit. Default: the size of the encoded delta.
    */
   growth?(delta: Self): number
   /**
@@ -44,9 +44,9 @@ export interface CrdtState<Self> {
    */
   writtenIds?(): Iterable<string>
   /**
-   * Returns `[id, position]` pairs, where `id` is a replica id or a writer id. `position` is the number of that id's
-   * latest update that this delta contains or refers to. In strict mode, a peer's delta is accepted only after each
-   * id's owner has signed all updates up to `position`.
+   * Returns `[id, position]` pairs, where `id` is a replica id or a writer id. This delta contains or refers to updates
+   * from each `id`, and `position` is the highest update number among them. In strict mode, a peer's delta is accepted
+   * only after each id's owner has signed all updates up to `position`.
    */
   positions?(): Iterable<readonly [id: string, position: number]>
   /**
@@ -92,11 +92,15 @@ export interface ReplicaContext<S> {
    */
   assertWritable(): void
   /**
-   * Merges a local delta into the state and sends it to peers. A delta applied from a hook is never refused.
+   * Merges a local delta into the state and sends it to peers. When called from one of the {@link CrdtHooks}, this
+   * method never refuses the delta.
    * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
    */
   apply(delta: S): void
-  /** Stops waiting for a reusable writer id, and sends the pending updates now. Their `writer` id becomes final. */
+  /**
+   * Stops waiting for a reusable writer id, and sends the pending updates now. The updates keep their current `writer`
+   * id.
+   */
   publish(): void
 }
 
@@ -107,8 +111,8 @@ export interface CrdtHooks<S> {
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
   /**
-   * Returns the ids of the replicas that appear in the state. After a sync, these ids are checked. If a replica's node
-   * is not a cluster member, `onReplicaGone` is called for that replica.
+   * Returns the ids of the replicas that appear in the state. After a sync, `onReplicaGone` is called for each of these
+   * replicas whose node is not a cluster member.
    */
   knownReplicas?(): readonly string[]
   /**
@@ -122,10 +126,10 @@ export interface CrdtHooks<S> {
    */
   onClose?(successors: readonly string[]): void
   /**
-   * Keeps a closing replica open until the type's own handover protocol has finished. The hook returns a description of
-   * the remaining work. While work remains, the replica exchanges updates with all peers, including closing peers. The
-   * hook is called after `onClose`, after each message, and four times a second. If closing times out or no peer can
-   * take over, the description is reported to the application.
+   * Describes the work that remains in the type's own handover protocol. While work remains, a closing replica stays
+   * open and exchanges updates with all peers, even those that are closing. This hook is called after `onClose`, after
+   * each message, and four times a second. If closing times out or no peer can take over, the description is reported
+   * to the application.
    *
    * @returns What has not been handed over yet, such as `'the rights to 40 units'`, or `undefined`.
    */
@@ -138,8 +142,8 @@ export interface Crdt<S extends CrdtState<S>, Api> {
   readonly kind: string
   readonly State: CrdtStateClass<S>
   /**
-   * If true, a member in strict mode can remove only its own updates. A delta that refers to another member's updates
-   * is rejected.
+   * If true, strict mode lets a member remove only its own updates. A delta is then rejected if it refers to another
+   * member's updates.
    */
   readonly removesOnlyOwn?: boolean
   /**

@@ -8,7 +8,8 @@ import { type WriterState, WriterTable } from './writer-table.ts'
 /** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
 const MAX_PATH_LENGTH = 64
 /**
- * The highest update number that a replica uses under one id. It is 2^52, well below the decoder's limit of 2^53 - 1.
+ * The highest update number that a replica uses before it switches to a new id. It is 2^52, well below the decoder's
+ * limit of 2^53 - 1.
  */
 const MAX_OWN_DOT = 0x10000000000000
 
@@ -284,8 +285,8 @@ function amountOf(entry: Entry | undefined): number {
 }
 
 /**
- * Returns the size of the entries in bytes. Every number is counted at its maximum size. An increment therefore never
- * pushes the result over the size limit.
+ * Returns the size of the entries in bytes. Every number counts at its maximum size, so incrementing a number never
+ * changes the result.
  */
 function sizeOfEntries(entries: Iterable<Entry>): number {
   let bytes = 0

@@ -32,7 +32,7 @@ export interface Account {
   readonly received: ReadonlyMap<string, Transfer>
   /** The units that this replica has requested from other replicas, by replica id. */
   readonly requests: ReadonlyMap<string, Transfer>
-  /** The ids of leaving replicas. This replica offers to take over their units. */
+  /** The ids of the leaving replicas whose units this replica offers to take over. */
   readonly volunteersFor: readonly string[]
   readonly reserve: Reserve | undefined
   /** This replica's votes on the reserves of other replicas. The key is the id of the reserve's owner. */
@@ -67,17 +67,23 @@ export interface Reserve {
  */
 export interface Vote {
   readonly reserve: number
-  /** The total that the reserve's owner may withdraw. This total cannot change while `successor` is set. */
+  /**
+   * The total number of units that the reserve's owner is allowed to withdraw. It cannot change while `successor` is
+   * set.
+   */
   readonly granted: number
-  /** The witness that this vote chooses to inherit the reserve. A witness becomes a candidate by voting for itself. */
+  /**
+   * The witness that should inherit the reserve, according to this vote. A witness becomes a candidate by voting for
+   * itself.
+   */
   readonly successor: string | undefined
   /** The units that this witness has inherited. */
   readonly inherited: number | undefined
 }
 
 /**
- * The withdrawal limit that lets an owner empty its reserve. Once the witnesses have granted this limit, no other
- * replica can inherit the reserve.
+ * A withdrawal limit that lets an owner withdraw its whole reserve. Once the witnesses have granted this limit, no
+ * other replica can inherit the reserve.
  */
 export const UNLIMITED: number = Number.MAX_SAFE_INTEGER
 

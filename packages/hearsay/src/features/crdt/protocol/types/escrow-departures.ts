@@ -7,14 +7,14 @@ import { withdraw } from './stock-reserve.ts'
 import { castVotes, isVoteNeeded } from './stock-votes.ts'
 
 /**
- * `reclaim()` raises the version of a stopped replica's account by this step. The step is large, so that delayed writes
- * from that replica cannot win.
+ * `reclaim()` adds this number to the version of a stopped replica's account. The number is large, so that delayed
+ * writes from that replica cannot win.
  */
 const RECLAIM_VERSION_STEP = 0x1_0000_0000
 
 /**
- * Makes `account` offer to take over the units of each leaving replica. A leaving replica waits for an offer, to avoid
- * sending its units to a crashed replica.
+ * Updates `account` with an offer to take over the units of each leaving replica. A leaving replica waits for such an
+ * offer, so that it does not send its units to a crashed replica.
  */
 export function volunteer(ledger: EscrowLedger, account: Account): Account {
   const volunteersFor: string[] = []
@@ -27,7 +27,7 @@ export function volunteer(ledger: EscrowLedger, account: Account): Account {
   return isSame ? account : { ...account, volunteersFor }
 }
 
-/** If this replica is leaving, transfers its balance to a replica that has offered to take the balance. */
+/** If this replica is leaving, transfers its balance to another replica that has volunteered. */
 export function handOver(ledger: EscrowLedger, self: string, account: Account): Account {
   if (!account.isLeaving || account.balance === 0) return account
   for (const [replica, { volunteersFor }] of ledger.accounts)
@@ -57,10 +57,7 @@ export function removalDelta(ledger: EscrowLedger): EscrowLedger | undefined {
   return delta
 }
 
-/**
- * Returns a delta that marks `replicas` as leaving, and transfers their units to `successor`. These replicas have
- * already stopped.
- */
+/** Returns a delta that marks the stopped `replicas` as leaving, and transfers their units to `successor`. */
 export function reclaimDelta(current: EscrowLedger, replicas: readonly string[], successor: string): EscrowLedger {
   const [ledger, delta] = [new EscrowLedger(), new EscrowLedger()]
   ledger.merge(current)

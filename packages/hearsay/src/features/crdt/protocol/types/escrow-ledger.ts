@@ -52,7 +52,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return this.#suspicions.has(replica) && this.suspectedIncarnation(replica) >= this.get(replica).incarnation
   }
 
-  /** Returns the highest incarnation of `replica` that has been reported as stopped, or -1 if there is no report. */
+  /** Returns the highest incarnation of `replica` that is reported to have stopped, or -1 if there is no report. */
   suspectedIncarnation(replica: string): number {
     return this.#suspicions.get(replica) ?? -1
   }
@@ -88,8 +88,8 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
   }
 
   /**
-   * Returns one number per replica: its highest known incarnation plus one. Strict mode checks suspicions against these
-   * numbers. Without the check, a forged suspicion could carry an incarnation that is too high to refute.
+   * Returns each replica's highest known incarnation plus one. Strict mode checks suspicions against these numbers.
+   * Otherwise, a forged suspicion could carry an incarnation that is too high to refute.
    */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()

@@ -14,8 +14,8 @@ export function stoppedReplicas(ledger: EscrowLedger, self: string): string[] {
 }
 
 /**
- * Returns the number of stranded units for each stopped replica. Stranded units cannot be spent because that replica
- * has stopped. See `Escrow.stranded`.
+ * Returns the number of stranded units for each stopped replica. Units are stranded if they cannot be spent because a
+ * replica has stopped. See `Escrow.stranded`.
  */
 export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, number> {
   const stopped = new Set(stoppedReplicas(ledger, self))
@@ -53,8 +53,8 @@ export function inheritableUnits(ledger: EscrowLedger, owner: string): number {
 }
 
 /**
- * Returns the witnesses of `owner`'s reserve that have stopped. Returns an empty array if enough witnesses remain to
- * grant a withdrawal.
+ * Returns the stopped witnesses of `owner`'s reserve. Returns an empty array if enough witnesses remain to grant a
+ * withdrawal.
  */
 function missingWitnesses(ledger: EscrowLedger, owner: string, stopped: ReadonlySet<string>): string[] {
   const { reserve } = ledger.get(owner)

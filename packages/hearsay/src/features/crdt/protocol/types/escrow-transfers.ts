@@ -8,10 +8,7 @@ export function send(account: Account, to: string, amount: number): Account {
   return { ...account, balance: account.balance - amount, sent }
 }
 
-/**
- * Adds incoming transfers to the balance of `self`. Also deletes a transfer's receipt once the sender no longer needs
- * it.
- */
+/** Adds incoming transfers to the balance of `self`. Also deletes the receipts that the senders no longer need. */
 export function acceptTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [sender, receipt] of account.received) {
@@ -62,8 +59,8 @@ export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): n
 }
 
 /**
- * Returns whether `recipient` must still keep the receipt for a transfer. The receipt is needed until the sender is
- * known to have read it.
+ * Returns whether `recipient` must still keep the receipt for a transfer. It must keep the receipt until it knows that
+ * `sender` has read the receipt.
  */
 export function isReceiptNeeded(ledger: EscrowLedger, recipient: string, sender: string, { id }: Transfer): boolean {
   const { version, sent } = ledger.get(sender)

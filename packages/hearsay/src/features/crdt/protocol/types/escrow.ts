@@ -19,7 +19,7 @@ export interface RightsHolder {
 /** The result of `take` or `transfer`. */
 export type EscrowResult = { readonly granted: true } | EscrowRejection
 
-/** The result of a spend that this replica cannot cover now. Nothing was spent. */
+/** The result of an attempt to spend more units than this replica has available now. Nothing was spent. */
 export interface EscrowRejection {
   readonly granted: false
   /**
@@ -27,8 +27,8 @@ export interface EscrowRejection {
    * - `'pending'`: retry. Either the units have been requested from a reserve or from other replicas, or this replica
    *   has not finished its first sync.
    * - `'sold-out'`: the whole cluster has fewer units left than were requested.
-   * - `'stranded'`: the request needs units held by the `stranded` replicas. Those replicas must first return or be
-   *   reclaimed.
+   * - `'stranded'`: the request needs units that are held by the replicas listed in `stranded`. Those replicas must
+   *   first return or be reclaimed.
    */
   readonly reason: 'pending' | 'sold-out' | 'stranded'
   /** The number of units that this replica can spend now. */
@@ -50,7 +50,7 @@ interface Totals {
   readonly version: number
   readonly value: number
   readonly holders: readonly RightsHolder[]
-  /** The number of units that can be sold without first calling `reclaim()`. */
+  /** The number of units that can be spent without first calling `reclaim()`. */
   readonly sellable: number
 }
 
@@ -95,8 +95,9 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    * The replicas that seem to have stopped without handing over their units. These units cannot be spent, but still
    * count in `value`; see {@link reclaim}. A listed replica may still be running behind a network partition.
    *
-   * `rights` counts a replica's own units and the units in transit to it. A `Stock` reserve is locked if too many of
-   * its witnesses have stopped. The reserve's units are then listed under the stopped witnesses, in equal shares.
+   * In each entry, `rights` counts the replica's own units and the units in transit to it. A `Stock` reserve is locked
+   * if too many of its witnesses have stopped. The reserve's units are then listed under the stopped witnesses, in
+   * equal shares.
    */
   get stranded(): RightsHolder[] {
     const { state, replica: self } = this.context
@@ -212,12 +213,18 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     return [...this.context.state.accounts.keys()]
   }
 
-  /** Starts to hand this replica's rights over to another replica. Called on close. Not for applications. */
+  /**
+   * Starts to hand over this replica's rights (the units that it may spend) to another replica. Called on close. Not
+   * for applications.
+   */
   onClose(): void {
     if (!this.#account.isLeaving) this.#respond({ ...this.#account, isLeaving: true, requests: new Map() })
   }
 
-  /** Describes the rights that a closing replica has not handed over yet. Not for applications. */
+  /**
+   * Describes the spending rights that a closing replica has not handed over yet. Applications should not call this
+   * method.
+   */
   unconfirmed(): string | undefined {
     const { state, replica } = this.context
     return isEmpty(state, replica) ? undefined : `the rights to ${this.#unitsOf(replica)} units`

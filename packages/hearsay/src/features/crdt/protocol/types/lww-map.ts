@@ -15,9 +15,9 @@ const TOMBSTONE_BYTES = 20
 const UNSWEPT_BYTES = new WeakMap<DotStore, number>()
 
 /**
- * A last-writer-wins map, ordered by hybrid logical clocks. A deleted value never reappears, and its space is
- * eventually freed. The map keeps tombstones for the latest few thousand deletions. A tombstone wins over concurrent
- * writes that have older timestamps.
+ * A last-writer-wins map. Hybrid logical clocks determine the order of writes. A deleted value never reappears, and its
+ * space is eventually freed. The map keeps tombstones for the latest few thousand deletions. A tombstone wins over
+ * concurrent writes that have older timestamps.
  *
  * @example
  * const flags = node.crdt('flags', LwwMap).value
@@ -76,8 +76,8 @@ export class LwwMap {
   }
 
   /**
-   * Removes the oldest tombstones. The delta must also repeat all earlier tombstone removals. If it did not, a replica
-   * that missed a deletion could lose the tombstone and show the deleted value again.
+   * Removes the oldest tombstones. The resulting delta also repeats all earlier tombstone removals. Otherwise, a
+   * replica that missed a deletion could lose the tombstone and show the deleted value again.
    */
   #sweep(): void {
     const { state } = this.#context

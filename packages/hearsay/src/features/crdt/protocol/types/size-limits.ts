@@ -23,8 +23,8 @@ export class SizeLimits<S extends CrdtState<S>> {
   readonly #state: S
   #measuredBytes = 0
   /**
-   * The bytes added since the last measurement. Infinite until the first measurement, because the state may have been
-   * read from disk.
+   * The bytes added since the state's size was last measured. Infinite before the first measurement, because a state
+   * that was read from disk can have any size.
    */
   #addedBytes = Number.POSITIVE_INFINITY
   #hasChanged = true

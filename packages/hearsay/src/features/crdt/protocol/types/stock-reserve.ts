@@ -30,8 +30,8 @@ export function withdraw(ledger: EscrowLedger, owner: string, account: Account):
 }
 
 /**
- * Moves units between the balance and the reserve. The balance normally holds an eighth to a quarter of the replica's
- * units. It can hold more to cover unmet demand.
+ * Moves units between a replica's balance and its reserve. The balance normally holds between an eighth and a quarter
+ * of the replica's units. It holds more if that is needed to meet demand.
  */
 export function rebalance(ledger: EscrowLedger, owner: string, account: Account): Account {
   const { balance, demand, reserve } = account
@@ -46,8 +46,8 @@ export function rebalance(ledger: EscrowLedger, owner: string, account: Account)
 }
 
 /**
- * Asks the witnesses to dissolve the reserve if its owner is leaving or needs new witnesses. Unless the owner is
- * leaving, `rebalance` opens a new reserve later.
+ * If the reserve's owner is leaving or needs new witnesses, asks the current witnesses to dissolve the reserve. If the
+ * owner stays, `rebalance` opens a new reserve later.
  */
 export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Account): Account {
   const { reserve } = account
@@ -57,8 +57,8 @@ export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Ac
 }
 
 /**
- * Returns whether to replace the reserve's witnesses. A replacement needs a vote, so this returns false if too few
- * witnesses can vote.
+ * Returns whether to replace the reserve's witnesses. Returns false if too few witnesses are able to vote on the
+ * replacement.
  */
 function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
   const { witnesses } = reserve

@@ -1,7 +1,10 @@
 import { type Account, plus, type Reserve, UNLIMITED, type Vote, withEntry } from './escrow-account.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
 
-/** The witnesses' votes on one reserve, as far as this replica knows them. */
+/**
+ * Counts the votes that decide how many units a reserve's owner may withdraw. Only the votes known to this replica are
+ * counted.
+ */
 export class Tally {
   readonly #ledger: EscrowLedger
   readonly #owner: string
@@ -31,7 +34,7 @@ export class Tally {
     return this.#reserve.witnesses.map((witness) => this.voteOf(witness)?.inherited).find((n) => n !== undefined)
   }
 
-  /** The first active witness that has voted for itself to take over the reserve. */
+  /** The first active witness that has nominated itself to take over the reserve. */
   get candidate(): string | undefined {
     return this.#reserve.witnesses.find((name) => this.voteOf(name)?.successor === name && this.#ledger.isActive(name))
   }

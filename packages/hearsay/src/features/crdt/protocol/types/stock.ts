@@ -10,9 +10,9 @@ import { castVotes } from './stock-votes.ts'
  * it may spend) are recovered.
  *
  * A replica keeps at most a quarter of its rights available. The rest is a reserve, guarded by two to five other
- * replicas (witnesses). At least half of the witnesses must approve each withdrawal. When the replica stops, a majority
- * of the witnesses elect a successor. The successor inherits the reserve, minus the approved withdrawals. With fewer
- * than two other replicas there is no reserve, and a `Stock` behaves like a `BoundedCounter`.
+ * replicas (witnesses). At least half of the witnesses must approve each withdrawal. When the reserve's owner stops, a
+ * majority of the witnesses elect a successor. The successor inherits the reserve, minus the approved withdrawals. With
+ * fewer than two other replicas there is no reserve, and a `Stock` behaves like a `BoundedCounter`.
  *
  * @example
  * const tickets = node.crdt('tickets', Stock).value

@@ -18,8 +18,8 @@ export interface FrequentItem extends CountEstimate {
 }
 
 /**
- * Tracks the most frequent items across all replicas. The error in each count is at most 1/256 of the total. Every item
- * whose share of the total exceeds 1/256 is therefore listed.
+ * Tracks the most frequent items across all replicas. The error in each count is at most 1/256 of the total of all
+ * counts. Every item whose share of the total exceeds 1/256 is therefore listed.
  *
  * Each replica keeps 256 Space-Saving counters (Metwally, Agrawal, El Abbadi, ICDT 2005), which are summed on read
  * (Agarwal et al., "Mergeable summaries", PODS 2012).

@@ -2,8 +2,8 @@ import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
 /**
- * How many of its previous replica ids this node remembers. They are needed because a peer might send a writer id to a
- * replica that has already closed.
+ * How many of its previous replica ids this node remembers. It needs the old ids because a peer might send a writer id
+ * to a replica that has already closed.
  */
 const MAX_PREDECESSORS = 64
 
@@ -51,8 +51,8 @@ export class WriterIds<S extends CrdtState<S>> {
    */
   #newId: string
   /**
-   * The ids of this replica and of its predecessors on this node. If a writer id was transferred to any of these
-   * replicas, this replica may reuse it.
+   * The ids of this replica and of its predecessors on this node. This replica is allowed to reuse any writer id that
+   * was transferred to one of them.
    */
   #holders: readonly string[]
   #id: string | undefined
@@ -101,14 +101,14 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * The state that is safe to send or persist. It omits updates that have no writer id yet. If an update's writer id
-   * changed after it was sent, peers could count the update twice.
+   * The state that is safe to send or persist. It omits updates that have no writer id yet. If such an update were sent
+   * now and given a different id later, peers could count it twice.
    */
   get shared(): S {
     return this.#draft?.shared ?? this.#owner.state
   }
 
-  /** Returns the other replicas that hold spare ids. Some of them may have crashed. */
+  /** Returns the other replicas that hold spare writer ids. Some of those replicas might have crashed. */
   lenders(): string[] {
     const holders = new Set(Array.from(this.#state?.writers.entries() ?? [], ([, { holder }]) => holder))
     return [...holders].filter((holder) => holder !== '' && !this.#holders.includes(holder))
@@ -146,8 +146,8 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /**
-   * Transfers a spare writer id to the replica `to`. Does nothing if that replica already has a spare id, or if this
-   * replica needs its own.
+   * Transfers a spare writer id to the replica `to`. Does nothing if `to` already has a spare id, or if this replica
+   * needs the id for unsent updates.
    */
   lend(to: string): void {
     const [spare] = this.#spares()

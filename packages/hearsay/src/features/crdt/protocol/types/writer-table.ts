@@ -21,8 +21,8 @@ export interface WriterTransfer {
 export interface WriterState<Self> extends CrdtState<Self> {
   readonly writers: WriterTable
   /**
-   * Returns a measure of how many updates this state has from `writer`. A state that is missing any of these updates
-   * must return a lower number than a complete state.
+   * Returns a number that measures how many of `writer`'s updates this state has. The number must be lower in a state
+   * that lacks some of the updates than in a state that has them all.
    */
   progressOf(writer: string): number
   /**

@@ -25,19 +25,19 @@ const STALLED_MS = 1500
 const BACKLOG_MS = 5000
 /** How often this node requests a peer's deletion history and clock. */
 const HISTORY_INTERVAL_MS = 30_000
-/** How often a coordinator compares its records with another region, in anti-entropy periods. */
+/** How often a region's coordinator syncs with another region, in anti-entropy periods. */
 const COORDINATOR_PERIODS = 3
 /**
- * The average number of anti-entropy periods between fallback comparisons with another region. A random node in this
- * region runs each fallback comparison, in case this region's coordinator has failed.
+ * If this region's coordinator fails, fallback comparisons keep the region in sync with other regions. A random node in
+ * this region runs each one. This constant is the average number of anti-entropy periods between them.
  */
 const BACKUP_PERIODS = 30
 /** The maximum number of callbacks that can wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
 /**
- * After rejecting a peer's records, this node does not sync with that peer for this long. A sync would only fetch the
- * same records again.
+ * How long this node stops syncing with a peer after rejecting its records. An immediate sync would only fetch the same
+ * records again.
  */
 const REJECTION_BACKOFF_MS = 15_000
 /**
@@ -103,7 +103,7 @@ export class StoreAntiEntropy {
   readonly #divergences = new BoundedMap<PeerId, Divergence>(MAX_PEERS)
   /** When each peer's deletion history was last merged. */
   readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
-  /** For each peer whose records were rejected, the time of the next comparison. */
+  /** When to sync with a peer again, after this node has rejected the peer's records. */
   readonly #retryAt = new BoundedMap<PeerId, number>(MAX_PEERS)
   #last: StoreComparison | undefined
   /** The latest start time of any completed comparison. */

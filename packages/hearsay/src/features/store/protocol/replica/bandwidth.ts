@@ -5,8 +5,8 @@ import type { StoreOptions } from './options.ts'
 import type { RemoteRegions } from './regions.ts'
 
 /**
- * Each kind of traffic is sent only while the bandwidth budget is above its level here. A lower level therefore means a
- * higher priority. A level of 1 is one second of traffic at the bandwidth limit.
+ * The minimum bandwidth budget for each kind of traffic. Traffic is sent only while the budget is above its minimum, so
+ * a lower value means a higher priority. A value of 1 is one second of traffic at the bandwidth limit.
  */
 export const MIN_LEVELS = { urgentPush: -1, repair: 0, push: 0.25 } as const
 
@@ -32,15 +32,15 @@ export class Bandwidth {
     this.#total = new TokenBucket(options.bytesPerSecond)
   }
 
-  /** Returns a peer's remaining bandwidth budget, as seconds of sending at the bandwidth limit. */
+  /** Returns the remaining bandwidth budget for a peer: how many seconds it would last at the maximum sending rate. */
   levelFor(peer: PeerId): number {
     const now = this.#env.now()
     return Math.min(this.#total.level(now), this.#regionBucket(peer)?.level(now) ?? 1)
   }
 
   /**
-   * Returns the page size for a peer, in bytes. Under the bandwidth limit, a page takes at most a quarter of a second
-   * to send.
+   * Returns the page size for a peer, in bytes. The size is chosen so that sending a page at the bandwidth limit takes
+   * at most a quarter of a second.
    */
   pageBytesFor(peer: PeerId): number {
     const { perSecond } = this.#regionBucket(peer) ?? this.#total

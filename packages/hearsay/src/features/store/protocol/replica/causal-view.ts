@@ -38,7 +38,7 @@ export class CausalView {
   readonly #records: RecordTable
   readonly #options: CausalViewOptions
   readonly #hidden = new Map<string, HiddenRecord>()
-  /** The keys of the hidden records, grouped by the key of their missing dependency. */
+  /** Maps the key of each missing dependency to the keys of the hidden records that wait for it. */
   readonly #waiting = new Map<string, Set<string>>()
   /**
    * Caches satisfied dependencies. For each key and writer clock, it holds the timestamp of the latest visible write.
@@ -98,8 +98,8 @@ export class CausalView {
   }
 
   /**
-   * Returns the dependencies for a new write that depends on the given version. If that version expires within
-   * `causalMs`, its own dependencies are included too.
+   * Returns the dependencies that a new write needs in order to depend on a version. If the version expires within
+   * `causalMs`, the result also includes the version's dependencies.
    * @param keepsAll - Whether the key keeps all concurrent values. If so, the dependency is exact (see `isExact`).
    */
   dependenciesOn(
@@ -129,8 +129,8 @@ export class CausalView {
   }
 
   /**
-   * Returns whether a dependency can be ignored, because its timestamp is older than `causalMs` or too far in the
-   * future.
+   * Returns whether a dependency can be ignored. That is the case if its timestamp is older than `causalMs`, or too far
+   * in the future.
    */
   isExpired({ stamp }: Pick<CausalDependency, 'stamp'>): boolean {
     const { wallMs, causalMs, maxClockSkewMs } = this.#options

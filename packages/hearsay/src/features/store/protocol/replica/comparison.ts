@@ -25,8 +25,8 @@ export interface StoreComparison {
 }
 
 /**
- * The latest comparison with a peer whose replica keeps differing from this node's replica. Every comparison since
- * `sinceMs` has found a difference.
+ * Describes a peer whose replica keeps differing from this node's replica. The inherited fields hold the result of the
+ * latest comparison. Every comparison since `sinceMs` has found a difference.
  */
 export interface Divergence extends StoreComparison {
   /** The time when comparisons with the peer started to find differences, in milliseconds since the Unix epoch. */
@@ -41,7 +41,7 @@ export interface ReplicaDifference extends StoreComparison {
    * Whether the peer still serves a value that expired on this node long ago. If so, one of the two clocks is wrong.
    */
   readonly hasExpiredEarly: boolean
-  /** The keys that differed, in sorted order (at most 10,000). The keys are collected only on request. */
+  /** The keys that differed (at most 10,000), in sorted order. The keys are collected only on request. */
   readonly keys: readonly KeyDifference[]
 }
 

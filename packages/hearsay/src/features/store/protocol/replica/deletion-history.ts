@@ -14,7 +14,7 @@ const MAX_CLOCKS = 4096
  * it is older than the time stored for its clock.
  */
 class ClockVector {
-  /** The default time for clocks that have no entry. Evicting entries raises it. */
+  /** The minimum time for every clock, including clocks without an entry. It rises when entries are evicted. */
   #floor = 0
   readonly #times = new Map<number, number>()
 
@@ -34,7 +34,9 @@ class ClockVector {
     return true
   }
 
-  /** Returns this vector's earliest time among the clocks on which it is behind `other`. */
+  /**
+   * Finds the clocks on which this vector is behind `other`, and returns this vector's earliest time for those clocks.
+   */
   earliestBehind(other: ClockVector): number {
     let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
     for (const [clock, timeMs] of other.#times)
@@ -108,8 +110,8 @@ export class DeletionHistory {
   /** The history entries that are in effect. `timeMs` is 1 ms after the timestamp of the newest purged tombstone. */
   readonly #settled: HistoryPart
   /**
-   * The history entries that are not in effect yet. They form two batches, and the older batch comes first. `timeMs` is
-   * the time of a batch's earliest overwrite or deletion.
+   * The newest history entries, which wait for {@link settle} before they take effect. They form two batches, the older
+   * one first. `timeMs` is the time of a batch's earliest overwrite or deletion.
    */
   #recent: readonly [HistoryPart, HistoryPart]
   #isSettledDirty = false
@@ -128,7 +130,7 @@ export class DeletionHistory {
   }
 
   /**
-   * Adds `loser`'s values to the history if `winner` has replaced them. Skips values whose TTL is at most
+   * Adds to the history each value of `loser` that `winner` has replaced. Skips values whose TTL is at most
    * `tombstoneMs`.
    */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {

@@ -19,8 +19,8 @@ export interface CausalDependency {
   /** When the dependency expires, in milliseconds since the Unix epoch. Infinity means never. */
   readonly untilMs: number
   /**
-   * Whether only this write, or a write that has seen it, satisfies the dependency. If false, any later write to the
-   * key is enough, even a concurrent one.
+   * If true, the dependency is satisfied only by the identified write, or by a write that has seen it. If false, any
+   * later write to the key is enough, even a concurrent one.
    */
   readonly isExact: boolean
 }

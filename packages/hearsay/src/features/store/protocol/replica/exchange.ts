@@ -60,7 +60,7 @@ export class Exchange {
   #isStarted = false
   /** The priority level that the outstanding request belongs to. */
   #level: RangeLevel | undefined
-  /** The local records that are listed by id in the outstanding fetch request. */
+  /** The local records whose ids were sent in the pending fetch request. */
   #listed = new Map<number, { readonly key: string; readonly write: LastWrite }>()
   #repeatAt: number | undefined
   #missingLocally = 0

@@ -4,8 +4,9 @@ import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**
- * Remembers, across restarts, that a replica's first sync is incomplete. During that sync, new entries in the deletion
- * history must not take effect. Otherwise, old records that have not been fetched yet would look deleted.
+ * Remembers, across restarts, that a replica's first sync is incomplete. Until that sync completes, the replica must
+ * not apply new entries of its deletion history. Otherwise, old records that have not been fetched yet would look
+ * deleted.
  */
 export class FirstSync {
   readonly #tombstoneMs: number
@@ -21,8 +22,8 @@ export class FirstSync {
   }
 
   /**
-   * The deadline for completing a partial first sync, or 0 if there is no partial sync. The deadline is at most
-   * `tombstoneMs` after the {@link onPartial} call that set it.
+   * The deadline for completing a partial first sync, or 0 if there is no partial sync. {@link onPartial} sets the
+   * deadline, at most `tombstoneMs` into the future.
    */
   get partialUntilMs(): number {
     return this.#partialUntilMs

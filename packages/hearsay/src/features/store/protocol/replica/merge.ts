@@ -72,7 +72,7 @@ export function applyWrite(
 }
 
 /**
- * Returns the versions in `before` that are replaced by a new write. `seen` is the write's causal context. If `seen` is
+ * Returns the versions in `before` that a new write replaces. `seen` is the write's causal context. If `seen` is
  * omitted, the write replaces all versions.
  */
 export function replacedIn(before: StoreRecord, seen: readonly HybridTimestamp[] = before.seen): Version[] {
@@ -125,8 +125,8 @@ function withStubs([latest, ...others]: readonly Version[]): Version[] {
 }
 
 /**
- * Returns the timestamps in `seen` that must survive a last-writer-wins merge. Versions without dependencies are left
- * out.
+ * Returns the timestamps in `seen` that must survive a last-writer-wins merge. The result omits the timestamps of
+ * versions that have no dependencies.
  */
 function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   if (!hasDependencies({ versions })) return []

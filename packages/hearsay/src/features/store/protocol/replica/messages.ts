@@ -89,7 +89,7 @@ export interface FetchRequest extends Exchange {
 export interface RecordPage extends Exchange {
   readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /** The ids that the request lists but the responder has no record for. Only keys before `endKey` are checked. */
+  /** The ids from the request for which the responder has no record. Only keys before `endKey` are checked. */
   readonly missingIds: readonly number[]
   /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
   readonly endKey: string
@@ -103,13 +103,15 @@ export interface PullRequest extends Exchange {
   readonly tag: typeof STORE_TAGS.pull
 }
 
-/** Tells a peer that it holds records that might have been deleted long ago. The peer quarantines those records. */
+/**
+ * Warns that some of the receiver's records might have been deleted long ago. The receiver quarantines those records.
+ */
 export interface ObsoleteNotice extends Message {
   readonly tag: typeof STORE_TAGS.obsolete
   readonly keys: readonly { readonly key: string; readonly id: number }[]
 }
 
-/** Refuses a request, because the sender is still indexing its records. */
+/** Refuses a request, because the refusing replica is still indexing its records. */
 export interface Unavailable extends Exchange {
   readonly tag: typeof STORE_TAGS.unavailable
 }

@@ -6,8 +6,8 @@ export interface StoreOptions {
   readonly periodMs: number
   /**
    * The number of peers to which a new record is forwarded. If a region has at most 8 × `fanout` replicas, the writer
-   * sends the record to all of them instead. A value of 0 disables this push. Default: 4. With the default, the push
-   * misses about 2% of the replicas, which then get the record through anti-entropy.
+   * sends the record to all of them instead. With 0, new records are not pushed to any peer. Default: 4. With the
+   * default, about 2% of the replicas miss the push and get the record through anti-entropy.
    */
   readonly fanout: number
   /**
@@ -21,9 +21,9 @@ export interface StoreOptions {
    */
   readonly regionBytesPerSecond: number
   /**
-   * How long a deletion is remembered, in milliseconds. A replica that has been offline for longer quarantines the keys
-   * that may have been deleted. Strict mode has no quarantine, so deleted keys reappear. Default: 31 days. In strict
-   * mode, the default is ten years, which is also the maximum.
+   * How long a deletion is remembered, in milliseconds. If a replica is offline for longer than this, it quarantines
+   * the keys that may have been deleted. In strict mode, such a replica has no quarantine, so the deleted keys
+   * reappear. Default: 31 days. In strict mode, the default is ten years, which is also the maximum.
    */
   readonly tombstoneMs: number
   /** Maximum value size in bytes, up to 4 MiB. Default: 1 MiB. */

@@ -31,7 +31,10 @@ export class ConflictPolicies {
     return !this.#byPrefix.isEmpty && this.#of(key) !== 'last-writer'
   }
 
-  /** Applies the key's merge function, if it has one, to a non-empty list of concurrent values. */
+  /**
+   * Merges a key's concurrent values with the key's merge function. Without a merge function, returns the values
+   * unchanged. `values` must not be empty.
+   */
   shown(key: string, values: readonly Uint8Array[]): readonly Uint8Array[] {
     const policy = this.#of(key)
     return typeof policy === 'function' && values.length > 1 ? [policy(values, key)] : values

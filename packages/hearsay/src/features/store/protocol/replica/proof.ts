@@ -4,11 +4,11 @@ import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../..
 /** The signature data of one write in strict mode. It lets each version of a record be verified on its own. */
 export interface WriteProof {
   readonly writer: string
-  /** Whether merging keeps the concurrent versions that this write does not replace. */
+  /** Whether merging keeps concurrent versions. Versions that this write replaces are dropped either way. */
   readonly keepsAll: boolean
   /**
-   * The earlier writes that this one replaces, directly or indirectly. The list has only the latest timestamp from each
-   * clock.
+   * The timestamps of the writes that this write replaces, directly or indirectly. Only the latest timestamp from each
+   * clock is listed.
    */
   readonly replaces: readonly HybridTimestamp[]
   /** The hash of the value, or empty for a deletion. The hash is kept even after the value has been dropped. */

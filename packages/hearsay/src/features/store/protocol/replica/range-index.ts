@@ -67,8 +67,8 @@ const BOUNDARY_BITS = 5
 /** A record larger than this starts a new segment, so that no segment holds many large records. */
 const LARGE_RECORD_BYTES = 16_384
 /**
- * A segment that needs a split is split only when it is queried or exceeds this many records. This delay lets one scan
- * do several splits.
+ * Splitting a segment is postponed until the segment is queried or exceeds this many records. One scan can then do
+ * several splits.
  */
 const SPLIT_RECORDS = 128
 /**
@@ -202,7 +202,8 @@ export class RangeIndex {
 
   /**
    * Calls `visit` for each range that contains an overdue record. Stops after about `budget` records.
-   * @param visit - Returns the range's next deadline. It must ignore the records that are about to be replaced.
+   * @param visit - Returns the range's next deadline. The callback must ignore the records that are about to be
+   *   replaced.
    */
   visitDue(nowMs: number, budget: number, visit: (range: KeyRange) => number): void {
     let left = budget

@@ -76,10 +76,7 @@ export class RecordPusher {
     this.#lastId = env.random()
   }
 
-  /**
-   * Pushes the records of one local write. `waiter` is notified of acknowledgments, but only if all the records fit in
-   * one batch.
-   */
+  /** Pushes the records of one local write. If they all fit in one batch, `waiter` is notified of acknowledgments. */
   publish(records: readonly EncodedRecord[], waiter?: AckWaiter): void {
     if (this.#host.fanout === 0) return
     let isSplit = false
@@ -148,8 +145,8 @@ export class RecordPusher {
   }
 
   /**
-   * Pushes records to `peers`, and requests an acknowledgment from at most `wanted` peers. Returns `wanted` minus the
-   * number of peers asked.
+   * Pushes records to `peers`, and requests an acknowledgment from at most `wanted` peers. Returns how many of the
+   * wanted acknowledgments it could not request.
    */
   #sendAll(
     peers: readonly PeerId[],

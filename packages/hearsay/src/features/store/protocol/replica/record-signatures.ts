@@ -94,7 +94,7 @@ export class RecordSignatures {
   /**
    * Verifies the signatures of a record's versions, and rebuilds the record from those versions. Tampering with
    * unsigned fields therefore has no effect.
-   * @param expiredMs - A version without its value is accepted only if it expires at or before this time.
+   * @param expiredMs - If a version's value has been dropped, the version must expire at or before this time.
    */
   *verifyInSteps(record: StoreRecord, expiredMs: number = Number.MAX_SAFE_INTEGER): Steps<EncodedRecord | Rejection> {
     if (!isSigned(record)) return FORGED

@@ -27,8 +27,7 @@ export interface Change {
   readonly before: EncodedRecord | undefined
   readonly after: EncodedRecord | undefined
   /**
-   * Set only for a session write. Sessions see this record instead of `after` until the write's dependencies have
-   * arrived.
+   * Set only for a session write. Until the write's dependencies arrive, sessions see this record instead of `after`.
    */
   readonly shown?: EncodedRecord
 }
@@ -220,10 +219,7 @@ export class RecordTable {
     return changes
   }
 
-  /**
-   * If a record is due to expire or to be purged, adds that change to `changes`. Returns when to check the record
-   * again.
-   */
+  /** Adds a record's expiry or purge to `changes`, if either is due. Returns when to check the record again. */
   #expireRecord(before: EncodedRecord | undefined, nowMs: number, changes: Change[]): number {
     const deadline = before === undefined ? Number.POSITIVE_INFINITY : deadlineOf(before, this.#options.tombstoneMs)
     if (before === undefined || deadline > nowMs) return deadline
@@ -323,8 +319,8 @@ function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
 }
 
 /**
- * Returns the time at which a tombstone can be purged. This is when it is `tombstoneMs` old, or earlier if all the
- * values that it replaced have expired.
+ * Returns the time at which a tombstone can be purged: when it is `tombstoneMs` old, or when all the values that it
+ * replaced have expired, whichever comes first.
  */
 function purgeTime(record: StoreRecord, tombstoneMs: number): number {
   return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)

@@ -36,8 +36,8 @@ export interface StoreRecord {
    */
   readonly keepsAll: boolean
   /**
-   * The time at which the last of the replaced versions expires, or 0 if none of them outlives `versions`. The record
-   * must be kept until then. Otherwise another replica could bring a replaced version back.
+   * The record must be kept until this time, so that another replica cannot bring back a replaced version. It is the
+   * latest expiry time among the replaced versions, or 0 if none of them outlives `versions`.
    */
   readonly replacedUntilMs: number
 }

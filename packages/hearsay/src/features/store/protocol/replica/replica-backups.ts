@@ -143,7 +143,7 @@ export class ReplicaBackups {
     host.commit(changes, callbacks)
   }
 
-  /** Stores records as new writes. If a key has concurrent values, keeps them all and writes the oldest value first. */
+  /** Stores records as new writes. All concurrent values of a key are kept. The oldest value is written first. */
   #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const nowMs = this.#host.wallMs()
     const writes = records.flatMap((record) =>

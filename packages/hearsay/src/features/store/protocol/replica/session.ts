@@ -54,7 +54,7 @@ export class CausalSession {
   readonly #dependencies = new Map<string, CausalDependency>()
   /** The writes that the session's token requires, but that this node has not received yet. */
   #awaited: readonly CausalDependency[]
-  /** The newest dependency that was dropped because the session reached its limit. */
+  /** The newest of the dependencies that were dropped because the session had too many. */
   #overflow: CausalDependency | undefined
 
   /** @throws {DecodeError} If the token is invalid. */
@@ -117,7 +117,7 @@ export class CausalSession {
   /**
    * Like `StoreReplica.set`.
    * @throws {StoreError} The errors of `StoreReplica.set`, and also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`.
-   *   If one of the last two is thrown, nothing is written.
+   *   These two errors mean that nothing was written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
     this.batch([{ ...options, key, value }], { onDurable })

@@ -111,7 +111,7 @@ function floorIndex(keys: readonly string[], key: string): number {
   return low - 1
 }
 
-/** Inserts an item. Faster than `splice`, which allocates its result. */
+/** Inserts an item. Faster than `splice`, which allocates an array to return. */
 function insert<T>(items: T[], index: number, item: T): void {
   items.push(item)
   for (let i = items.length - 1; i > index; i--) items[i] = items[i - 1] as T

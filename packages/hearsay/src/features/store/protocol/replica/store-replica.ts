@@ -345,8 +345,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   }
 
   /**
-   * Asks a peer to pull the records that the peer lacks. `callback` gets true once the peer has durably stored all
-   * writes made before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
+   * Asks a peer to pull its missing records. `callback` gets true once the peer has durably stored all writes made
+   * before this call. It gets false if the peer does not respond, rejects a record, or is about to leave.
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
     this.#afterPushes(() => this.#pulls.request(peer, callback))

@@ -14,8 +14,8 @@ export interface Version {
   /** Undefined for a tombstone, including the tombstone of an expired value. */
   readonly value: Uint8Array | undefined
   /**
-   * The timestamp of the write that first created the key. Set only if this version overwrote a value. A replica uses
-   * this timestamp to recognize updates to a key that it has already deleted.
+   * The timestamp of the write that first created the key. Set only if this version overwrote a value. A replica that
+   * has already deleted the key uses this timestamp to recognize updates to the deleted key.
    */
   readonly origin?: HybridTimestamp | undefined
   /**

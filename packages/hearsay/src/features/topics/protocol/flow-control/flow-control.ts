@@ -7,7 +7,7 @@ import { FLOW_TAGS, type Pause, type ResumedEvent } from './protocol.ts'
 /** How long a pause lasts unless it is renewed. Pauses expire so that a crashed subscriber cannot block publishers. */
 const PAUSE_MS = 3000
 const RENEW_MS = 1000
-/** The maximum pause. Longer pauses are shortened to this duration. */
+/** The longest pause that a subscriber can request. A request for more is reduced to this value. */
 const MAX_PAUSE_MS = 10_000
 /**
  * This node tracks at most `MAX_TOPICS` paused topics, and `MAX_SUBSCRIBERS` subscribers for each. It ignores pause
@@ -104,7 +104,7 @@ export class TopicFlowControl implements Layer<Pause> {
     this.#env.emit(event)
   }
 
-  /** Ends all pauses that other members have requested, once this node's total pause time exceeds the limit. */
+  /** If this node has been paused for too long in total, ends all pauses that other members have requested. */
   #limitPauses(): void {
     if (this.#stalls === undefined) return
     const { self } = this.#env

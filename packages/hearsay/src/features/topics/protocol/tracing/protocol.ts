@@ -59,11 +59,11 @@ export const TRACE_PROTOCOL: Protocol<TraceMessage, TracedEvent> = {
 /** How a publication arrived at one node, as estimated by the node that runs the trace. */
 export interface TracedArrival {
   readonly peer: PeerId
-  /** The time from the message's arrival to this event, in milliseconds. */
+  /** How long ago the message arrived at the peer, in milliseconds. */
   readonly agoMs: number
   /** The maximum error of `agoMs` in either direction, in milliseconds. It is half the request's round-trip time. */
   readonly errorMs: number
-  /** The node that sent the message to the peer. If the peer is the publisher, this is the peer itself. */
+  /** The node that sent the message to `peer`. If `peer` is the publisher, `from` equals `peer`. */
   readonly from: PeerId
   /** The hop count, or `undefined` if the publication was lost and then repaired. */
   readonly hops: number | undefined

@@ -53,7 +53,7 @@ export class Tracer implements Layer<TraceMessage> {
    */
   #lagMs = 0
 
-  /** @param peers - A sampler whose `neighbors` must include every node that may subscribe. */
+  /** @param peers - A peer sampler. Its `neighbors` must include every potential subscriber. */
   constructor(env: Env<TraceMessage>, peers: PeerSampler) {
     this.#env = env
     this.#peers = peers

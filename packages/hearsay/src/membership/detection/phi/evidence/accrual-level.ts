@@ -21,8 +21,8 @@ export interface ProbeMeasurements {
  */
 export class AccrualLevel implements AdaptiveLevel {
   /**
-   * The layer that measures network quality. It exists only if the threshold is adaptive. Add it above the membership
-   * layer.
+   * The layer that measures network quality. Undefined unless the threshold is adaptive. In the protocol stack, put
+   * this layer above the membership layer.
    */
   readonly network: NetworkQuality | undefined
   readonly #options: AccrualOptions

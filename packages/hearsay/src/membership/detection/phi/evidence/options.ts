@@ -19,8 +19,8 @@ export interface AccrualOptions {
    */
   readonly intervalMs: number
   /**
-   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. This is lower than
-   * Akka's 3000, because in hearsay a late heartbeat causes only a suspicion, not a failure.
+   * How late a heartbeat may be, in milliseconds. Default: 1000, which allows two lost heartbeats. Akka's default is
+   * 3000. hearsay can use a lower one, because a late heartbeat causes only a suspicion, not a failure.
    */
   readonly acceptablePauseMs: number
   /**

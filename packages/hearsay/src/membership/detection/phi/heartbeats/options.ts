@@ -7,15 +7,12 @@ import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'
 export interface HeartbeatNumericOptions {
   /** The heartbeat interval, in milliseconds. Default: 1000, the same as Akka's `heartbeat-interval`. */
   readonly intervalMs: number
-  /**
-   * How often φ is evaluated, in milliseconds. Default: 100. The wait for the next evaluation adds little to the
-   * detection time.
-   */
+  /** How often φ is evaluated, in milliseconds. Default: 100. Detection is delayed by at most one interval. */
   readonly checkIntervalMs: number
   /**
    * How long to wait for a peer's first heartbeat, in milliseconds. After this time, the detector acts as if a
-   * heartbeat had arrived. Otherwise it could never suspect a peer that sends no heartbeats at all. Default: 1000, the
-   * same as Akka's `expected-response-after`.
+   * heartbeat had arrived. Without this rule, it could never suspect a peer that sends no heartbeats at all. Default:
+   * 1000, the same as Akka's `expected-response-after`.
    */
   readonly firstHeartbeatWithinMs: number
   /**

@@ -66,8 +66,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   #newMembers: Set<PeerId> | undefined
 
   /**
-   * @param views - The initial views. With these views, the node does not need to join. Their neighbors are used
-   *   without being checked.
+   * @param views - The initial views. If they are given, the node does not need to join. It uses the listed neighbors
+   *   without checking them.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(

@@ -30,7 +30,7 @@ export interface HyParViewOptions {
   readonly shuffleIntervalMs: number
   /**
    * The longest shuffle interval, in milliseconds. While the active view is stable, the interval doubles up to this
-   * limit. Default 10000, which disables the backoff.
+   * limit. Default 10000. That equals the default `shuffleIntervalMs`, so by default the interval does not grow.
    */
   readonly maxShuffleIntervalMs: number
   /** How long to wait for the response to a neighbor request, in milliseconds. Default 2000. */

@@ -9,8 +9,8 @@ export const PLUMTREE_TAGS = {
 } as const
 
 /**
- * Tells a peer that a message exists, without sending the payload. `hops` is the hop count that the message would have
- * if the peer fetched it from the announcer.
+ * Tells a peer that a message exists, without sending the payload. If the peer then fetches the message from the
+ * announcer, the message's hop count is `hops`.
  */
 export interface Announcement {
   readonly id: number

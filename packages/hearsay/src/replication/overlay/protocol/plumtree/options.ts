@@ -40,7 +40,7 @@ export interface PlumtreeOptions {
    */
   readonly retentionMs: number
   /**
-   * The maximum number of sources to track for deduplication. The same limit applies to the number of retained
+   * The maximum number of message sources tracked for deduplication. It is also the maximum number of retained
    * payloads. Default: 100000.
    */
   readonly maxSeenIds: number

@@ -11,7 +11,7 @@ import { PruneScheduler } from './prune-scheduler.ts'
 
 /** The minimum interval between tree rebuilds, in milliseconds. More frequent rebuilds would undo each other. */
 const MIN_MS = 1000
-/** The cap on the backoff between tree rebuilds, in milliseconds. The backoff reaches it under constant churn. */
+/** The maximum backoff between tree rebuilds, in milliseconds. Constant churn drives the backoff to this limit. */
 const MAX_MS = 300_000
 /** The rebuild backoff resets after this many intervals without a rebuild. */
 const RESET_INTERVALS = 3
@@ -27,7 +27,7 @@ export class RebuildBackoff {
   #lastAttemptAt = Number.NEGATIVE_INFINITY
   #intervalMs = MIN_MS
 
-  /** Records that this node or another node has started a rebuild. */
+  /** Records that a rebuild of the tree has started, on any node. */
   recordAttempt(now: number): void {
     if (now - this.#lastAttemptAt > RESET_INTERVALS * this.#intervalMs) this.#since = now
     this.#lastAttemptAt = now
@@ -95,7 +95,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /** The number of members in the overlay, including this node, if known. */
   readonly #participants: { readonly liveCount: number } | undefined
   readonly #pruneScheduler: PruneScheduler
-  /** The message chosen by {@link PruneScheduler}. Links that deliver duplicates of it are pruned next. */
+  /**
+   * The message that {@link PruneScheduler} has chosen. The next pruning removes the links that deliver duplicates of
+   * this message.
+   */
   #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
   /** When the newest unused link was added. Undefined if every link has carried a message. */
   #untriedSince: number | undefined
@@ -227,8 +230,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Schedules a tree rebuild because a message has taken too many hops. Applies only if every member is a direct
-   * neighbor of this node.
+   * Handles a message that has taken too many hops. If every member is a direct neighbor of this node, schedules a tree
+   * rebuild.
    */
   #onLongPath(): void {
     const neighbors = this.#eager.size + this.#lazy.size
@@ -264,7 +267,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /**
-   * Stops waiting for a message that has arrived. If a peer announced a much shorter route for it, returns that peer.
+   * Cancels the wait for a message, now that the message has arrived. If a peer announced a much shorter route for the
+   * message, returns that peer.
    */
   #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
@@ -471,8 +475,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
 /**
- * Returns a message's rank for {@link PruneScheduler}, which chooses the lowest rank. A message that rebuilds the tree
- * has a lower rank than any other message.
+ * Returns a message's rank. {@link PruneScheduler} chooses the message with the lowest rank. Messages that rebuild the
+ * tree rank lowest.
  */
 function rankOf(id: number, payload: Uint8Array): number {
   return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id

@@ -16,12 +16,15 @@ export class PruneScheduler {
   #since = 0
   readonly #duplicateSenders = new Set<PeerId>()
 
-  /** @param settleMs - How long the choice of message must stay unchanged before it is final. */
+  /** @param settleMs - The chosen message becomes final after this long without a lower-ranked message. */
   constructor(settleMs: number) {
     this.#settleMs = settleMs
   }
 
-  /** The id of the message chosen for pruning. A link is pruned if it delivers a duplicate of this message. */
+  /**
+   * The id of the message that decides which links to prune. A link is pruned if it delivers a duplicate of this
+   * message.
+   */
   get id(): number {
     return this.#id
   }
@@ -36,7 +39,7 @@ export class PruneScheduler {
     return this.#from
   }
 
-  /** Records a new message. Returns true if pruning is now based on this message. */
+  /** Records a new message. Returns true if it becomes the message chosen for pruning. */
   add(rank: number, id: number, from: PeerId, now: number): boolean {
     if (rank >= this.#rank) return false
     this.#rank = rank
@@ -52,12 +55,15 @@ export class PruneScheduler {
     if (rank === this.#rank) this.#duplicateSenders.add(from)
   }
 
-  /** Returns how much longer to wait for a lower-ranked message before pruning, in milliseconds. */
+  /**
+   * Returns the milliseconds until pruning starts. Until then, a message with a lower rank can still replace the
+   * candidate.
+   */
   remainingMs(now: number): number {
     return this.#since + this.#settleMs - now
   }
 
-  /** Makes the choice of message final. Returns the peers that sent duplicates of the chosen message. */
+  /** Locks in the chosen message, and returns the peers that sent duplicates of it. */
   settle(): readonly PeerId[] {
     this.#rank = Number.POSITIVE_INFINITY
     const senders = [...this.#duplicateSenders]
