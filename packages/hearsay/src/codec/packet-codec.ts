@@ -103,15 +103,15 @@ export class PacketCodec {
    * @throws RangeError if a packet does not have 1 to 127 parts, a part exceeds 65,535 bytes, a version list does not
    *   have six entries, or the message is stream-only
    */
-  encode(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
-    const bytes = this.encodeView(message, cipher)
+  encode(message: Message, cipher: WireCipher | undefined = this.#cipher, mayCompress = true): Uint8Array {
+    const bytes = this.encodeView(message, cipher, mayCompress)
     return cipher === undefined ? slab.copy(bytes) : bytes
   }
 
   /** Like `encode`, but the result is only valid until the next call. Use it when the bytes are copied anyway. */
-  encodeView(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
+  encodeView(message: Message, cipher: WireCipher | undefined = this.#cipher, mayCompress = true): Uint8Array {
     const start = this.#begin(needsChecksum(message), cipher)
-    this.#writeBody(message)
+    this.#writeBody(message, mayCompress && this.#compresses)
     return this.#finish(start, cipher)
   }
 
@@ -182,14 +182,12 @@ export class PacketCodec {
     return this.#counter.length
   }
 
-  #writeBody(message: Message): void {
+  #writeBody(message: Message, compresses: boolean): void {
     const writer = this.#writer
     const start = writer.length
     if (message.tag === PACKET) this.#writeParts((message as Packet).parts)
     else this.#writePart(message)
-    const last = message.tag === PACKET ? (message as Packet).parts.at(-1) : message
-    if (last?.tag === SWIM_TAGS.ack) return // an ack without gossip is mostly a coordinate, whose floats do not compress
-    if (this.#compresses && writer.length - start >= MIN_COMPRESSED) compressIfSmaller(writer, start)
+    if (compresses && writer.length - start >= MIN_COMPRESSED) compressIfSmaller(writer, start)
   }
 
   #writeParts(parts: readonly Message[]): void {

@@ -421,9 +421,12 @@ export class NodeTransport {
 
   #encodePacket(to: PeerId, message: Message, cipher: WireCipher | undefined): Uint8Array {
     const receiver = cipher && this.#context.directory.receiverAt(to)
-    if (receiver === undefined || partsOf(message).every(isRepeatable))
-      return this.#datagramCodec.encode(message, cipher)
-    const bytes = this.#connectionCodec.encodeView(packet(partsOf(message)))
+    const parts = partsOf(message)
+    // An ack without gossip is mostly a coordinate, whose floats do not compress.
+    const mayCompress = parts.at(-1)?.tag !== SWIM_TAGS.ack
+    if (receiver === undefined || parts.every(isRepeatable))
+      return this.#datagramCodec.encode(message, cipher, mayCompress)
+    const bytes = this.#connectionCodec.encodeView(packet(parts))
     return this.#datagramCodec.encodeNative((sink) => this.#datagrams.writePacket(sink, receiver, bytes), cipher)
   }
 

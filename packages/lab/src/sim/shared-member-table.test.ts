@@ -147,14 +147,12 @@ describe('SharedMemberTable', () => {
   it('lets nodes exchange their tables without scanning them', () => {
     const nodes = 500
     let reads = 0
-    const counted = (index: number): MemberView => ({
-      ...viewOf(index),
-      get node() {
-        reads++
-        return nameOf(index)
-      },
-    })
-    const base = new MemberBase(Array.from({ length: nodes }, (_, index) => counted(index)))
+    const base = new MemberBase(Array.from({ length: nodes }, (_, index) => viewOf(index)))
+    const get = (views: readonly MemberView[], key: string | symbol): unknown => {
+      reads++
+      return Reflect.get(views, key)
+    }
+    Object.assign(base, { views: new Proxy(base.views, { get }) })
     const { sim } = new LayerCluster({ seed: 1, nodes }, (stack, { self }) => {
       const identity = { node: nameOf(self), members: new SharedMemberTable(base) }
       return stack.add(SWIM_TAGS, (env) => new Swim(env, swimOptions('lan'), identity))
