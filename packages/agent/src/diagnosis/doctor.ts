@@ -10,7 +10,7 @@ export type Verdict = 'ok' | 'warning' | 'failed' | 'unknown'
 export interface CheckResult {
   readonly check: string
   readonly verdict: Verdict
-  /** The finding. */
+  /** A description of what the check found. */
   readonly message: string
   /** The suggested action, or null if none is needed. */
   readonly advice: string | null

@@ -13,7 +13,10 @@ export const FOLDERS = {
    * that session is invalidated. For the key `@AGENT`, see {@link judgeKey}.
    */
   session: 'consul/session/',
-  /** The folder for the locks of each session. `ID/KEY` means that session `ID` might be holding the lock on `KEY`. */
+  /**
+   * The key prefix that records the locks of each session. The entry `consul/held/ID/KEY` means that session `ID` might
+   * hold the lock on `KEY`.
+   */
   held: 'consul/held/',
   /** The key prefix for lock delays. The entry `consul/delay/KEY` exists until the lock delay of `KEY` ends. */
   delay: 'consul/delay/',

@@ -9,8 +9,8 @@ import { isMap, type MsgpackReader, truncated } from './reader.ts'
 export const NO_ITEMS: readonly never[] = Object.freeze([])
 
 /**
- * Represents Go's nil map. Only this instance is encoded as nil; other empty maps are not. A field that is absent or
- * nil decodes to this instance.
+ * The empty map that represents Go's nil map. The encoder writes this exact object as msgpack nil, and writes any other
+ * empty map as a map. The decoder returns this object for a map field that is absent or nil.
  */
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 

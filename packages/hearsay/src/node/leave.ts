@@ -12,7 +12,9 @@ export interface LeaveOptions {
 
 /** The result of `node.leave()`, and of `close()` on any handle. */
 export interface LeaveResult {
-  /** The state that no peer has confirmed receiving. If the array is empty, this node left without losing data. */
+  /**
+   * Lists the state that could not be confirmed as handed over to a peer. An empty array means that no data was lost.
+   */
   readonly unconfirmed: readonly UnconfirmedState[]
 }
 

@@ -40,7 +40,10 @@ type SerfClocks = Readonly<Record<'member' | 'event' | 'query', number>>
 
 /** Serf, as plugins see it. Methods that send messages must be called inside `context.run()`. */
 export interface SerfLayer extends Layer<SerfMessage> {
-  /** Serf's three Lamport clocks: for intents, user events and queries. Each holds the time of the next message. */
+  /**
+   * Serf's three Lamport clocks: one for join and leave announcements, one for user events, and one for queries. Each
+   * value is the Lamport time that the next message of that kind will carry.
+   */
   readonly clocks: SerfClocks
   /** The size of the largest message that fits in a packet, as measured by {@link sizeOf}. */
   readonly maxMessageBytes: number

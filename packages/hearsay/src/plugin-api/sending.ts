@@ -70,7 +70,9 @@ export class ConnectionEnv extends WrappedEnv implements Env {
 }
 
 /**
- * @throws {HearsayError} `ERR_CLOSED` or `ERR_ABORTED`.
+ * Checks that sending is still allowed: the context must be open, and `signal` must not be aborted.
+ *
+ * @throws {HearsayError} `ERR_CLOSED` if the context is closed; `ERR_ABORTED` if `signal` is aborted.
  * @example
  * assertCanSend(context, AbortSignal.timeout(1000))
  */

@@ -2,7 +2,7 @@ import { spread as simulateSpread, type SpreadOptions } from '../population/inde
 import type { Curve } from './frame.ts'
 import type { Arrival, Spread } from './spread.ts'
 
-/** The seconds that a time series shows. */
+/** How much history a time series chart shows, in seconds. */
 const WINDOW_SECONDS = 120
 /** How many times the population model is run. The median of the runs is plotted as the theoretical curve. */
 const MODEL_RUNS = 15

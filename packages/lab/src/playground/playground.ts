@@ -43,7 +43,7 @@ export class Playground {
     this.#simulator = simulator
   }
 
-  /** The description of this run. It includes default values and the actions added by {@link act}. */
+  /** The settings and actions of this run, with defaults filled in. Includes the actions added by {@link act}. */
   get run(): Run {
     return this.#run
   }

@@ -175,8 +175,8 @@ class Shrinker {
   }
 
   /**
-   * Removes the faults that are not needed for the failure. Returns whether every remaining fault is known to be
-   * necessary.
+   * Removes the faults that are not needed to reproduce the failure. Returns true if the schedule is known to be
+   * minimal: removing any one remaining fault makes the failure disappear.
    */
   *#faults(): Steps<boolean> {
     const best = this.#best

@@ -67,8 +67,10 @@ async function printContents(value: string, options: { operator?: string; json?:
 }
 
 /**
- * Decodes a public key or a certificate. `value` is either the text itself or a file path. A file can also hold a
- * private key.
+ * Decodes a key or a certificate.
+ *
+ * @param value - A public key, a certificate, or the path of a file that contains either one. A private key is accepted
+ *   only in a file.
  */
 export async function inspect(value: string): Promise<IdentityContents> {
   const { inspectIdentity } = await import('hearsay/admin')

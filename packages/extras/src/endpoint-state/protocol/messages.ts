@@ -53,7 +53,10 @@ export interface Syn extends Message {
  */
 export interface Ack extends Message {
   readonly tag: typeof ENDPOINT_TAGS.ack
-  /** The endpoints for which the sender needs updates. Each entry asks for the updates newer than its `version`. */
+  /**
+   * Requests updates from the initiator. Each entry names an endpoint, and asks for that endpoint's updates that are
+   * newer than the entry's `version`.
+   */
   readonly requests: readonly EndpointDigest[]
   readonly deltas: readonly EndpointDelta[]
 }

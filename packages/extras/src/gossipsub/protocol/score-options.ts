@@ -79,7 +79,7 @@ export interface PeerScoreOptions {
   readonly maxRetained: number
   /** No gossip is exchanged with a peer whose score is below this value. Default: -10. */
   readonly gossipThreshold: number
-  /** The minimum score that a peer needs to be sent the messages that this node publishes. Default: -50. */
+  /** This node does not publish its own messages to a peer whose score is below this value. Default: -50. */
   readonly publishThreshold: number
   /** If a peer's score is below this value, all RPCs from that peer are ignored. Default: -80. */
   readonly graylistThreshold: number

@@ -17,10 +17,13 @@ export interface Subnets {
 const ATTESTATION_SUBNETS = 64
 
 /**
- * Creates subnets with the topics `<name>_0`, `<name>_1` and so on.
+ * Creates `count` subnets. Each subnet has one topic: `<name>_0`, `<name>_1` and so on.
  *
- * @param count - From 1 to 2^32. Keys are spread almost evenly: the bias is below `count` / 2^48.
- * @throws {RangeError} If `count` is out of range.
+ * Keys are hashed to subnets almost evenly. A subnet's share of the hash values differs from an equal share by a
+ * fraction of less than `count` / 2^48.
+ *
+ * @param count - The number of subnets, an integer from 1 to 2^32. Default: 64.
+ * @throws {RangeError} If `count` is not an integer in that range.
  */
 export function subnets(name: string, count: number = ATTESTATION_SUBNETS): Subnets {
   if (!Number.isInteger(count) || count < 1 || count > 0x100000000) {

@@ -29,8 +29,8 @@ export class Offers {
   }
 
   /**
-   * Deducts up to `requested` payloads from the number that a peer is allowed to request. Returns how many were
-   * deducted.
+   * Returns how many of the `requested` payloads the peer may receive, and deducts that number from the peer's credit.
+   * A peer gets one credit for each rumor offered to it.
    */
   take(peer: PeerId, requested: number): number {
     const offer = this.#offers.get(peer)

@@ -328,10 +328,11 @@ export interface CatalogHooks {
    */
   withReservedRoom(change: () => void): void
   /**
-   * Registers a loader for the external nodes that are not gossiped (`gossip: false`). The catalog is not ready until
-   * the loader has finished.
-   * @param load - Called once this node has received its first copy of the catalog. `isInUse` says whether any member
-   *   has external nodes with `gossip: false`. The returned promise must not stay pending after this node closes.
+   * Registers a function that loads the local external nodes. These are non-member machines that are registered with
+   * `gossip: false`. The catalog is not ready until the function has finished.
+   *
+   * @param load - Called when this node has received its first copy of the catalog. `isInUse` is true if any member has
+   *   local external nodes. If `load` returns a promise, the promise must not stay pending after this node closes.
    */
   loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
   /**

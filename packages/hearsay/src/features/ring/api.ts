@@ -283,12 +283,11 @@ export interface RingStats {
   readonly served: number
   /** The number of requests on this node that are waiting for a handoff. */
   readonly waiting: number
-  /**
-   * The number of keys whose state this node has sent. `keysReceived` is the number of keys whose state it has
-   * received. `keysToSend` is the number of keys that it must still hand over.
-   */
+  /** The number of keys whose state this node has sent to other nodes. */
   readonly keysSent: number
+  /** The number of keys whose state this node has received from other nodes. */
   readonly keysReceived: number
+  /** The number of keys that this node must still hand over. */
   readonly keysToSend: number
   /** How many times a handoff to this node has stalled for `handoffTimeoutMs`. */
   readonly handoffTimeouts: number

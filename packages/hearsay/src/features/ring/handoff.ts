@@ -24,8 +24,9 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /**
- * Calls a ring's handoff hooks with a timeout. Whenever a hook succeeds, the timeout restarts for every pending hook,
- * because a pending hook might have been waiting for its turn.
+ * Calls a ring's handoff hooks with a timeout. The application may run the hooks one at a time, so a slow hook may just
+ * be queued behind other hooks. Whenever an asynchronous hook succeeds, the timeout therefore restarts for all pending
+ * hooks.
  */
 export class HookRunner {
   readonly #host: Host

@@ -2,8 +2,9 @@ import type { TagFilter } from '../../membership/serf/messages.ts'
 import { compileExpression } from './re2.ts'
 
 /**
- * Limits the total cost of a query's filters, so that an expression such as `(a?b?c?){1000}` cannot block this node.
- * The cost is the number of steps that matching takes per character of a tag. A typical expression needs about 100.
+ * The maximum total cost of a query's tag filters. A filter's cost is the number of steps that its regular expression
+ * takes per character of a tag. A typical expression costs about 100. The limit prevents an expression such as
+ * `(a?b?c?){1000}` from blocking this node.
  */
 const MAX_STEPS = 1000
 const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g

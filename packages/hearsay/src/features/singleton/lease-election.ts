@@ -9,8 +9,9 @@ import type { StrictSingletonOptions } from './api.ts'
 import type { Election, Term } from './election.ts'
 
 /**
- * This node renews its lease after this fraction of the TTL. If renewal keeps failing, the node aborts the task at
- * `VALID_FOR` × TTL. The remaining time is a margin for clock drift and for stopping the task.
+ * The lease is renewed when `RENEW_AFTER` × TTL has passed since the last renewal. If no renewal succeeds within
+ * `VALID_FOR` × TTL, this node aborts the singleton's task. The rest of the TTL allows for clock drift and gives the
+ * task time to stop.
  */
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8

@@ -65,7 +65,10 @@ export class Admission implements AdmissionRules {
   /** The live unproven members, oldest first. Undefined outside of challenge mode. */
   #unproven: Map<string, Attempts> | undefined
   #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
-  /** For each sender, the number of challenge pings that its `alive` messages have triggered in this period. */
+  /**
+   * Counts each sender's `alive` messages that needed a challenge ping in this protocol period. The count is used to
+   * limit the pings that one sender can trigger.
+   */
   #spent: Map<PeerId | undefined, number> | undefined
   /** The current time, counted in protocol periods. */
   #period = 0

@@ -101,8 +101,9 @@ export interface SwimOptions {
    */
   readonly refusalEvidence: boolean
   /**
-   * Whether to start indirect probes after 40% of the probe timeout. This extension to SWIM also ends a probe as soon
-   * as every helper has sent a nack.
+   * An extension that speeds up probes. Indirect probes start after 40% of the probe timeout instead of the full
+   * timeout. A probe also ends early once every member that was asked to probe indirectly has reported that the target
+   * did not answer (a nack).
    */
   readonly earlyIndirectProbes: boolean
   /**

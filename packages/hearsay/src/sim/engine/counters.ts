@@ -41,7 +41,9 @@ export class Counters {
     return tags.reduce((sum, tag) => sum + (this.byTag[envelopeTag(protocol, tag)] ?? 0), 0)
   }
 
-  /** Counts a message. For a packet, also counts each message inside it. */
+  /**
+   * Increments the counter for the message's tag. If the message is a packet, also counts the messages in the packet.
+   */
   countTags(message: Message): void {
     const { tag } = message
     this.byTag[tag] = (this.byTag[tag] ?? 0) + 1

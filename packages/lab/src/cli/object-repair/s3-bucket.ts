@@ -183,10 +183,11 @@ export class S3Bucket implements Bucket, Disposable {
   }
 
   /**
-   * Checks that the server honors conditional requests, because some servers ignore the conditions. The check uses a
-   * temporary object.
-   * @throws CliError if the server ignores a condition, or if an existing object has the same name as a folder that the
-   *   repair needs
+   * Checks that the server enforces `If-Match` and `If-None-Match`, because some servers ignore these headers. The
+   * check writes a temporary object.
+   *
+   * @throws CliError if the server ignores either header, or if an existing object has the same name as a folder that
+   *   the repair needs
    */
   async assertConditionalWrites(needs: { readonly maxBytes: number; readonly deletes: boolean }): Promise<void> {
     for (const key of foldersOf(`${this.#location.prefix}${PRIVATE_PREFIX}trash/`))

@@ -4,7 +4,7 @@ import type { Band, Claim, Provenance } from '../experiment.ts'
  * The sizes of the mass failures, as percentages of all nodes. Reliability is measured immediately after each failure.
  */
 export const FAILED_RIGHT_AFTER = [30, 50, 60, 70, 80] as const
-/** Failure percentages for the healing measurements. */
+/** The percentages of nodes that fail in the experiments that measure how fast the broadcast tree heals. */
 export const FAILED_HEALING = [30, 50, 70, 90] as const
 
 interface ClaimExtras {

@@ -124,7 +124,11 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return all
 }
 
-/** @param small - The results for 2^10 nodes. They are compared with new runs with 2^12 nodes. */
+/**
+ * Runs the experiment with 2^12 nodes, and compares the results with those for 2^10 nodes.
+ *
+ * @param small - The results for 2^10 nodes.
+ */
 async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[]): Promise<Measurements> {
   const large = await repeater.run(seriesOf(12, 2))
   const silences = [...small.map((one) => one.silentAfter / 10), ...large.map((one) => one.silentAfter / 12)]

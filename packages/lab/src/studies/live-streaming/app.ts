@@ -36,12 +36,13 @@ export interface ControllerOptions {
 }
 
 /**
- * Chooses the quality of each video segment based on the player's throughput, its buffer, and the throughput in its
- * radio cell.
+ * Chooses the quality level of each video segment. The choice depends on the player's throughput, on how full the
+ * player's buffer is, and on the throughput that players in the same radio cell report.
  *
- * If a player downloads while its neighbors pause, it overestimates its fair share of the cell (Akhshabi et al.,
- * NOSSDAV 2012). The player's estimate is therefore capped at the upper quartile of the cell's throughput reports.
- * False reports do little harm: the cap can only lower the quality, and by at most one level.
+ * A player that downloads while other players pause overestimates its fair share of the cell's bandwidth (Akhshabi et
+ * al., NOSSDAV 2012). The controller therefore also computes a level from the upper quartile of the reported
+ * throughputs. If that level is lower than the player's own choice, the controller steps down one level. False reports
+ * can thus never raise the quality, and can lower the quality by only one level.
  *
  * @example
  * import { BitrateController, enterCell, openCellGauge } from './app.ts'

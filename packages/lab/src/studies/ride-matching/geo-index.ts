@@ -36,8 +36,9 @@ type Cell = { isSplit: boolean; readonly places: Map<string, Place> }
 /** The search radius. Places farther away are never returned. */
 export const RADIUS_KM = 3
 /**
- * The H3 resolutions of the largest cells (about 5 km²) and the smallest cells (0.1 km²). A search covers `ROOT_RINGS`
- * rings of the largest cells.
+ * `ROOT_RESOLUTION` is the H3 resolution of the largest cells (about 5 km²). `MAX_RESOLUTION` is the resolution of the
+ * smallest cells (0.1 km²). A search covers the largest cell that contains the search point, plus `ROOT_RINGS` rings of
+ * cells around that cell.
  */
 const [ROOT_RESOLUTION, MAX_RESOLUTION, ROOT_RINGS] = [7, 9, 3]
 const MAX_PLACES = 5000

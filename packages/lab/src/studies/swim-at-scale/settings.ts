@@ -45,8 +45,9 @@ export function settingsOfTheNotes(
 }
 
 /**
- * Returns settings for a constant suspicion timeout. The timeout is `timeoutMs` or hearsay's minimum, whichever is
- * longer. The minimum is log10(nodes) probe intervals: 1.7 s at 2,500 nodes.
+ * Returns settings that fix the suspicion timeout at `timeoutMs`. If `timeoutMs` is below hearsay's minimum, the
+ * minimum is used instead. The minimum is log10(`nodes`) × `probeIntervalMs`, such as 1.7 s for 2,500 nodes and a 500
+ * ms probe interval.
  */
 function fixedSuspicion(timeoutMs: number, probeIntervalMs: number, nodes: number): Settings {
   const suspicionMult = Math.max(1, timeoutMs / suspicionTimeoutMs(1, nodes, probeIntervalMs))

@@ -34,8 +34,8 @@ export class Watermark {
   /** Whether every member has learned of this node. Once true, it stays true. */
   isEstablished = false
   /**
-   * The members that disappeared before `isEstablished` became true, by instance id. They may have known other members
-   * that this node has not discovered.
+   * The members that disappeared before `isEstablished` became true, keyed by instance id. A lost member may have known
+   * of members that this node has not discovered yet.
    */
   readonly lost: BoundedMap<number, ViewMember & { readonly since: number }> = new BoundedMap(64)
   /** The names of the unreachable members that `searchForMembers` has found. Undefined if no search is running. */

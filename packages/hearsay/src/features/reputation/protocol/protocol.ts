@@ -1,7 +1,10 @@
 import { FLAG, record } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 
-/** Tells the receiver whether the sender has quarantined it. If so, the receiver stops using the sender as a peer. */
+/**
+ * Tells the receiver whether the sender has quarantined the receiver. A quarantined receiver stops using the sender as
+ * a peer.
+ */
 export interface QuarantineNotice {
   readonly tag: 0
   readonly isQuarantined: boolean

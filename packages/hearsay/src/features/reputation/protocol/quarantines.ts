@@ -115,8 +115,8 @@ export class Quarantines implements Layer<QuarantineNotice> {
   }
 
   /**
-   * Tells a member whether this node has quarantined it. Sends nothing if the quarantine is based on a proof of
-   * misconduct, because every node would then notify the same member.
+   * Tells the member `name` whether that member is quarantined by this node. Sends nothing if the quarantine is based
+   * on a proof of misconduct. Every node acts on such a proof, so the member would get a notice from every node.
    */
   #notify(name: string): void {
     const peer = this.#peers.peerOf(name)

@@ -99,7 +99,8 @@ export class PublisherTable {
    */
   readonly #departed = new Map<RemotePublisher, { readonly at: number; readonly peer: PeerId | undefined }>()
   /**
-   * The publisher departures that this node is gossiping. Each maps to the number of ticks since the gossip started.
+   * The departed publishers that this node is gossiping about. Maps each publisher to the number of ticks since this
+   * node started to gossip the departure.
    */
   readonly #rumors = new Map<RemotePublisher, number>()
   /**

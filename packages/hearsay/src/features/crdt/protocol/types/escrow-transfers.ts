@@ -52,7 +52,7 @@ export function inTransit(ledger: EscrowLedger, sender: string): number {
   return sum
 }
 
-/** Returns the number of units that `sender` has sent to the replica `to` and that are still unacknowledged. */
+/** Returns how many of the units sent from the replica `sender` to the replica `to` are not yet acknowledged. */
 export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
   const transfer = ledger.get(sender).sent.get(to)
   return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))

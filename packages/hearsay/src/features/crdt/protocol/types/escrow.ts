@@ -235,7 +235,9 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     return account
   }
 
-  /** Adjusts this replica's account before it is written. */
+  /**
+   * Called before each write of this replica's account, so that a subclass can change it. Returns the account to write.
+   */
   protected beforeWrite(account: Account): Account {
     return account
   }

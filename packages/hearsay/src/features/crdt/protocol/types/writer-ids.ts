@@ -43,7 +43,7 @@ interface Draft<S> {
  */
 export class WriterIds<S extends CrdtState<S>> {
   readonly #owner: WriterIdsOwner<S>
-  /** The replica's state, or undefined if ids are not reused. */
+  /** The replica's CRDT state. Undefined if writer id reuse is off, or if the CRDT type does not support reuse. */
   readonly #state: WriterState<S> | undefined
   /**
    * The writer id to use if no existing id can be reused. Unsent updates are stored under this id until an id is

@@ -4,10 +4,14 @@ import type { Channel } from '../../../../core/env.ts'
 /** Options for Plumtree. The defaults are not taken from the Plumtree paper, unless an option says so. */
 export interface PlumtreeOptions {
   /**
-   * How long to wait before pruning the links that delivered duplicates, in milliseconds. During the wait, each node
-   * picks one of the messages in flight, and all nodes pick the same one. Only duplicates of that message cause prunes
-   * (see {@link PruneScheduler}). With 0, every duplicate causes an immediate prune, as in the paper. Use 0 only with a
-   * single sender, or with one message at a time. Default: 200.
+   * How long to wait before pruning the links that delivered duplicates, in milliseconds. Default: 200.
+   *
+   * Pruning for several concurrent messages could split the broadcast tree. During the wait, all nodes therefore choose
+   * the same message. They prune only the links that delivered duplicates of the chosen message (see
+   * {@link PruneScheduler}).
+   *
+   * With 0, every duplicate causes an immediate prune, as in the Plumtree paper. Use 0 only if there is a single
+   * sender, or if only one message is in flight at a time.
    */
   readonly settleMs: number
   /**
