@@ -44,7 +44,10 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
   serf: shard(1, 'versus-serf'),
-  papers: shard(2, 'experiments evidence'), // the second one mostly waits
+  'papers-epidemics': shard(1, 'experiments-epidemics'),
+  'papers-detection': shard(2, 'experiments-detection evidence'), // the second one mostly waits
+  'papers-overlays': shard(1, 'experiments-overlays'),
+  'papers-systems': shard(1, 'experiments-systems'),
   'case-studies': shard(1, 'studies studies-real'),
   'large-studies': shard(2, 'studies-full crashes'),
   'lab-examples': shard(1, 'lab-commands'),

@@ -1,0 +1,4 @@
+import type { Check } from '../check.ts'
+import { experimentsCheck } from '../experiments-check.ts'
+
+export const check: Check = experimentsCheck('experiments-systems', 'Maelstrom, Bitcoin and GossipSub')
