@@ -15,7 +15,7 @@ jobs:
       matrix:
         # The shards of test/verify/shards.ts, and the soak.
         shard:
-          [random-faults, attacks, large-clusters, protocols, bad-input, real-faults, processes, strong-store, peers, release, load, planner, speed, serf, papers-epidemics, papers-detection, papers-overlays, papers-systems, case-studies, large-studies, lab-examples, soak]
+          [random-faults, attacks, large-clusters, protocols, bad-input, real-faults, processes, strong-store, peers, release, load, planner, speed, rivals, papers-epidemics, papers-detection, papers-overlays, papers-systems, case-studies, large-studies, lab-examples, soak]
     steps:
       - uses: actions/checkout@v4
         with:

@@ -42,8 +42,8 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   ),
   load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start'),
   planner: shard(1, 'plan'),
-  speed: shard(1, 'versus-brokers versus-gossipsub packet-path idle-cost population scale'),
-  serf: shard(1, 'versus-serf'),
+  speed: shard(1, 'versus-brokers idle-cost population scale'),
+  rivals: shard(1, 'packet-path versus-gossipsub versus-serf'), // these fail on a busy machine
   'papers-epidemics': shard(1, 'experiments-epidemics'),
   'papers-detection': shard(2, 'experiments-detection evidence'), // the second one mostly waits
   'papers-overlays': shard(1, 'experiments-overlays'),
