@@ -171,6 +171,16 @@ describe('partition detection', () => {
     await net.until(() => writers(net.nodes).length === 6, 60_000, 100)
   })
 
+  it('reports that it is waiting for the expected number of nodes', async () => {
+    const net = dataNetwork()
+    const partition = { expected: 3 }
+    const [a] = await net.createCluster(2, { partition })
+    await net.advance(10_000)
+    expect(a?.findings()).toMatchObject([{ code: 'ERR_NO_QUORUM', message: expect.stringContaining('2 of the 3') }])
+    await net.createNode({ join: a?.address, partition })
+    await net.until(() => a?.findings().length === 0, 10_000, 100)
+  })
+
   it('sends nothing to a voter that has failed', async () => {
     const net = dataNetwork()
     const [a, b, c] = (await formed(net, 3)) as [DataNode, DataNode, DataNode]

@@ -11,6 +11,9 @@ import type { Finding } from '../../transport/ports.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
+/** A node that has waited this long for its first majority reports a finding. */
+const SLOW_START_MS = 5000
+
 /** The interface through which a plugin repairs and verifies its replicated data after a partition. */
 export interface DataRepair {
   readonly progress: RepairProgress
@@ -70,6 +73,11 @@ export class Partition {
       if (peer !== undefined) context.run(() => swim.suspectIfExited(peer))
     })
     context.diagnose(() => (this.view.quorumStatus === 'minority' ? [describeMinority(this.view)] : []))
+    const startedAt = host.now()
+    context.diagnose(() => {
+      const isWaiting = this.view.quorumStatus === 'forming' && host.now() - startedAt >= SLOW_START_MS
+      return isWaiting ? [describeForming(mounted.peers.neighbors.length + 1, options.expected)] : []
+    })
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
     mounted.on('link-broken', ({ link, isBroken }) => {
       context.emit({ type: 'linkBroken', link: { ...this.#namedLink(link), isBroken } })
@@ -178,6 +186,14 @@ export class Partition {
   #nameOf(peer: PeerId): string {
     const { membership } = this.#context
     return membership.nameOf(peer) ?? membership.addressOf(peer)
+  }
+}
+
+function describeForming(running: number, expected: number): Finding {
+  return {
+    code: 'ERR_NO_QUORUM',
+    message: `the cluster has had no majority yet, and this node sees ${running} of the ${expected} expected voters`,
+    advice: 'start all expected nodes with the same partition option, and check that they can reach their seeds',
   }
 }
 
