@@ -76,7 +76,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       }
       context.mountLocal(() => ({ start() {}, onMessage() {}, onTimer() {}, onEvent }))
       context.onEvent((event) => {
-        if (event.type === 'leave' || event.type === 'reap') context.run(() => layer.onRemoved(event.member.name))
+        if (event.type === 'leave' || event.type === 'reap')
+          context.run(() => layer.onRemoved(event.member.name, event.type === 'reap'))
       })
 
       const state: DrainState = new DrainState(context, async ({ report }) => {

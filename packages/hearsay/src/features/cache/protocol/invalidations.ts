@@ -48,6 +48,8 @@ interface FailedMember extends ViewMember {
   probedAt: number
   /** Whether another process has taken the member's name. */
   isReplaced: boolean
+  /** Whether the member has left of its own accord, while it may have been waiting for nodes that only it knew. */
+  hasLeft: boolean
 }
 
 /**
@@ -138,8 +140,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /** Stops waiting for a failed member that has been removed from the cluster. */
-  onRemoved(name: string): void {
-    this.#release((member) => member.name === name && !member.isReplaced)
+  onRemoved(name: string, isReaped: boolean): void {
+    this.#release((member) => member.name === name && !member.isReplaced && (isReaped || !member.hasLeft))
   }
 
   /**
@@ -190,16 +192,28 @@ export class Invalidations implements Layer<InvalidationMessage> {
     if (known === undefined) return this.multicast.forget(member.peer)
     this.#remove(known)
     this.watermark.lost.set(known.instance, { ...known, since: this.#env.now() })
-    if (member.state !== 'left' && !known.isStopped) this.#waitFor(known)
+    if (this.#mayKnowOthers(known)) this.#waitFor(known, member.state === 'left')
+    else if (member.state !== 'left' && !known.isStopped) this.#waitFor(known)
     // A member that left may not have known a new node, and so have sent it no final batch.
     else if (this.watermark.isEstablished || known.isStopped) this.watermark.declareGap()
     else this.#env.emit({ type: 'gap', isFirst: true })
   }
 
-  #waitFor(member: ViewMember): void {
+  /**
+   * Returns whether a member may know nodes that this node has never heard of. A member that has returned from a
+   * partition may have admitted such nodes there. The next watermark rules that out.
+   */
+  #mayKnowOthers({ returnedAt }: ViewMember): boolean {
+    return returnedAt !== undefined && this.watermark.time < returnedAt
+  }
+
+  #waitFor(member: ViewMember, hasLeft = false): void {
     const since = this.#env.now()
-    const silentAt = since + (this.#failed.size + 2) * (PROBE_INTERVAL_MS + this.#reportIntervalMs)
-    this.#failed.add({ ...member, since, silentAt, probedAt: Number.NEGATIVE_INFINITY, isReplaced: false })
+    const probingMs = (this.#failed.size + 2) * (PROBE_INTERVAL_MS + this.#reportIntervalMs)
+    const silentAt = this.#mayKnowOthers(member) ? since : since + probingMs
+    const isStopped = member.isStopped || hasLeft
+    const probedAt = Number.NEGATIVE_INFINITY
+    this.#failed.add({ ...member, since, silentAt, probedAt, isStopped, hasLeft, isReplaced: false })
   }
 
   #onStopped(matches: (member: FailedMember) => boolean): void {
@@ -209,10 +223,12 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   #onJoined({ peer, node: name }: MemberView): void {
     const instance = this.#node.peers.instanceOf(peer) ?? 0
+    const hasReturned = [...this.#failed].some((member) => member.instance === instance)
     this.#release((member) => member.instance === instance)
     this.#onStopped((member) => member.peer === peer)
     for (const member of this.#failed) member.isReplaced ||= member.name === name
-    this.#view.add(peer, name, instance)
+    const joined = this.#view.add(peer, name, instance)
+    if (hasReturned) joined.returnedAt = this.#node.clock()
     this.watermark.lost.delete(instance)
     if (this.#early.length > 0 && this.#newcomers.add(peer).size === 1) this.#env.setTimer(0, TIMERS.flush, 0)
     if (this.#isComplete && this.#newcomers.size === 0) this.#sendFinal([peer])
@@ -230,13 +246,15 @@ export class Invalidations implements Layer<InvalidationMessage> {
     this.#applied.set(version, true)
     if (items.length > 0) this.#env.emit({ type: 'invalidated', items })
     if (finalEpoch === undefined && stopped === undefined) return
-    if (stopped === undefined) this.#release(({ instance }) => instance === publisher)
-    else this.#onStopped(({ instance }) => instance === stopped)
+    const hasKnownView = finalView !== undefined && this.#view.revisionOf(finalView) !== undefined
+    if (stopped !== undefined) this.#onStopped(({ instance }) => instance === stopped)
+    else if (hasKnownView) this.#release(({ instance }) => instance === publisher)
+    else for (const one of this.#failed) if (one.instance === publisher) one.isStopped = one.hasLeft = true
     const member = [...this.#view.members.values()].find(({ instance }) => instance === (stopped ?? publisher))
     if (member === undefined) return
     if (stopped !== undefined) return void (member.isStopped = true)
-    if (finalView === undefined || this.#view.revisionOf(finalView) === undefined)
-      this.watermark.lost.set(member.instance, { ...member, since: this.#env.now() })
+    if (!hasKnownView) this.watermark.lost.set(member.instance, { ...member, since: this.#env.now() })
+    if (!hasKnownView && this.#mayKnowOthers(member)) this.#waitFor(member, true)
     this.#remove(member)
     this.#leaving.set(member, this.#env.now())
     const { epoch, isEstablished } = this.watermark

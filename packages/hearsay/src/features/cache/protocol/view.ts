@@ -13,6 +13,8 @@ export interface ViewMember {
   readonly revision: number
   /** Whether the member's address has refused a connection. */
   isStopped: boolean
+  /** When the member returned after it had been declared failed. The time is on `InvalidationNode.clock`. */
+  returnedAt?: number
   /** The member's latest valid report. Set only on the coordinator. */
   settled?: { readonly at: number; readonly revision: number } & Knowledge
 }
@@ -38,9 +40,11 @@ export class View {
     return this.#revisions.get(digest)
   }
 
-  add(peer: PeerId, name: string, instance: number): void {
+  add(peer: PeerId, name: string, instance: number): ViewMember {
     this.#change(instance % DIGEST_MODULUS)
-    this.members.set(peer, { peer, name, instance, revision: this.#revision, isStopped: false })
+    const member = { peer, name, instance, revision: this.#revision, isStopped: false }
+    this.members.set(peer, member)
+    return member
   }
 
   remove({ peer, instance }: ViewMember): void {
