@@ -11,7 +11,7 @@ export const MAX_SHARD_MS: number = 30 * 60_000
 
 const shard = (concurrency: number, names: string): Shard => ({ concurrency, checks: names.trim().split(/\s+/) })
 
-/** The shards, by name. Keep their total within 150 minutes on two cores. */
+/** The shards, by name. Their total should be at most 150 minutes on two cores, and is about 280. */
 export const SHARDS: Readonly<Record<string, Shard>> = {
   'random-faults': shard(1, 'whole-node'),
   attacks: shard(1, 'byzantine'),
