@@ -30,6 +30,8 @@ export interface StormResult {
 }
 
 const TICK_MS = 10
+/** One tick sends at most the events of this much time. */
+const MAX_BACKLOG_MS = 50
 const POLL_INTERVAL_MS = 250
 const TIMEOUT_MS = 120_000
 
@@ -70,7 +72,9 @@ async function storm(
   const startedAt = performance.now()
   const due = (): number => Math.floor(((performance.now() - startedAt) * eventsPerSecond) / 1000)
   const sending = setInterval(() => {
-    while (offered < due()) sender.sendEvent(`event-${offered++}`, 'x'.repeat(100))
+    // On a busy machine, an unlimited backlog would block the sender's event loop, and it would be declared dead.
+    const end = Math.min(due(), offered + (MAX_BACKLOG_MS * eventsPerSecond) / 1000)
+    while (offered < end) sender.sendEvent(`event-${offered++}`, 'x'.repeat(100))
   }, TICK_MS)
   try {
     while (performance.now() - startedAt < seconds * 1000) {

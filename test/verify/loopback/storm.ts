@@ -7,6 +7,8 @@ const PLANS: Readonly<Record<'small' | 'full', StormPlan>> = {
 }
 /** The memory that an agent may add to its idle size: a few thousand queued events plus uncollected garbage. */
 const MAX_GROWTH_MIB = 200
+/** At full size, the sender must offer this share of the planned events. */
+const MIN_OFFERED_SHARE = 0.95
 
 /** Far more user events than gossip is designed for. */
 export const check: Check = {
@@ -14,7 +16,10 @@ export const check: Check = {
   title: 'at 5,000 user events per second, agents still answer probes and use bounded memory',
   async run(size, report, signal) {
     const plan = PLANS[size]
-    reportResult(report, await runEventStorm(plan, signal))
+    const result = await runEventStorm(plan, signal)
+    reportResult(report, result)
+    const minOffered = size === 'full' ? MIN_OFFERED_SHARE * plan.eventsPerSecond * plan.seconds : 1
+    report.expect(result.offered >= minOffered, `the sender offered only ${result.offered} events`)
   },
 }
 
