@@ -121,3 +121,29 @@ describe('the pause tolerance', () => {
     await net.until(() => failed.length > 0, paused === 1 ? 3000 : 20_000)
   })
 })
+
+describe('a partition that heals just after a verdict', () => {
+  it.each([
+    { members: 3, minority: 1, strict: false },
+    { members: 5, minority: 2, strict: false },
+    { members: 5, minority: 2, strict: true },
+    { members: 12, minority: 5, strict: false },
+  ])('fails no member on its own side ($minority of $members, strict: $strict)', async (plan) => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const net = virtualNetwork({ seed, strict: plan.strict })
+      const nodes = await net.createCluster(plan.members, { broadcasts: false })
+      const sides = [nodes.slice(0, plan.minority), nodes.slice(plan.minority)]
+      const wronglyFailed: string[] = []
+      for (const side of sides)
+        for (const node of side)
+          node.on('fail', ({ name }) => {
+            if (side.some((other) => other.name === name)) wronglyFailed.push(`${name}, by ${node.name}`)
+          })
+      await net.advance(6000)
+      for (const node of nodes.slice(0, plan.minority)) node.once('fail', () => net.heal())
+      net.partition(...sides)
+      await net.advance(60_000)
+      expect(wronglyFailed, `seed ${seed}`).toEqual([])
+    }
+  })
+})

@@ -159,6 +159,27 @@ export class StateRules {
     emit(this.#context, { type: 'member-suspected', member: table.view(row), from: suspect.from })
   }
 
+  /**
+   * Handles a `dead` message from the network. In a cluster of hearsay nodes, it takes effect only once this node has
+   * suspected the member for one probe timeout. The member then has time to refute a verdict that was reached on the
+   * other side of a partition that has just healed.
+   */
+  onVerdict(dead: Dead, row: Row): void {
+    const { table, env, options, selfRow, toleranceMs } = this.#context
+    const mustWait = toleranceMs > 0 && dead.from !== dead.node && row !== selfRow
+    if (!mustWait || !table.isLiveUpTo(row, dead.incarnation)) return this.onDead(dead, row)
+    const suspect: Suspect = { tag: SWIM_TAGS.suspect, incarnation: dead.incarnation, node: dead.node, from: dead.from }
+    if (table.isAlive(row) || table.incarnation(row) < dead.incarnation) this.onSuspect(suspect, row)
+    const suspicion = table.suspicion(row)
+    if (suspicion === undefined || suspicion.elapsedMs(env.now()) >= options.probeTimeoutMs)
+      return this.onDead(dead, row)
+    if (suspicion.verdict !== undefined) return
+    suspicion.verdict = dead
+    suspicion.capTimeout(options.probeTimeoutMs)
+    this.#arm(row, suspicion)
+    this.#notifier.notify(row, suspect)
+  }
+
   onDead(dead: Dead, row: Row = this.#context.table.find(dead.node), isGossiped = true): void {
     const { table, env, selfRow, leaving } = this.#context
     if (!table.isLiveUpTo(row, dead.incarnation)) return
@@ -208,6 +229,7 @@ export class StateRules {
     const { table, env, options, hasObservers, awareness, lastAckAt, areRecordsSigned } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
+    if (suspicion.verdict !== undefined) return this.onDead(suspicion.verdict, row)
     if (!this.#notifier.sendFinalNotice(row, suspicion)) {
       // A node whose probes fail although acks still arrive is behind with its messages, unless members lie to it.
       const isBehind =

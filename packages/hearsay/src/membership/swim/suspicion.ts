@@ -1,5 +1,6 @@
 import type { TimerId } from '../../core/env.ts'
 import { dynamicSuspicionMs } from './formulas.ts'
+import type { Dead } from './messages.ts'
 
 /** The confirmations and the deadline of an active suspicion. */
 export class Suspicion {
@@ -16,6 +17,8 @@ export class Suspicion {
    * already started.
    */
   pollAt: number = Number.POSITIVE_INFINITY
+  /** Another member's verdict. It takes effect at the deadline, unless the suspect refutes it first. */
+  verdict: Dead | undefined
   readonly #k: number
   readonly #minMs: number
   readonly #maxMs: number
@@ -86,14 +89,14 @@ export class Suspicion {
     return self === this.#firstWitness && (this.#secondWitness !== undefined || others === 0)
   }
 
-  /** Caps the total timeout. Call it when the suspect's process is known to have exited. */
+  /** Caps the total timeout. Call it when the suspect's process is known to have exited, or a verdict has arrived. */
   capTimeout(totalMs: number): void {
     this.#timeoutCapMs = totalMs
   }
 
   /**
    * Returns the milliseconds left in the grace period, which is `times` × the suspicion's maximum timeout. Returns 0 if
-   * the suspect's process is known to have exited.
+   * the timeout is capped.
    */
   graceMs(now: number, times: number): number {
     return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0

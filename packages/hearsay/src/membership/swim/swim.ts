@@ -504,7 +504,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     const row = table.find(message.node)
     if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
     if (message.tag === SWIM_TAGS.suspect) this.#rules.onSuspect(message, row)
-    else this.#rules.onDead(message, row)
+    else this.#rules.onVerdict(message, row)
     if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
   }
 
