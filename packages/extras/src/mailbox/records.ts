@@ -74,8 +74,8 @@ export function keyOf(to: string, id: string): string {
 
 /**
  * Returns the winner among concurrent records. An acknowledgment beats an expiry, and an expiry beats a message. Of two
- * messages, the one that expires first wins. If an id was reused after `dedupeMs`, the old message's records are
- * ignored.
+ * messages, the one that expires first wins. An id may be reused once `dedupeMs` has passed. Then only the
+ * records of the newer message count.
  */
 export function prevailing(records: readonly MailboxRecord[], dedupeMs: number): MailboxRecord {
   const isOutdated = (record: MailboxRecord): boolean =>

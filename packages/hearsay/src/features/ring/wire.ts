@@ -8,8 +8,8 @@ const MAX_VALUE_BYTES = 15 * 1024 * 1024
 export const METHODS = {
   request: 'hearsay.ring.request',
   /**
-   * Used instead of `request` while the sender is running a handler. To avoid a deadlock, the receiver may redirect a
-   * nested request to the key's old owner (see `Loans`).
+   * A request that is sent from inside a handler. If its key is moving, waiting could cause a deadlock, so the key's
+   * old owner may serve it instead (see `Loans`).
    */
   nested: 'hearsay.ring.nested',
   borrow: 'hearsay.ring.borrow',

@@ -7,7 +7,7 @@ export interface Step {
   /** A hash of the change and the existing object. If the hash changes, the step must be approved again. */
   readonly id: string
   readonly kind: Action['kind']
-  /** The URL of the bucket that changes. */
+  /** The URL of the bucket that this step modifies. */
   readonly bucket: string
   readonly key: string
   /** The size of the object that is written or deleted. */

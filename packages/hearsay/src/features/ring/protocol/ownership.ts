@@ -139,8 +139,8 @@ export class Ownership {
   /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
   /**
-   * The ownership history. A new history starts when all peers have confirmed this node's status. While there is no
-   * history, this node serves no shard.
+   * The changes to the ring since all peers last confirmed this node's status. This node serves no shard while the
+   * field is undefined.
    */
   #history: History | undefined
   #timer: TimerId = 0
