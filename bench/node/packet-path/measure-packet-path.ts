@@ -23,31 +23,37 @@ export interface PacketPathPlan {
   readonly progress: (text: string) => void
 }
 
-/** Returns the shortest valid memberlist ping to node "a". */
+/** The shortest valid memberlist ping to node "a", up to its four-byte sequence number. */
+const PING_HEAD = Buffer.from('0082a44e6f6465a161a55365714e6fce', 'hex')
+
 function ping(sequence: number): Uint8Array {
-  const head = [0x00, 0x82, 0xa4, 0x4e, 0x6f, 0x64, 0x65, 0xa1, 0x61, 0xa5, 0x53, 0x65, 0x71, 0x4e, 0x6f, 0xce]
-  return Uint8Array.from([...head, sequence >>> 24, (sequence >>> 16) & 255, (sequence >>> 8) & 255, sequence & 255])
+  const bytes = Buffer.allocUnsafe(PING_HEAD.length + 4)
+  bytes.writeUInt32BE(sequence, PING_HEAD.copy(bytes))
+  return bytes
 }
 
-/** Sends pings at a steady rate and counts the responses. */
+/**
+ * Sends pings at a steady rate and counts the responses. It uses a connected socket, which needs no lookup per ping, to
+ * leave as much of the machine as possible to the receiver.
+ */
 export class PingSource {
   readonly #socket: Socket
-  readonly #port: number
   #sequence = 0
   answered = 0
   sent = 0
 
-  private constructor(socket: Socket, port: number) {
+  private constructor(socket: Socket) {
     this.#socket = socket
-    this.#port = port
+    socket.on('error', () => {}) // the target is not listening, so the ping counts as unanswered
     socket.on('message', () => this.answered++)
   }
 
   static async open(port: number): Promise<PingSource> {
     const socket = createSocket('udp4')
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve))
+    await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', resolve))
     socket.setRecvBufferSize(4 << 20)
-    return new PingSource(socket, port)
+    return new PingSource(socket)
   }
 
   async run(rate: number, seconds: number): Promise<void> {
@@ -58,7 +64,7 @@ export class PingSource {
       if (elapsed > seconds * 1000) break
       const due = Math.floor((elapsed / 1000) * rate) - (this.sent - before)
       for (let i = 0; i < Math.min(due, 200); i++) {
-        this.#socket.send(ping(++this.#sequence), this.#port, '127.0.0.1')
+        this.#socket.send(ping(++this.#sequence))
         this.sent++
       }
       await sleep(1)

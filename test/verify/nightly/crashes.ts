@@ -17,7 +17,7 @@ export const check: Check = {
 async function checkCrashes(report: Report, signal: AbortSignal): Promise<void> {
   const plan = PLAN
   const progress = (text: string): void => report.progress(text)
-  const figures = await crashCase(plan, { progress, signal })
+  const figures = await crashCase(plan, { progress, signal }, MAX_BYTES)
   const label = `${plan.nodes} nodes of which ${plan.crashes} crash`
   report.figure(`${label}: peak memory`, figures.peakBytes / 2 ** 30, 'GiB')
   report.figure(`${label}: CPU`, figures.cpuSeconds, `s for ${plan.virtualMs / 1000} virtual s`)
