@@ -15,6 +15,7 @@ const [, , mode] = process.argv
 const reject = (): Promise<never> => Promise.reject(new Error('the log is full'))
 const logger = mode === 'faulty logger' ? { debug() {}, info() {}, warn() {}, error: reject } : undefined
 const node = await createNode({ ...optionsFromEnv(), logger, plugins: [ring()] })
+if (mode === 'warnings') node.on('warning', ({ code, message }) => console.warn(code, message))
 const state = new Map<string, number>()
 const counts = node.ring('counts', { state })
 const options = {

@@ -122,6 +122,15 @@ describe.concurrent('handleShutdown()', () => {
     expect(service.output).toMatch(/could not hand over 100 key.*afterLeave/s)
   })
 
+  it('does not repeat a loss that was reported as a warning', async (context) => {
+    const { peer, service, exitCode } = await start('warnings', context)
+    await peer.leave()
+    service.signal('SIGTERM')
+    expect(await exitCode()).toBe(1)
+    expect(service.output.match(/could not hand over/g)).toHaveLength(1)
+    expect(service.output).toContain('ring "counts" may be lost')
+  })
+
   it('shuts down cleanly before the node is ready', async (context) => {
     const { service, port, exitCode } = await start('http', context, { HEARSAY_JOIN: '127.0.0.1:1' })
     expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(503)

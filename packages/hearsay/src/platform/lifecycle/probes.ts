@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { badOption, checkOptions, checkValue, withMethods } from 'hearsay-common'
+import { badOption, checkOptions, checkValue, type NodeWarning, withMethods } from 'hearsay-common'
 import type { WaitOptions } from 'hearsay-common/io'
 import type { BaseNode } from '../../node/base-node.ts'
 import { lifecycleOf } from '../../node/leave.ts'
@@ -29,6 +29,8 @@ export interface Probes {
 /** The methods and properties of a node that health probes and the shutdown handler use. */
 export type ManagedNode = Pick<BaseNode, 'isClosed' | 'ready' | 'seedsTried' | 'members' | 'leave' | 'close'> & {
   once(event: 'close', listener: () => void): unknown
+  on(event: 'warning', listener: (warning: NodeWarning) => void): unknown
+  listenerCount(event: 'warning'): number
 }
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` */

@@ -180,11 +180,18 @@ async function shutDown(
   // A seed may have admitted the node already, and must be known to be notified of the leave.
   if (!node.isClosed && node.members().length === 1)
     await Promise.race([node.seedsTried, sleep(Math.min(JOIN_WAIT_MS, remainingMs('beforeLeave')))])
+  const warned = new Set<string>()
+  if (logger !== undefined || node.listenerCount('warning') > 0)
+    node.on('warning', ({ message }) => warned.add(message))
   const leaving = node.leave({ timeoutMs: remainingMs('handover') })
   await attempt('leaving', 'leave', () => leaving) // only the gossip of the leave can be late, and its first round is out
   await run('closing the node', 'afterLeave', async () => {
     await node.close()
-    for (const { isOnDisk, message } of (await leaving).unconfirmed) if (!isOnDisk) fail(message)
+    const lost = (await leaving).unconfirmed.filter(({ isOnDisk }) => !isOnDisk)
+    for (const { message } of lost) if (!warned.has(message)) fail(message)
+    const names = lost.filter(({ message }) => warned.has(message)).map(({ kind, name }) => `${kind} "${name}"`)
+    if (names.length > 0)
+      fail(`${names.slice(0, MAX_REPORTS).join(', ')} may be lost: see the ERR_UNCONFIRMED warnings`)
   })
   await run('afterLeave', 'afterLeave', afterLeave)
 }
