@@ -146,4 +146,43 @@ describe('a partition that heals just after a verdict', () => {
       expect(wronglyFailed, `seed ${seed}`).toEqual([])
     }
   })
+
+  /** Splits four nodes in half, and heals the partition at the first verdict. Returns its subject, and the neighbor. */
+  async function healAtFirstVerdict(seed: number) {
+    const net = virtualNetwork({ seed })
+    const nodes = await net.createCluster(4, { broadcasts: false })
+    let index = -1
+    for (const node of nodes) node.on('fail', ({ name }) => (index = nodes.findIndex((other) => other.name === name)))
+    await net.advance(6000)
+    net.partition(nodes.slice(0, 2), nodes.slice(2))
+    await net.until(() => index >= 0, 60_000)
+    const [subject, neighbor] = [nodes[index], nodes[index ^ 1]] as [(typeof nodes)[0], (typeof nodes)[0]]
+    const hasFailed = (): boolean => neighbor.members().find(({ name }) => name === subject.name)?.status === 'failed'
+    return { net, subject, neighbor, hasFailed }
+  }
+
+  it.each([1, 2, 3, 4])('keeps the pause tolerance (seed %i)', async (seed) => {
+    const { net, subject, neighbor } = await healAtFirstVerdict(seed)
+    const failed: string[] = []
+    neighbor.on('fail', ({ name }) => failed.push(name))
+    net.heal()
+    net.pause(subject)
+    await net.advance(3900)
+    net.resume(subject)
+    await net.advance(10_000)
+    expect(failed).not.toContain(subject.name)
+  })
+
+  it.each([0, 100, 1000, 3000])(
+    'does not wait out the suspicion of an exit %i ms after the verdict',
+    async (afterMs) => {
+      for (let seed = 1; seed <= 4; seed++) {
+        const { net, subject, hasFailed } = await healAtFirstVerdict(seed)
+        await net.advance(afterMs)
+        net.heal()
+        net.crash(subject)
+        await net.until(hasFailed, 5000) // the neighbor's failed probes have slowed its probing
+      }
+    },
+  )
 })

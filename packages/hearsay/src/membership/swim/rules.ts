@@ -160,24 +160,31 @@ export class StateRules {
   }
 
   /**
-   * Handles a `dead` message from the network. In a cluster of hearsay nodes, it takes effect only once this node has
-   * suspected the member for one probe timeout. The member then has time to refute a verdict that was reached on the
-   * other side of a partition that has just healed.
+   * Handles a `dead` message from the network. It may come from the other side of a partition that has just healed. So
+   * in a cluster of hearsay nodes, it takes effect only once this node's own suspicion has lasted long enough for the
+   * member to refute it.
+   * @param checkExit - Called if this node has no evidence of its own. It should try to connect to the member.
    */
-  onVerdict(dead: Dead, row: Row): void {
+  onVerdict(dead: Dead, row: Row, checkExit: () => void): void {
     const { table, env, options, selfRow, toleranceMs } = this.#context
     const mustWait = toleranceMs > 0 && dead.from !== dead.node && row !== selfRow
     if (!mustWait || !table.isLiveUpTo(row, dead.incarnation)) return this.onDead(dead, row)
     const suspect: Suspect = { tag: SWIM_TAGS.suspect, incarnation: dead.incarnation, node: dead.node, from: dead.from }
     if (table.isAlive(row) || table.incarnation(row) < dead.incarnation) this.onSuspect(suspect, row)
     const suspicion = table.suspicion(row)
-    if (suspicion === undefined || suspicion.elapsedMs(env.now()) >= options.probeTimeoutMs)
-      return this.onDead(dead, row)
+    if (suspicion === undefined) return this.onDead(dead, row)
     if (suspicion.verdict !== undefined) return
+    const elapsedMs = suspicion.elapsedMs(env.now())
+    const isUnexpected = !suspicion.hasWitness && elapsedMs < toleranceMs / 2
+    // An expected verdict ends a suspicion that began with a failed probe, which took at least one probe timeout.
+    const silenceMs = isUnexpected ? toleranceMs : toleranceMs - options.probeTimeoutMs
+    const waitMs = Math.max(options.probeTimeoutMs, suspicion.hasWitness ? 0 : silenceMs)
+    if (elapsedMs >= waitMs) return this.onDead(dead, row)
     suspicion.verdict = dead
-    suspicion.capTimeout(options.probeTimeoutMs)
+    suspicion.capTimeout(waitMs)
     this.#arm(row, suspicion)
     this.#notifier.notify(row, suspect)
+    if (isUnexpected && options.refusalEvidence) checkExit()
   }
 
   onDead(dead: Dead, row: Row = this.#context.table.find(dead.node), isGossiped = true): void {
@@ -229,8 +236,8 @@ export class StateRules {
     const { table, env, options, hasObservers, awareness, lastAckAt, areRecordsSigned } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
-    if (suspicion.verdict !== undefined) return this.onDead(suspicion.verdict, row)
     if (!this.#notifier.sendFinalNotice(row, suspicion)) {
+      if (suspicion.verdict !== undefined) return this.onDead(suspicion.verdict, row)
       // A node whose probes fail although acks still arrive is behind with its messages, unless members lie to it.
       const isBehind =
         awareness.score > 0 && env.now() - lastAckAt < suspicion.elapsedMs(env.now()) && !areRecordsSigned

@@ -125,6 +125,20 @@ export class SuspectNotifier {
   }
 
   /**
+   * Tells an accuser that this node has already declared the suspect dead. Members that did so no longer confirm the
+   * suspicion, so it would otherwise last until its maximum timeout.
+   */
+  reportDeath(to: PeerId, { node, incarnation, from }: Suspect, row: Row): void {
+    const { table, options, toleranceMs } = this.#context
+    if (toleranceMs === 0 || !options.notifySuspects) return
+    if (table.state(row) !== 'dead' || incarnation < table.incarnation(row)) return
+    const accuser = table.find(from)
+    if (accuser === NO_ROW || table.peer(accuser) !== to) return // the sender only relays the suspicion
+    const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node, from: this.#context.node }
+    this.#sendTo(to, dead)
+  }
+
+  /**
    * Tells a member that its status here is `suspect`, `dead` or `left`, so that the member can refute that status. Does
    * nothing if the status is `alive`.
    */

@@ -49,6 +49,11 @@ export class Suspicion {
     return this.#k - this.#confirmations
   }
 
+  /** Whether any member has reported that the suspect refused a connection. */
+  get hasWitness(): boolean {
+    return this.#firstWitness !== undefined
+  }
+
   /**
    * Whether the suspicion has reached the maximum amount of evidence. If so, further `suspect` messages change nothing.
    */
@@ -91,7 +96,7 @@ export class Suspicion {
 
   /** Caps the total timeout. Call it when the suspect's process is known to have exited, or a verdict has arrived. */
   capTimeout(totalMs: number): void {
-    this.#timeoutCapMs = totalMs
+    this.#timeoutCapMs = Math.min(totalMs, this.#timeoutCapMs ?? totalMs)
   }
 
   /**

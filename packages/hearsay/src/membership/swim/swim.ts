@@ -503,8 +503,9 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     const { table, selfRow } = this.#context
     const row = table.find(message.node)
     if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
-    if (message.tag === SWIM_TAGS.suspect) this.#rules.onSuspect(message, row)
-    else this.#rules.onVerdict(message, row)
+    if (message.tag === SWIM_TAGS.dead) this.#rules.onVerdict(message, row, () => this.#evidence.check(row, true))
+    else if (table.isLive(row)) this.#rules.onSuspect(message, row)
+    else if (row !== NO_ROW) this.#notifier.reportDeath(from, message, row)
     if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
   }
 
