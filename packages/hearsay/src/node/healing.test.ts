@@ -266,3 +266,18 @@ it('blames no firewall for a partition that heals during a probe', async () => {
     expect(codes, `a partition of ${partitionMs} ms`).not.toContain('ERR_TRANSPORT_DOWN')
   }
 })
+
+it('blames a firewall for a failed stream only if streams still fail', async () => {
+  for (const isRepaired of [true, false]) {
+    const net = virtualNetwork()
+    const [a, b] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    await net.advance(15_000)
+    const repair = net.drop('tcp', [a], [b])
+    const reconnect = net.partition([a], [b]) // indirect probes keep both alive
+    await net.settle(a.join(b.address).catch(() => {}))
+    reconnect()
+    if (isRepaired) repair()
+    await net.advance(8000)
+    expect(a.member(b.name)?.transports.stream === 'down').toBe(!isRepaired)
+  }
+})

@@ -50,8 +50,8 @@ export class Prober {
   readonly #latest = new Probe()
   /** The target of the latest probe. Set only if the target answered over a connection but not by datagram. */
   #unanswered: PingTarget | undefined
-  /** The unanswered pings of {@link #recheck}, by the sequence number of their probe. */
-  #rechecks: Map<number, PingTarget> | undefined
+  /** The unanswered pings that test one transport to a member, by sequence number. */
+  #rechecks: Map<number, PingTarget & { readonly transport: TransportKind }> | undefined
   /** The ack callbacks of recent {@link ping} calls, by sequence number. */
   #extraPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
@@ -193,6 +193,11 @@ export class Prober {
   }
 
   onStreamAck(ack: StreamAck): void {
+    const recheck = this.#rechecks?.get(ack.sequence)
+    if (recheck?.transport === 'stream') {
+      this.#rechecks?.delete(ack.sequence)
+      this.#observe(this.#targetOf(recheck), 'stream', true)
+    }
     if (this.#probe?.sequence !== ack.sequence) return
     this.#probe.streamAnswered = true
     this.#prove(this.#targetOf(this.#probe))
@@ -345,7 +350,7 @@ export class Prober {
     }
   }
 
-  #pingByStream(probe: Probe, target: Row): void {
+  #pingByStream(probe: PingTarget, target: Row): void {
     const { env, table, node } = this.#context
     const { sequence } = probe
     const ping: StreamPing = {
@@ -378,7 +383,7 @@ export class Prober {
     if (!table.isLive(row)) return
     const target = { sequence, row, node }
     this.#rechecks ??= new Map()
-    this.#rechecks.set(sequence, target)
+    this.#rechecks.set(sequence, { ...target, transport: 'datagram' })
     this.ping(table.peer(row), node, () => {
       this.#rechecks?.delete(sequence)
       this.#observe(this.#targetOf(target), 'datagram', true)
@@ -386,10 +391,24 @@ export class Prober {
     env.setTimer(options.probeTimeoutMs, TIMER.recheck, sequence)
   }
 
+  /**
+   * Sends a TCP ping to a member that answers datagrams, before its streams count as blocked. The last stream may have
+   * failed in a partition that has just healed.
+   */
+  #recheckStream(row: Row): void {
+    const { env, options, table } = this.#context
+    if (table.maxVersion(row) < STREAM_PING_VERSION) return this.#observe(row, 'stream', false)
+    const target = { sequence: this.nextSequence(), row, node: table.node(row) }
+    this.#rechecks ??= new Map()
+    this.#rechecks.set(target.sequence, { ...target, transport: 'stream' })
+    this.#pingByStream(target, row)
+    env.setTimer(STREAM_RECHECK_PERIODS * options.probeIntervalMs, TIMER.recheck, target.sequence)
+  }
+
   #endRecheck(sequence: number): void {
     const target = this.#rechecks?.get(sequence)
     this.#rechecks?.delete(sequence)
-    if (target !== undefined) this.#observe(this.#targetOf(target), 'datagram', false)
+    if (target !== undefined) this.#observe(this.#targetOf(target), target.transport, false)
   }
 
   #succeed(probe: Probe): void {
@@ -420,7 +439,9 @@ export class Prober {
 
   #observe(row: Row, transport: TransportKind, isUp: boolean): void {
     const { table, transports } = this.#context
-    if (table.isLive(row)) transports.observe(table.peer(row), transport, isUp)
+    if (!table.isLive(row)) return
+    transports.observe(table.peer(row), transport, isUp)
+    if (isUp && transports.clearStreamFailure(table.peer(row))) this.#recheckStream(row)
   }
 
   #prove(row: Row): void {
@@ -521,6 +542,8 @@ function suspectMessage(node: string, incarnation: number, from: string, refused
 const LATE_ACK_FRACTION = 0.4
 /** How long to wait for indirect acks after a refused connection, as a fraction of the probe timeout. */
 const REFUSAL_GRACE = 0.2
+/** How many probe intervals to wait for the TCP ping that tests a failed stream. It allows for one lost packet. */
+const STREAM_RECHECK_PERIODS = 3
 /** The maximum number of {@link Prober.ping} calls that can await an ack at once. */
 const MAX_EXTRA_PINGS = 32
 const NO_PAYLOAD = new Uint8Array(0)

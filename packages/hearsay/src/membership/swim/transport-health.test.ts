@@ -42,24 +42,14 @@ describe('TransportHealth', () => {
     expect(health.channelTo(PEER)).toBe('connection')
   })
 
-  it('marks streams down only if the peer answers a datagram after the failure', () => {
+  it('remembers a failed stream until it is cleared or a stream succeeds', () => {
     const { health, changes } = setup()
-    health.observe(PEER, 'datagram', true)
     health.onStreamFailure(PEER)
-    expect(changes).toEqual([]) // the peer may be dead
     health.observe(PEER, 'datagram', true)
-    expect(changes).toEqual(['1 stream down'])
+    expect([health.clearStreamFailure(PEER), health.clearStreamFailure(PEER)]).toEqual([true, false])
+    health.onStreamFailure(PEER)
     health.observe(PEER, 'stream', true)
-    health.observe(PEER, 'datagram', true)
-    expect(changes).toEqual(['1 stream down', '1 stream up'])
-  })
-
-  it('discards stream failures from before an alive message', () => {
-    const { health, changes } = setup()
-    health.onStreamFailure(PEER)
-    health.clearStreamFailure(PEER)
-    health.observe(PEER, 'datagram', true)
-    expect(changes).toEqual([])
+    expect([health.clearStreamFailure(PEER), changes]).toEqual([false, []])
   })
 
   it('marks datagrams down after three consecutive misses', () => {

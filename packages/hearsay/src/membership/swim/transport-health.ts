@@ -57,7 +57,6 @@ export class TransportHealth {
     const updated = withState(isUp ? flags & ~failureFlags(transport) : flags, transport, after)
     if (updated !== flags) this.#flags.set(peer, updated)
     if (before !== after && (before !== 'unknown' || !isUp)) this.#onChange(peer, transport, isUp)
-    if (isUp && (updated & STREAM_FAILED) !== 0) this.observe(peer, 'stream', false)
   }
 
   /** Records that a direct probe failed but an indirect probe succeeded. */
@@ -69,20 +68,22 @@ export class TransportHealth {
   }
 
   /**
-   * Records a failed stream. The peer may simply be down, so streams count as blocked only if the peer later answers a
-   * datagram.
+   * Records a failed stream. The peer may simply be down or cut off, so the prober tries another stream once the peer
+   * answers a datagram.
    */
   onStreamFailure(peer: PeerId): void {
     this.#flags.set(peer, this.#flagsOf(peer) | STREAM_FAILED)
   }
 
   /**
-   * Forgets a peer's stream failures. Called when an `alive` message about the peer arrives, because the streams may
-   * have failed only while the peer was down.
+   * Forgets a peer's stream failures, and returns whether it had any. Also called when an `alive` message about the
+   * peer arrives, because the streams may have failed only while the peer was down.
    */
-  clearStreamFailure(peer: PeerId): void {
+  clearStreamFailure(peer: PeerId): boolean {
     const flags = this.#flagsOf(peer)
-    if ((flags & STREAM_FAILED) !== 0) this.#flags.set(peer, flags & ~STREAM_FAILED)
+    if ((flags & STREAM_FAILED) === 0) return false
+    this.#flags.set(peer, flags & ~STREAM_FAILED)
+    return true
   }
 
   /** Records that a peer opened or closed a connection to this node. */
