@@ -55,7 +55,7 @@ const SLOW = [
   'packages/hearsay/src/features/crdt/protocol/types/{lww-map,faulty-member}.test.ts',
   'packages/hearsay/src/features/{catalog,federation}/*.test.ts',
   'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
-  'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/retention}.test.ts',
+  'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/{regions,retention}}.test.ts',
   'packages/hearsay/src/plugin-api/ready.test.ts',
   'packages/hearsay/src/platform/{http/*,discovery/*,backpressure,exceptions,identity}.test.ts',
 ]

@@ -12,6 +12,20 @@ describe('a store in several regions', () => {
     expect(cluster.crossRegionRecords).toBe(1000)
   })
 
+  it('fetches what a region missed in a partition once', async () => {
+    const cluster = await RegionCluster.start({ regions: ['eu', 'us'], nodesPerRegion: 4 })
+    const { net, nodes, stores } = cluster
+    for (let round = 1; round <= 4; round++) {
+      const heal = net.partition(nodes.slice(0, 4), nodes.slice(4))
+      await net.advance(30_000)
+      for (let i = 0; i < 10; i++) await stores[4 * (i % 2)]?.set(`k${round}-${i}`, VALUE)
+      await net.advance(1000 + 130 * round)
+      heal()
+      await net.advance(15_000)
+      expect([cluster.crossRegionRecords, ...stores.map(({ size }) => size)]).toEqual(Array(9).fill(10 * round))
+    }
+  })
+
   it('stays within the budget, and repairs the higher priority first', async () => {
     const options = { regionBytesPerSecond: 100_000, priorities: { 'orders/': 1 } }
     const cluster = await RegionCluster.start({ regions: ['eu', 'us'], nodesPerRegion: 1, options })

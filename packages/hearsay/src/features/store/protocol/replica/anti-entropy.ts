@@ -32,6 +32,11 @@ const COORDINATOR_PERIODS = 3
  * this region runs each one. This constant is the average number of anti-entropy periods between them.
  */
 const BACKUP_PERIODS = 30
+/**
+ * When a region becomes reachable, fallback comparisons pause for this many anti-entropy periods. Otherwise they would
+ * fetch the backlog that the coordinator is fetching too.
+ */
+const BACKUP_PAUSE_PERIODS = 15
 /** The maximum number of callbacks that can wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
@@ -110,6 +115,10 @@ export class StoreAntiEntropy {
   #completeAsOf = Number.NEGATIVE_INFINITY
   #fetched: FetchStats = { records: 0, bytes: 0, movedBytes: 0 }
   #periods = 0
+  /** The number of other regions that were reachable in the last period. */
+  #remoteRegions = 0
+  /** The periods left until fallback comparisons resume. */
+  #backupPause = 0
   #lastId: number
 
   constructor(env: Env<StoreMessage>, host: AntiEntropyHost) {
@@ -165,12 +174,15 @@ export class StoreAntiEntropy {
     const isRemote = (peer: PeerId): boolean => regions.remoteRegionOf(peer) !== undefined
     if (!running.some(([peer, { sentAt }]) => !isRemote(peer) && now - sentAt < STALLED_MS))
       this.#start(sampler.sample(1)[0])
-    const { remotePeers, isCoordinator } = regions
+    const { remotePeers, gateways, isCoordinator } = regions
+    this.#backupPause =
+      gateways.length > this.#remoteRegions ? BACKUP_PAUSE_PERIODS : Math.max(0, this.#backupPause - 1)
+    this.#remoteRegions = gateways.length
     if (remotePeers.length === 0 || running.some(([peer]) => isRemote(peer))) return
     const random = (): number => this.#env.random()
     const isDue = isCoordinator
       ? ++this.#periods % COORDINATOR_PERIODS === 0
-      : randomInt(random, BACKUP_PERIODS * (sampler.neighbors.length + 1)) === 0
+      : this.#backupPause === 0 && randomInt(random, BACKUP_PERIODS * (sampler.neighbors.length + 1)) === 0
     if (isDue) this.#start(remotePeers[randomInt(random, remotePeers.length)])
   }
 
