@@ -91,6 +91,20 @@ export async function measurePacketPath(plan: PacketPathPlan): Promise<PacketCos
   return plan.serf === undefined ? [echo] : [echo, serf]
 }
 
+/** Returns how many packets per second an echo server answers when it is sent `rate` per second. */
+export async function measureEchoRate({ rate, seconds }: Pick<PacketPathPlan, 'rate' | 'seconds'>): Promise<number> {
+  const [port] = (await freePorts(1)) as [number]
+  const echo = await startEcho(port)
+  const source = await PingSource.open(port)
+  try {
+    await source.run(rate, seconds)
+    return source.answered / seconds
+  } finally {
+    source.close()
+    await echo.kill()
+  }
+}
+
 async function measureBoth(
   plan: PacketPathPlan,
   costs: PacketCosts,

@@ -1,5 +1,5 @@
 import { measureFlood } from '../../../bench/topics/flood/measure-flood.ts'
-import { measurePacketPath } from '../../../bench/node/packet-path/measure-packet-path.ts'
+import { measureEchoRate, measurePacketPath } from '../../../bench/node/packet-path/measure-packet-path.ts'
 import { compareCosts } from '../../../bench/node/packet-path/packet-costs.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -14,12 +14,11 @@ const FLOODS = {
 }
 /** The maximum ratio of hearsay's CPU time to each rival's. */
 const RATIO_LIMITS = { echo: 1.5, serf: 0.25 }
-const MIN_ABSORBED = 30_000
 
 /** Runs the `packet-path` and `flood` benchmarks against their limits. The small size checks no timing. */
 export const check: Check = {
   name: 'packet-path',
-  title: 'answering a ping costs little more than an echo; 30,000 packets/s cause no false suspicion',
+  title: 'answering a ping costs little more than an echo; 33,000 packets/s cause no false suspicion',
   smallTimeoutMs: 90_000,
   async run(size, report) {
     const serf = findPeer('serf')
@@ -53,5 +52,9 @@ async function checkFlood(size: CheckSize, report: Report): Promise<void> {
   report.expect(flood.notAlive === 0, `${flood.notAlive} views have a member that is not alive`)
   if (size === 'small') return report.expect(flood.receivedPerSecond > 0, 'nothing was received')
   report.expect(flood.suspicions === 0, `${flood.suspicions} suspicions during the flood`)
-  report.expect(flood.receivedPerSecond >= MIN_ABSORBED, `only ${flood.receivedPerSecond.toFixed(0)} packets/s`)
+  const echoed = await measureEchoRate(FLOODS[size])
+  const ratio = echoed / flood.receivedPerSecond
+  report.figure('answered by an echo server', echoed, 'packets/s')
+  report.figure('echo / hearsay', ratio, `(at most ${RATIO_LIMITS.echo})`)
+  report.expect(ratio <= RATIO_LIMITS.echo, `an echo server handles ${ratio.toFixed(2)} times as many packets`)
 }
