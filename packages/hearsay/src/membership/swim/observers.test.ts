@@ -132,12 +132,12 @@ describe('a partition that heals just after a verdict', () => {
     for (let seed = 1; seed <= 4; seed++) {
       const net = virtualNetwork({ seed, strict: plan.strict })
       const nodes = await net.createCluster(plan.members, { broadcasts: false })
-      const sides = [nodes.slice(0, plan.minority), nodes.slice(plan.minority)]
+      const sides = [nodes.slice(0, plan.minority), nodes.slice(plan.minority)] as const
       const wronglyFailed: string[] = []
       for (const side of sides)
         for (const node of side)
-          node.on('fail', ({ name }) => {
-            if (side.some((other) => other.name === name)) wronglyFailed.push(`${name}, by ${node.name}`)
+          node.on('fail', (member) => {
+            if (side.some((other) => other.name === member.name)) wronglyFailed.push(`${member.name}, by ${node.name}`)
           })
       await net.advance(6000)
       for (const node of nodes.slice(0, plan.minority)) node.once('fail', () => net.heal())
@@ -152,19 +152,21 @@ describe('a partition that heals just after a verdict', () => {
     const net = virtualNetwork({ seed })
     const nodes = await net.createCluster(4, { broadcasts: false })
     let index = -1
-    for (const node of nodes) node.on('fail', ({ name }) => (index = nodes.findIndex((other) => other.name === name)))
+    for (const node of nodes)
+      node.on('fail', (member) => (index = nodes.findIndex((other) => other.name === member.name)))
     await net.advance(6000)
     net.partition(nodes.slice(0, 2), nodes.slice(2))
     await net.until(() => index >= 0, 60_000)
     const [subject, neighbor] = [nodes[index], nodes[index ^ 1]] as [(typeof nodes)[0], (typeof nodes)[0]]
-    const hasFailed = (): boolean => neighbor.members().find(({ name }) => name === subject.name)?.status === 'failed'
+    const hasFailed = (): boolean =>
+      neighbor.members().find((member) => member.name === subject.name)?.status === 'failed'
     return { net, subject, neighbor, hasFailed }
   }
 
   it.each([1, 2, 3, 4])('keeps the pause tolerance (seed %i)', async (seed) => {
     const { net, subject, neighbor } = await healAtFirstVerdict(seed)
     const failed: string[] = []
-    neighbor.on('fail', ({ name }) => failed.push(name))
+    neighbor.on('fail', (member) => failed.push(member.name))
     net.heal()
     net.pause(subject)
     await net.advance(3900)
