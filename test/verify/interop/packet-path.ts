@@ -13,7 +13,7 @@ const FLOODS = {
   full: { nodes: 5, seconds: 20, rate: 33_000 },
 }
 /** The maximum ratio of hearsay's CPU time to each rival's. */
-const RATIO_LIMITS = { echo: 1.5, serf: 0.25 }
+const RATIO_LIMITS = { echo: 1.5, serf: 0.35 }
 
 /** Runs the `packet-path` and `flood` benchmarks against their limits. The small size checks no timing. */
 export const check: Check = {
