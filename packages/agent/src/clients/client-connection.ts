@@ -4,7 +4,7 @@ import type { Logger } from 'hearsay'
 import { formatIp, isLoopback, parseIp, WarningRateLimiter } from 'hearsay-common'
 import { type Slot, SocketBudget } from 'hearsay-common/io'
 import { socketShare } from 'hearsay-common/node'
-import { QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
+import { onAccepted, QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
 
 const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
@@ -83,6 +83,7 @@ export class ClientConnection {
       this.#closed.abort(null)
     })
     this.#paceInput()
+    onAccepted()
   }
 
   static of(socket: Socket): ClientConnection {

@@ -11,6 +11,8 @@ export const SLICE_MS = 5
 const MAX_QUEUES = 64
 /** An event loop iteration that takes less time than this counts as idle. */
 const IDLE_ITERATION_MS = 0.03
+/** While connections wait to be accepted, the event loop gets up to this many times as long as the clients had. */
+const ACCEPT_FACTOR = 4
 
 interface Queue {
   readonly client: string
@@ -26,6 +28,12 @@ const queues = new Map<string, Queue>()
  */
 let fairShareMs = 0
 let isRunning = false
+let hasAccepted = false
+
+/** Reports that a listener has accepted a connection, so that more may be waiting. */
+export function onAccepted(): void {
+  hasAccepted = true
+}
 
 /**
  * Waits until it is a client's turn on the event loop, or until the signal aborts. The client that has used the least
@@ -75,14 +83,17 @@ async function runNext(): Promise<void> {
 }
 
 /**
- * Lets the event loop run until it is idle or `maxMs` has passed. Node.js accepts only one new connection per loop
- * iteration, so yielding just once would leave connections waiting.
+ * Lets the event loop run until it is idle, or for as long as the clients have run. Node.js accepts only one connection
+ * per port and loop iteration, so the loop gets more time while it accepts connections. Otherwise, a flood would fill
+ * every port's queue, and members could not connect.
  */
-async function yieldToLoop(maxMs: number): Promise<void> {
-  const endsAt = performance.now() + maxMs
-  let startedAt: number
-  do {
-    startedAt = performance.now()
+async function yieldToLoop(busyMs: number): Promise<void> {
+  const yieldedAt = performance.now()
+  for (let startedAt = yieldedAt; ; ) {
+    hasAccepted = false
     await nextIteration()
-  } while (performance.now() - startedAt > IDLE_ITERATION_MS && performance.now() < endsAt)
+    const now = performance.now()
+    if (now - startedAt <= IDLE_ITERATION_MS || now - yieldedAt >= busyMs * (hasAccepted ? ACCEPT_FACTOR : 1)) return
+    startedAt = now
+  }
 }
