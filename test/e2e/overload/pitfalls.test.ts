@@ -114,7 +114,7 @@ it('keeps the gossip queues within their limits, and keeps probing, while 20,000
   const before = node.stats()
   const peak = { members: 0, intents: 0, events: 0 }
   for (let i = 0; i < 20_000; i++) {
-    const member = { node: `m${i}`, incarnation: 1, from: 'b', ltime: i + 1 }
+    const member = { node: `m${i}`, incarnation: 1, from: `m${i}`, ltime: i + 1 }
     const alive = { ...member, tag: SWIM_TAGS.alive, peer: address, meta: new Uint8Array(0), versions: SERF_VERSIONS }
     const event = { ltime: i + 1, name: 'e', payload: new Uint8Array(0), coalesce: false }
     context.run(() => {

@@ -26,9 +26,9 @@ interface Scene {
 }
 
 /** Three honest members and a liar. Quarantine is off, so that only the signatures protect. */
-async function scene(strict: boolean): Promise<Scene> {
+async function scene(strict: boolean, swim = {}): Promise<Scene> {
   const net = virtualNetwork({ strict })
-  const options = { key: KEY, reputation: false } as const
+  const options = { key: KEY, reputation: false, swim } as const
   const a = await net.createNode({ ...options, name: 'a' })
   const b = await net.createNode({ ...options, name: 'b', join: 'a', tags: { role: 'db' } })
   await net.createNode({ ...options, name: 'c', join: 'a' })
@@ -66,7 +66,7 @@ const ATTACKS: Readonly<Record<string, (scene: Scene) => Promise<boolean>>> = {
     return events.includes('join ghost')
   },
   async 'declare a member dead'({ net, lie, events }) {
-    lie.accuse('a', 'b', 'dead')
+    for (const from of ['mallory', 'a']) lie.accuse('a', 'b', 'dead', from) // a node trusts its own verdict at once
     await net.advance(10_000)
     return events.includes('fail b')
   },
@@ -138,6 +138,13 @@ describe('a malicious member', () => {
   it.each(Object.entries(ATTACKS))('can %s only without strict mode', async (_, attack) => {
     expect(await attack(await scene(false))).toBe(true)
     expect(await attack(await scene(true))).toBe(false)
+  })
+
+  it.each([false, true])("is believed under memberlist's rules, except in strict mode (%s)", async (strict) => {
+    const { net, lie, events } = await scene(strict, { pauseToleranceMs: 0 })
+    lie.accuse('a', 'b', 'dead')
+    await net.advance(10_000)
+    expect(events.includes('fail b')).toBe(!strict)
   })
 
   it("cannot replay a member's earlier record in strict mode", async () => {

@@ -301,7 +301,8 @@ class Run {
     if (attack === 'forge catalog entries') node.forgeEntries(owner, oneOf(CATALOG_ATTACKS), replicas)
     if (attack === 'frame honest nodes') this.#frame(node, this.#honest.at(-1)?.name ?? '')
     for (const to of targets) {
-      if (attack === 'accuse falsely' && step === 0) lie.accuse(to, this.#honest[0]?.name ?? '', 'dead')
+      if (attack === 'accuse falsely' && step === 0)
+        for (const from of [node.name, to]) lie.accuse(to, this.#honest[0]?.name ?? '', 'dead', from)
       if (attack === 'invent members')
         lie.send(to, { ...lie.recordOf(node.name), node: `ghost-${node.name}-${step}`, meta: new Uint8Array(0) })
       if (attack !== 'forge records') continue

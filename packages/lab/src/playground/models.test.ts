@@ -107,12 +107,12 @@ describe('whole nodes', () => {
   })
 
   it.each([true, false])(
-    'believe false accusations unless strict mode is on (%s), and show their packets',
+    'without extensions, believe false accusations unless strict mode is on (%s), and show their packets',
     async (strict) => {
       const playground = await Playground.start({
         protocol: 'swim',
         nodes: 6,
-        settings: { strict },
+        settings: { strict, extensions: false },
         actions: [{ at: 0, kind: 'liar', nodes: [2], lie: 'accuse' }],
       })
       const kinds = new Set<unknown>()

@@ -162,12 +162,12 @@ export class StateRules {
   /**
    * Handles a `dead` message from the network. It may come from the other side of a partition that has just healed. So
    * in a cluster of hearsay nodes, it takes effect only once this node's own suspicion has lasted long enough for the
-   * member to refute it.
+   * member to refute it. A leave, and this node's own verdict on a revoked member, take effect at once.
    * @param checkExit - Called if this node has no evidence of its own. It should try to connect to the member.
    */
   onVerdict(dead: Dead, row: Row, checkExit: () => void): void {
-    const { table, env, options, selfRow, toleranceMs } = this.#context
-    const mustWait = toleranceMs > 0 && dead.from !== dead.node && row !== selfRow
+    const { table, env, options, node, selfRow, toleranceMs } = this.#context
+    const mustWait = toleranceMs > 0 && dead.from !== dead.node && dead.from !== node && row !== selfRow
     if (!mustWait || !table.isLiveUpTo(row, dead.incarnation)) return this.onDead(dead, row)
     const suspect: Suspect = { tag: SWIM_TAGS.suspect, incarnation: dead.incarnation, node: dead.node, from: dead.from }
     if (table.isAlive(row) || table.incarnation(row) < dead.incarnation) this.onSuspect(suspect, row)

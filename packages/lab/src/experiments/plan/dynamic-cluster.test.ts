@@ -11,10 +11,10 @@ async function cluster(refute = false): Promise<DynamicCluster> {
   return dynamic
 }
 
-/** Delivers a `dead` message about the member in `slot` to node `at`. */
+/** Makes node `at` declare the member in `slot` dead. */
 function reportDead({ processes: { layers } }: DynamicCluster, at: number, slot: number): void {
   const incarnation = layers[slot]?.swim.incarnation ?? 0
-  const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node: nodeName(slot), from: nodeName(0) }
+  const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node: nodeName(slot), from: nodeName(at) }
   layers[at]?.swim.onMessage(0 as PeerId, dead)
 }
 

@@ -52,6 +52,7 @@ export const FAILURES: readonly Stop[] = [
       protocol: 'swim',
       nodes: 12,
       durationMs: 10_000,
+      settings: { extensions: false },
       actions: [{ at: 1000, kind: 'liar', nodes: [4], lie: 'accuse' }],
     },
     task: 'One node accuses a random peer twice a second. Require signatures.',
