@@ -35,7 +35,7 @@ const QUICK = [
   'tools/**/*.test.ts',
   'packages/{common,hearsay,extras}/src/**/*.test.ts',
   'packages/agent/src/{config,log}/*.test.ts',
-  'packages/agent/src/{consul/consul-api,dns/dns-server}.test.ts',
+  'packages/agent/src/consul/consul-api.test.ts',
   'test/verify/simulation/{whole-node,*vectors}.ts',
   'test/docs/{readme,settings,metrics}.test.ts',
   'test/compatibility/wire.test.ts',
@@ -56,7 +56,12 @@ const SLOW = [
   'packages/hearsay/src/features/{catalog,federation}/*.test.ts',
   'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
   'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/{regions,retention}}.test.ts',
-  'packages/hearsay/src/plugin-api/ready.test.ts',
+  'packages/hearsay/src/features/{keys/old-keys,serf/name-conflicts,ring/{exclusive,churn},singleton/quorum}.test.ts',
+  'packages/hearsay/src/features/{{crdt,store}/*handover,store/backup,aggregate/{groups,gauges}}.test.ts',
+  'packages/hearsay/src/features/crdt/protocol/types/{writer-ids,sketches}.test.ts',
+  'packages/hearsay/src/{membership/swim/observers,node/{seeds,mass-failure},transport/cluster-guard}.test.ts',
+  'packages/hearsay/src/{adapters/**/*,replication/overlay/**/with-membership}.test.ts',
+  'packages/hearsay/src/{plugin-api/ready,plugins/arguments}.test.ts',
   'packages/hearsay/src/platform/{http/*,discovery/*,backpressure,exceptions,identity}.test.ts',
 ]
 

@@ -96,9 +96,11 @@ describe('nodes without UDP', () => {
 describe('a network that blocks one transport', () => {
   const blocked = { datagram: false, stream: false }
   const packetFilter: PacketFilter = (_address, _direction, transport) => !blocked[transport]
+  afterEach(() => void Object.assign(blocked, { datagram: false, stream: false }))
 
-  it('falls back to TCP without false failures when UDP is blocked, and reports both changes', async () => {
-    const nodes = await startThree(() => ({}), packetFilter)
+  // A busy machine can delay any probe, so plugins/pause-tolerance.test.ts checks the timing in virtual time.
+  it('falls back to TCP when UDP is blocked, and reports both changes', async () => {
+    const nodes = await startThree(() => ({ swim: { ...FAST, pauseToleranceMs: 10_000 } }), packetFilter)
     const [a, b, c] = nodes
     await waitUntil('datagrams get through', () => a.member('b')?.transports.datagram === 'up')
     const fails: string[] = []
@@ -114,9 +116,10 @@ describe('a network that blocks one transport', () => {
     await waitUntil('aggregation gossip arrives over a connection', () =>
       Object.keys(b.stats().messagesReceived.connection ?? {}).some((name) => name.startsWith('aggregation')),
     )
-    await sleep(1000)
+    const answeredProbes = (): number => a.stats().probes - a.stats().failedProbes
+    const before = answeredProbes()
+    await waitUntil('probes succeed without UDP', () => answeredProbes() > before + 10 && allSeeAllAlive(nodes))
     expect(fails).toEqual([])
-    expect(allSeeAllAlive(nodes)).toBe(true)
     expect(a.stats().connectionPacketsSent).toBeGreaterThan(0)
     blocked.datagram = false
     await waitUntil('a detects that UDP is up', () =>
@@ -146,7 +149,10 @@ describe('a network that blocks one transport', () => {
   })
 
   it('keeps members alive and warns when TCP is blocked', async () => {
-    const [a, b] = await startThree(() => ({ swim: { ...FAST, streamTimeoutMs: 200 } }), packetFilter)
+    const [a, b] = await startThree(
+      () => ({ swim: { ...FAST, pauseToleranceMs: 10_000, streamTimeoutMs: 200 } }),
+      packetFilter,
+    )
     const warnings: string[] = []
     a.on('warning', (warning) => warnings.push(warning.code))
     blocked.stream = true
