@@ -63,7 +63,7 @@ export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuo
   readonly signal?: AbortSignal | undefined
 }
 
-/** Options for `node.singleton()` in strict mode. All members must use the same store. */
+/** Options for a strict singleton, which holds a lease in a strong store. All members must use the same store. */
 export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffTimeoutMs' | 'signal'> {
   /**
    * The strong store to use. Pass the result of `etcdStore()`, or pass `node.strongStore` if the node uses

@@ -92,7 +92,7 @@ export function singleton(
         singleton(name: string, task: SingletonTask<never>, options: SingletonOptions | StrictSingletonOptions = {}) {
           checkOpening<AnyOptions>(context, { kind: 'singleton', name, maxBytes: 100 }, options, RULES)
           if (typeof task !== 'function') throw badOption(`the task of singleton "${name}" must be a function`)
-          const isStrict = isStrictMode(options)
+          const isStrict = usesStore(options)
           if (runners.has(name)) throw alreadyOpen('singleton', name)
           const { handoffTimeoutMs = 10_000, signal, ...rest } = options
           const election = isStrict
@@ -122,7 +122,7 @@ export function singleton(
   }
 }
 
-function isStrictMode(options: AnyOptions): boolean {
+function usesStore(options: AnyOptions): boolean {
   const { store, tags, requireQuorum } = options
   if (!('store' in options || 'leaseTtlMs' in options)) return false
   // A store that is undefined by mistake must not silently give up the guarantees.
