@@ -16,8 +16,9 @@ it('accepts waiting connections before it runs more requests', async () => {
   onTestFinished(() => void (vi.restoreAllMocks(), server.close()))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   for (let i = 0; i < 100; i++) connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {})
+  const isDone = (): boolean => accepted === 100
   const request = async (): Promise<void> => {
-    while (accepted < 100) {
+    while (!isDone()) {
       await takeTurn('client')
       now += SLICE_MS
       turns++

@@ -32,3 +32,45 @@ describe('the evidence plugin', () => {
     await net.until(() => node.proofs().length === 1)
   })
 })
+
+describe('a revocation', () => {
+  async function start() {
+    const net = virtualNetwork({ strict: true })
+    const a = await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'a' })
+    const m = await net.createNode({ name: 'm', join: 'a' })
+    await net.advance(3000)
+    await net.settle(m.leave())
+    return { net, a, b, signed: { operatorKey: net.operator.privateKey } }
+  }
+
+  it('is with another member when leave() resolves, and the last member reports it', async () => {
+    const { net, a, b, signed } = await start()
+    void a.revoke('m', signed)
+    expect(await net.settle(a.leave())).toEqual({ unconfirmed: [] })
+    expect(b.revocations()).toMatchObject([{ name: 'm' }])
+    const { unconfirmed } = await net.settle(b.leave())
+    expect(unconfirmed).toMatchObject([{ kind: 'revocations', reason: 'no-peer', isOnDisk: false }])
+  })
+
+  it('is reported by leave() if it cannot reach another member', async () => {
+    const { net, a, b, signed } = await start()
+    net.drop('tcp')
+    await net.settle(a.revoke('m', signed))
+    const { unconfirmed } = await net.settle(a.leave())
+    expect([unconfirmed, b.revocations()]).toMatchObject([[{ kind: 'revocations' }], []])
+  })
+
+  it('is not accepted from a leaving member without the signature of an operator', async () => {
+    const { net, a, b } = await start()
+    await expect(net.settle(a.request('b', 'hearsay.revocations', new Uint8Array(128)))).rejects.toThrow(/cannot/)
+    expect(b.revocations()).toEqual([])
+  })
+
+  it("is refused for an operator's key, and its error never shows a private key", async () => {
+    const { net, a, signed } = await start()
+    await expect(a.revoke(net.operator.publicKey, signed)).rejects.toThrow(/remove it from strict.operators/)
+    const { message } = (await a.revoke(` ${signed.operatorKey}`, signed).catch((error: unknown) => error)) as Error
+    expect(message).not.toContain(signed.operatorKey)
+  })
+})

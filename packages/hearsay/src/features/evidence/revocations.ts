@@ -1,16 +1,21 @@
-import { checkOptions, checkString, errorMessage, HearsayError } from 'hearsay-common'
+import { concatBytes } from '@noble/hashes/utils.js'
+import { checkOptions, checkString, errorMessage, HearsayError, plural, toHex } from 'hearsay-common'
 import { formatPublicKey } from '../../node/identity.ts'
+import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
 import { fileWriter, readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
+import { handOver, rpc } from '../rpc/index.ts'
 import { type QueryEngine, queryEngine } from '../serf/index.ts'
 import type { EvidenceEvent, Revocation } from './api.ts'
-import { parseText, PREFIXES, readRevocation, signRevocation } from './formats.ts'
+import { parseText, PREFIXES, REVOCATION_BYTES, readRevocation, signRevocation } from './formats.ts'
 import type { Spreader } from './proofs.ts'
 import { idOf } from './protocol/proof.ts'
 
 const MAX_REVOCATIONS = 16_384
 const RETRY_MS = 10_000
+/** The method with which a leaving node passes on its revocations, and the number of them in one request. */
+const HANDOVER = { method: 'hearsay.revocations', batch: 128 }
 /**
  * The notice sent to a member whose key has been revoked. It travels as a datagram, because the member's connections
  * are about to be closed.
@@ -33,6 +38,7 @@ export class Revocations {
   #saving: Promise<void> = Promise.resolve()
   #savedCount = 0
   #isRetrying = false
+  #isLeaving = false
 
   /** @throws {HearsayError} `ERR_FILE` */
   constructor(context: PluginContext<EvidenceEvent>, trust: Trust, spreader: Spreader) {
@@ -43,6 +49,8 @@ export class Revocations {
     this.#queries = context.use(queryEngine())
     this.#queries.handle(NOTICE, (payload) => void this.receive(payload))
     context.diagnose(() => (trust.isRevoked(trust.publicKey) ? [REVOKED] : []))
+    context.use(rpc()).handle(HANDOVER.method, (batch) => this.#takeOver(batch))
+    context.hook('drain', (drain) => this.#handOver(drain))
     context.hook('close', () => this.#saving)
     if (this.#path !== undefined) this.#load(this.#path)
   }
@@ -62,7 +70,7 @@ export class Revocations {
   receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
     const revocation = readRevocation(this.#context.host.crypto, bytes)
     if (revocation === undefined) return 'invalid'
-    if (!this.#isFromOperator(revocation)) return 'untrusted'
+    if (!this.#isOperator(revocation.operator)) return 'untrusted'
     if (this.#byId.size >= MAX_REVOCATIONS) this.#context.countDrop('ERR_TABLE_FULL')
     else if (this.#add(this.#withName(revocation))) this.#save().catch(() => {}) // it warns and retries
     return undefined
@@ -83,18 +91,50 @@ export class Revocations {
         'ERR_OPERATOR_KEY',
         "the revocation's signature is invalid: have an operator sign it again",
       )
-    if (!this.#isFromOperator(revocation)) {
+    if (!this.#isOperator(revocation.operator)) {
       const problem = `its public key, ${revocation.operator}, is not among the operators of ${node.name}`
       throw new HearsayError('ERR_OPERATOR_KEY', `the key that signed the revocation is not an operator's: ${problem}`)
     }
     if (this.#byId.size >= MAX_REVOCATIONS)
       throw new HearsayError('ERR_TOO_LARGE', `${MAX_REVOCATIONS} keys are revoked: start over with a new operator key`)
     const named = this.#withName(revocation)
+    if (named.name === undefined && this.#isOperator(named.publicKey))
+      throw new HearsayError('ERR_BAD_KEY', "an operator's key cannot be revoked: remove it from strict.operators")
     if (named.name !== undefined && named.name !== node.name)
       this.#queries.sendUnchecked(NOTICE, bytes, { nodes: [named.name], ack: false })
     this.#add(named)
     await this.#save()
     return named
+  }
+
+  /** Makes sure that a member that stays has every revocation, because gossip is not acknowledged. */
+  async #handOver({ signal, report }: Drain): Promise<void> {
+    this.#isLeaving = true
+    const all = this.list().filter(({ operator }) => this.#isOperator(operator))
+    if (all.length === 0 || this.#trust.isRevoked(this.#trust.publicKey)) return
+    const batches: Uint8Array[] = []
+    for (let i = 0; i < all.length; i += HANDOVER.batch)
+      batches.push(concatBytes(...all.slice(i, i + HANDOVER.batch).map(({ text }) => parseText('revocation', text))))
+    if (await handOver(this.#context, HANDOVER.method, batches, signal)) return
+    const isOnDisk = this.#path !== undefined && this.#savedCount === this.#byId.size
+    const advice = isOnDisk ? 'restart this node, or revoke the keys again' : 'revoke the keys again'
+    const message = `no member has confirmed ${plural(all.length, 'revocation')}: if the others do not list them, ${advice}`
+    report({ kind: 'revocations', name: '', reason: signal.aborted ? 'timeout' : 'no-peer', isOnDisk, message })
+  }
+
+  /** Applies and saves a batch of a leaving member's revocations. */
+  async #takeOver(batch: Uint8Array): Promise<string> {
+    const known = new Set(this.list().map(({ text }) => text))
+    let isAccepted = !this.#isLeaving && batch.length <= HANDOVER.batch * REVOCATION_BYTES
+    for (let at = 0; isAccepted && at < batch.length; at += REVOCATION_BYTES) {
+      const bytes = batch.subarray(at, at + REVOCATION_BYTES)
+      if (known.has(PREFIXES.revocation + toHex(bytes))) continue
+      isAccepted = this.#byId.size < MAX_REVOCATIONS && this.receive(bytes) === undefined
+    }
+    if (!isAccepted)
+      throw new HearsayError('ERR_UNAVAILABLE', `${this.#context.node.name} cannot take over the revocations`)
+    await this.#save()
+    return ''
   }
 
   #withName(revocation: Revocation): Revocation {
@@ -105,13 +145,13 @@ export class Revocations {
   }
 
   #sign(target: string, operatorKey: string): string {
-    const publicKey = this.#trust.publicKeyOf(target) ?? (target.startsWith('hs-') ? target : undefined)
+    const publicKey = this.#trust.publicKeyOf(target) ?? (target.trim().startsWith('hs-') ? target.trim() : undefined)
     if (publicKey !== undefined) return signRevocation(this.#context.host.crypto, publicKey, operatorKey)
     throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${target}": pass its public key instead`)
   }
 
-  #isFromOperator({ operator }: Revocation): boolean {
-    return this.#context.settings.strict?.operators.some((key) => formatPublicKey(key) === operator) === true
+  #isOperator(publicKey: string): boolean {
+    return this.#context.settings.strict?.operators.some((key) => formatPublicKey(key) === publicKey) === true
   }
 
   /** Adds a revocation, and returns whether it is new. */

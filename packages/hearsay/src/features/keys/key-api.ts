@@ -72,7 +72,7 @@ export interface RotateOptions extends KeyChangeOptions {
   readonly key?: KeyInput
   /**
    * How long the old key is kept for members that are offline, in milliseconds. Default: 72 hours, which covers a long
-   * weekend.
+   * weekend. With 0, offline members are locked out, and the rotation needs no majority.
    */
   readonly keepMs?: number
 }

@@ -4,11 +4,11 @@ import type { PluginContext } from '../../node/plugin.ts'
 import { toBase64 } from '../../plugin-api/base64.ts'
 import { fingerprint } from '../../transport/keyring.ts'
 import { DEFAULT_KEEP_MS, findGrant } from './authorization.ts'
-import type { RetiringKeys } from './key-api.ts'
 import { responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
 import type { KeyOperation } from './key-query-handlers.ts'
-import { readRetiring, writeRetiring } from './keyring-file.ts'
+import { type Retiring, readRetiring, writeRetiring } from './keyring-file.ts'
 import type { KeyringManager } from './keyring-manager.ts'
+import { type OfflineMember, willNotReturn } from './offline-members.ts'
 
 /**
  * How often to check whether an offline member is back. A returning member is marked as failed unless it gets the new
@@ -30,7 +30,7 @@ export class KeyDeprecation {
   readonly #context: PluginContext
   readonly #client: KeyQueryClient
   readonly #keyringManager: KeyringManager
-  #state: RetiringKeys | undefined
+  #state: Retiring | undefined
   /**
    * The earliest time at which the new key may be sent to each member, by member name. The special entry `''` is the
    * next time to try removing the old keys.
@@ -48,7 +48,7 @@ export class KeyDeprecation {
     context.hook('start', () => this.#start())
   }
 
-  get state(): RetiringKeys | undefined {
+  get state(): Retiring | undefined {
     return this.#state
   }
 
@@ -57,22 +57,27 @@ export class KeyDeprecation {
    * until {@link finish} is called.
    * @throws {HearsayError} If the state cannot be persisted.
    */
-  async begin(old: Uint8Array, offline: readonly string[], keepMs: number, signed: string | undefined): Promise<void> {
+  async begin(
+    old: Uint8Array,
+    offline: readonly OfflineMember[],
+    keepMs: number,
+    signed: string | undefined,
+  ): Promise<void> {
     this.#isPaused = true
     await this.#queue
     const keys = [...new Set([...(this.#state?.keys ?? []), fingerprint(old)])]
     const authorization = `${this.#state?.authorization ?? ''} ${signed ?? ''}`.trim()
-    await this.#save({ keys, awaited: this.#withAwaited(offline, keepMs), ...(authorization && { authorization }) })
+    await this.#save({ keys, ...this.#withAwaited(offline, keepMs), ...(authorization && { authorization }) })
   }
 
   /** The state that another member needs to finish the key rotation. Undefined if no old keys remain. */
-  get unfinished(): RetiringKeys | undefined {
+  get unfinished(): Retiring | undefined {
     const keys = this.#oldKeys().map(fingerprint)
     return this.#state && keys.length > 0 ? { ...this.#state, keys } : undefined
   }
 
   /** Takes over a key rotation from a leaving member. Returns false if this node cannot remove the old keys. */
-  async adopt({ keys, awaited, authorization: signed = '' }: RetiringKeys): Promise<boolean> {
+  async adopt({ keys, awaited, publicKeys, authorization: signed = '' }: Retiring): Promise<boolean> {
     const { trust } = this.#context
     const canRemove = (key: string): boolean =>
       this.#keyringManager.keyring.fingerprints.indexOf(key) > 0 &&
@@ -85,6 +90,7 @@ export class KeyDeprecation {
       await this.#save({
         keys: [...new Set([...(own?.keys ?? []), ...unique])],
         awaited: { ...awaited, ...own?.awaited },
+        ...(trust && { publicKeys: { ...publicKeys, ...own?.publicKeys } }),
         ...(authorization && { authorization }),
       })
       return true
@@ -96,7 +102,8 @@ export class KeyDeprecation {
   /** Adds members that still need the new key. */
   async addAwaited(names: readonly string[], keepMs: number): Promise<void> {
     if (this.#state === undefined || names.length === 0) return
-    await this.#save({ ...this.#state, awaited: this.#withAwaited(names, keepMs) })
+    const members = names.map((name) => ({ name, publicKey: this.#context.trust?.publicKeyOf(name) ?? '' }))
+    await this.#save({ ...this.#state, ...this.#withAwaited(members, keepMs) })
   }
 
   /**
@@ -128,15 +135,18 @@ export class KeyDeprecation {
     this.#schedule()
   }
 
-  #withAwaited(names: readonly string[], keepMs: number): Readonly<Record<string, number>> {
-    const until = this.#context.host.wallClock() + keepMs
-    const all = { ...Object.fromEntries(names.map((name) => [name, until])), ...this.#state?.awaited }
-    return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#willNotReturn(name)))
-  }
-
-  #willNotReturn(name: string): boolean {
-    const { trust, membership } = this.#context
-    return membership.serf.layer.isPruned(name) || trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true
+  #withAwaited(
+    members: readonly Pick<OfflineMember, 'name' | 'publicKey'>[],
+    keepMs: number,
+  ): Pick<Retiring, 'awaited' | 'publicKeys'> {
+    const context = this.#context
+    const until = context.host.wallClock() + keepMs
+    const all = { ...Object.fromEntries(members.map(({ name }) => [name, until])), ...this.#state?.awaited }
+    const known = new Map(Object.entries(this.#state?.publicKeys ?? {}))
+    for (const { name, publicKey } of members) if (publicKey !== '') known.set(name, publicKey)
+    const awaited = Object.entries(all).filter(([name]) => !willNotReturn(context, name, known.get(name)))
+    const publicKeys = Object.fromEntries(awaited.map(([name]) => [name, known.get(name) ?? '']))
+    return { awaited: Object.fromEntries(awaited), ...(context.trust && { publicKeys }) }
   }
 
   #schedule(): void {
@@ -167,9 +177,7 @@ export class KeyDeprecation {
   async #poll(): Promise<void> {
     const { node, host } = this.#context
     if (this.#state === undefined || this.#isPaused) return
-    const waiting = Object.entries(this.#state.awaited).filter(
-      ([name, until]) => until > host.wallClock() && !this.#willNotReturn(name),
-    )
+    const waiting = Object.entries(this.#withAwaited([], 0).awaited).filter(([, until]) => until > host.wallClock())
     const remaining: [string, number][] = []
     for (const [name, until] of waiting) {
       if (!isLive(node.member(name))) this.#notBefore.delete(name)
@@ -258,7 +266,7 @@ export class KeyDeprecation {
     return others.filter((key) => this.#state?.keys.includes(fingerprint(key)))
   }
 
-  async #save(state: RetiringKeys | undefined): Promise<void> {
+  async #save(state: Retiring | undefined): Promise<void> {
     const { path, writer } = this.#keyringManager
     if (path !== undefined) await writeRetiring(writer, path, state)
     this.#state = state

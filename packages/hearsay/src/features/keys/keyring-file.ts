@@ -13,6 +13,12 @@ import type { RetiringKeys } from './key-api.ts'
 const LIMIT = { maxBytes: 65_536, code: 'ERR_BAD_KEY', kind: 'a keyring' } as const
 const MISSING = Symbol('missing')
 
+/** The state of an unfinished rotation, as it is saved and handed over. */
+export interface Retiring extends RetiringKeys {
+  /** In strict mode, the keys of the awaited members, by name. They show after a restart whether a member is revoked. */
+  readonly publicKeys?: Readonly<Record<string, string>>
+}
+
 /**
  * Reads a keyring file in the format of Serf's `-keyring-file`: a JSON array of base64 keys, primary key first.
  * @returns `undefined` if the file does not exist.
@@ -37,7 +43,7 @@ export function writeKeyringFile(writer: FileWriter, path: string, keys: readonl
  * Reads the list of old keys that are waiting to be removed. Returns `undefined` if there is no list.
  * @throws {HearsayError} `ERR_FILE`.
  */
-export function readRetiring(files: FileSystem, keyringPath: string): RetiringKeys | undefined {
+export function readRetiring(files: FileSystem, keyringPath: string): Retiring | undefined {
   const path = `${keyringPath}.retiring`
   const value = readJson(files, path, MISSING)
   if (value === MISSING) return undefined
@@ -53,7 +59,7 @@ export function readRetiring(files: FileSystem, keyringPath: string): RetiringKe
 export async function writeRetiring(
   writer: FileWriter,
   keyringPath: string,
-  state: RetiringKeys | undefined,
+  state: Retiring | undefined,
 ): Promise<void> {
   const path = `${keyringPath}.retiring`
   if (state !== undefined) return writeSecretJson(writer, path, state)
@@ -85,11 +91,12 @@ export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHisto
   throw new HearsayError('ERR_FILE', `${path} is not a valid history of keys: delete it, and check the configured key`)
 }
 
-/** Returns whether parsed JSON has the shape of {@link RetiringKeys}. */
-export function isRetiring(value: unknown): value is RetiringKeys {
+/** Returns whether parsed JSON has the shape of {@link Retiring}. */
+export function isRetiring(value: unknown): value is Retiring {
   if (typeof value !== 'object' || value === null) return false
-  const { keys, awaited, authorization = '' } = value as Partial<RetiringKeys>
-  if (typeof authorization !== 'string') return false
+  const { keys, awaited, authorization = '', publicKeys = {} } = value as Partial<Retiring>
+  if (typeof authorization !== 'string' || typeof publicKeys !== 'object' || publicKeys === null) return false
+  if (!Object.values(publicKeys).every((key) => typeof key === 'string')) return false
   const isListed = Array.isArray(keys) && keys.every((key) => typeof key === 'string')
   const isMap = typeof awaited === 'object' && awaited !== null
   return isListed && isMap && Object.values(awaited).every((until) => typeof until === 'number')

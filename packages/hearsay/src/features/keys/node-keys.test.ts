@@ -158,7 +158,7 @@ describe('node.keys.rotate', () => {
 
   it('stops waiting for an offline member after keepMs', async () => {
     const net = virtualNetwork()
-    const nodes = await startCluster(net, 2)
+    const nodes = await startCluster(net, 3)
     await nodes[1]?.close()
     await net.until(() => nodes[0].member('n1')?.status === 'failed')
     await rotate(net, nodes[0], { key: NEW, keepMs: 60_000 })

@@ -24,6 +24,7 @@ import {
   queryOptions,
 } from './key-query-client.ts'
 import type { KeyringManager } from './keyring-manager.ts'
+import { serveOffline } from './offline-members.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
 /**
@@ -84,6 +85,7 @@ export class NodeKeys {
   readonly #deprecation: KeyDeprecation | undefined
   readonly #usage: (() => number) | undefined
   #isRotating = false
+  #hasJoined = false
 
   /** @internal */
   constructor(context: PluginContext, sender: KeySender, keyringManager: KeyringManager | undefined) {
@@ -92,8 +94,10 @@ export class NodeKeys {
     this.#usage = keyringManager && trackKeyUsage(context, keyringManager)
     this.#client = new KeyQueryClient(context.node, sender)
     this.#deprecation = keyringManager && new KeyDeprecation(context, this.#client, keyringManager)
-    if (this.#deprecation !== undefined)
-      handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)
+    if (this.#deprecation === undefined) return
+    handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)
+    serveOffline(context)
+    context.hook('start', () => void context.joined.then(() => (this.#hasJoined = true)))
   }
 
   /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */
@@ -111,7 +115,10 @@ export class NodeKeys {
 
   /** Old keys that this node will remove once every member has the new key, or `undefined` if there are none. */
   get retiring(): RetiringKeys | undefined {
-    return this.#deprecation?.state
+    const state = this.#deprecation?.state
+    if (state === undefined) return undefined
+    const { keys, awaited, authorization } = state
+    return { keys, awaited, ...(authorization !== undefined && { authorization }) }
   }
 
   /**
@@ -185,7 +192,8 @@ export class NodeKeys {
    * Replaces the cluster's primary key. The old key is removed only after every member has the new key, including
    * members that are currently offline. The rotation advances only while you iterate over the returned generator.
    *
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if any live members fail to install the new key (the error names them);
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if this node has not joined its cluster, at least half of the members have
+   *   failed, or a live member cannot install the new key;
    *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
    * @example
    * for await (const { phase, key } of node.keys.rotate()) console.log(phase, key)
@@ -199,6 +207,10 @@ export class NodeKeys {
       ...CHANGE_OPTION_RULES,
     })
     if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
+    if (!this.#hasJoined) {
+      const problem = `node ${context.node.name} has not joined its cluster, and a new key would lock it out`
+      throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait until it is ready`)
+    }
     this.#isRotating = true
     try {
       yield* rotate(

@@ -67,6 +67,50 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
     expect(refusals).toEqual([])
   })
 
+  it('is kept for an offline member that the rotating node has forgotten in a restart', async () => {
+    const { net, a, d, rotate, crash, untilAllHaveOnly } = await start(strict)
+    await crash(d)
+    const restarted = await net.restart(a, { join: 'b' })
+    await net.settle(restarted.ready())
+    await net.advance(3000)
+    expect([restarted.member('d'), await rotate(restarted, K2)]).toEqual([undefined, 'kept d'])
+    await net.advance(15_000)
+    await net.restart(d, { join: 'b' })
+    await untilAllHaveOnly(k2)
+  })
+
+  it('stays in use on a node that has not reached its cluster', async () => {
+    const { net, a, b, c, d, rotate } = await start(strict)
+    net.partition([a], [b, c, d])
+    const restarted = await net.restart(a, { join: 'b' })
+    await expect(rotate(restarted, K2)).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
+    expect(restarted.keys.ring).toEqual([k1])
+  })
+
+  it.each([1, 2])('is replaced on at most one side of a partition (%i of 4 members are cut off)', async (count) => {
+    const { net, a, b, c, d, rotate, untilAllHaveOnly } = await start(strict)
+    const sides = [[a, b, c, d].slice(0, count), [a, b, c, d].slice(count)] as const
+    const alive = (node: HearsayNode): number => node.members().filter(({ status }) => status === 'alive').length
+    const failed = (node: HearsayNode): number => node.members().filter(({ status }) => status === 'failed').length
+    net.partition(...sides)
+    await net.until(() => sides.every((side) => side.every((node) => failed(node) === 4 - side.length)), 120_000)
+    const codeOf = ({ code }: { code: string }): string => code
+    const results = [await rotate(a, K2).catch(codeOf), await rotate(d, K3).catch(codeOf)]
+    net.heal()
+    await net.until(() => net.nodes.every((node) => alive(node) === 4), 120_000)
+    expect(results).toEqual(['ERR_UNAVAILABLE', count === 1 ? 'kept a' : 'ERR_UNAVAILABLE'])
+    await untilAllHaveOnly(count === 1 ? k3 : k1)
+  })
+
+  it('is replaced without a majority once the failed members are removed', async () => {
+    const { net, a, c, d, rotate, crash } = await start(strict)
+    for (const node of [c, d]) await crash(node)
+    await expect(rotate(a, K2)).rejects.toThrow(/2 of 4 members are live.*c, d/)
+    await net.settle(a.remove('c'))
+    await net.advance(3000)
+    expect(await rotate(a, K2)).toBe('kept c d')
+  })
+
   it('is removed by the first of two rotating members if the second has crashed', async () => {
     const { net, a, b, d, rotate, crash } = await start(strict)
     await crash(d)
@@ -149,6 +193,23 @@ describe('an old key in strict mode', () => {
     await net.restart(rekeyed)
     await untilAllHaveOnly(k2)
   })
+
+  it.each(['restarts', 'leaves'])(
+    'is not kept for a member that is revoked after the rotating node %s',
+    async (how) => {
+      const { net, a, b, d, signed, rotate, crash, untilAllHaveOnly } = await start(true)
+      const publicKey = a.publicKeys()['d'] as string
+      await crash(d)
+      await net.restart(b, { join: 'c' })
+      await net.advance(3000)
+      expect(await rotate(a, K2)).toBe('kept d')
+      if (how === 'leaves') await net.settle(a.leave())
+      else await net.restart(a, { join: 'c' })
+      await net.advance(3000)
+      await net.settle((net.nodes[0] as HearsayNode).revoke(publicKey, signed))
+      await untilAllHaveOnly(k2)
+    },
+  )
 
   it("is not taken over without the operator's signature for its removal", async () => {
     const { net, a, b, signed } = await start(true)

@@ -4,8 +4,9 @@ import { fingerprint, parseKey } from '../../transport/keyring.ts'
 import { authorize, DEFAULT_KEEP_MS } from './authorization.ts'
 import type { RotateOptions, RotationStep } from './key-api.ts'
 import type { KeyDeprecation } from './key-deprecation.ts'
-import { type KeyResponses, responseError, isLive, type KeyQueryClient, queryOptions } from './key-query-client.ts'
+import { isLive, type KeyResponses, responseError, type KeyQueryClient, queryOptions } from './key-query-client.ts'
 import type { KeyringManager } from './keyring-manager.ts'
+import { findForgotten, listOffline, type OfflineMember } from './offline-members.ts'
 
 const KEY_BYTES = 32
 const QUARANTINED = 'is separated from this node by a quarantine (end the quarantine, or revoke the member)'
@@ -34,17 +35,13 @@ export async function* rotate(
   const key = parseKey(keyInput ?? context.host.crypto.randomBytes(KEY_BYTES))
   const authorization = authorize(context, 'rotate', key, options)
   const request = { authorization, ...queryOptions(options) }
+  const forgotten = await findForgotten(context, options)
+  if (keepMs > 0) assertMajority(context, [...forgotten, ...listOffline(context)])
   const installed = await client.send('install', key, request)
   await assertInstalled(deps, key, installed, authorization)
   yield { phase: 'installed', key: fingerprint(key), members: installed.size, awaited: [] }
   try {
-    const offline = context.node.members().filter((member) => !isLive(member))
-    await deprecation.begin(
-      old,
-      offline.map(({ name }) => name),
-      keepMs,
-      authorization,
-    )
+    await deprecation.begin(old, [...forgotten, ...listOffline(context)], keepMs, authorization)
     const used = await client.send('use', key, request)
     await deprecation.addAwaited(Object.keys(errorsByMember(context, used)), keepMs)
     yield { phase: 'used', key: fingerprint(key), members: used.size, awaited: awaitedBy(deprecation) }
@@ -67,6 +64,16 @@ export function errorsByMember({ trust, membership }: PluginContext, responses: 
 
 function awaitedBy({ state }: KeyDeprecation): readonly string[] {
   return Object.keys(state?.awaited ?? {}).toSorted()
+}
+
+/** Allows a rotation on at most one side of a partition. Two sides with different new keys could never reconnect. */
+function assertMajority({ node }: PluginContext, offline: readonly OfflineMember[]): void {
+  const live = node.members().filter(isLive).length
+  const failed = offline.flatMap(({ name, hasFailed }) => (hasFailed ? name : [])).toSorted()
+  if (live > failed.length) return
+  const problem = `only ${live} of ${live + failed.length} members are live, and a rotation needs a majority`
+  const names = failed.slice(0, 10).join(', ') + (failed.length > 10 ? ', …' : '')
+  throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait for the failed members (${names}), or remove them`)
 }
 
 /** Checks that every member installed the new key. If not, rolls back the installation and throws. */

@@ -1,7 +1,7 @@
 import { badOption, checkName, checkOptions, type Rules, WAIT_RULES } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { TraceContext } from '../../core/trace-context.ts'
-import type { Plugin } from '../../node/plugin.ts'
+import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import { CODEC } from '../../plugin-api/codec.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
 import type { Handle } from '../../plugin-api/handle.ts'
@@ -44,6 +44,7 @@ const REQUESTS = new OperationChannel('hearsay:request')
 const HANDLERS = new OperationChannel('hearsay:handle')
 /** The name prefix of hearsay's internal rpc methods, which distinguishes them from the application's methods. */
 const INTERNAL = 'hearsay.'
+const HANDOVER_TIMEOUT_MS = 3000
 const MEMBER_GONE = 'the member failed, left or restarted'
 
 /**
@@ -155,4 +156,28 @@ function nameOf(member: unknown): string {
   const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
   if (typeof name === 'string') return name
   throw badOption('the first argument of request() must be a member or its name')
+}
+
+/**
+ * Sends a leaving node's state to one member that is staying, as one request per payload. Members are tried in name
+ * order, so that during a rolling restart the handovers tend to go to the same member.
+ * @returns Whether a member has accepted all payloads.
+ */
+export async function handOver(
+  context: PluginContext,
+  method: string,
+  payloads: readonly (string | Uint8Array)[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  const peers = context.node.members().filter(({ self, status }) => !self && status === 'alive')
+  for (const name of peers.map((peer) => peer.name).toSorted()) {
+    try {
+      for (const payload of payloads)
+        await context.use(rpc()).request(name, method, payload, { timeoutMs: HANDOVER_TIMEOUT_MS, signal })
+      return true
+    } catch {
+      // the next member may accept it
+    }
+  }
+  return false
 }
