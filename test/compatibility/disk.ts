@@ -127,8 +127,8 @@ async function recordAgent(dataDir: string, identities: Identities): Promise<voi
     join: agent.node.address,
   })
   await b.ready()
-  await b.close()
-  await waitUntil('b to fail', () => agent.node.member('b')?.status === 'failed')
+  await b.leave()
+  await waitUntil('b to leave', () => agent.node.member('b')?.status === 'left')
   for await (const { phase } of agent.node.keys.rotate({ key: NEXT_KEY, operatorKey, keepMs: WEEK_MS }))
     if (phase === 'kept') break
   await agent.close()

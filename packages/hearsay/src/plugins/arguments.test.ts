@@ -305,7 +305,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
     { revoke: strict.revoke.bind(strict) },
     {
       revoke: [
-        required(text(net.operator.publicKey, '', 'hs-pub-1', 'hs-revocation-00')),
+        required(text(`hs-pub-${'ab'.repeat(32)}`, net.operator.publicKey, '', 'hs-pub-1', 'hs-revocation-00')),
         { ...options({ operatorKey: text('', 'secret') }), valid: { operatorKey: net.operator.privateKey } },
       ],
     },
