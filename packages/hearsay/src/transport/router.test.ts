@@ -144,6 +144,17 @@ describe('a connection over a broken link', () => {
     },
   )
 
+  it('returns to a recovered link as soon as the tunnel stalls', async () => {
+    const { net, a, b, others, exchange, hasAllArrived, expectNoLoss } = await cluster(3)
+    const heal = net.partition([a], [b])
+    await exchange(5000)
+    heal()
+    net.pause(others[0])
+    await exchange(50)
+    await net.until(hasAllArrived, 1400, 10)
+    await expectNoLoss()
+  })
+
   it('loses nothing if a firewall resets the connection as it starts to block the link', async () => {
     const { net, a, b, exchange, expectNoLoss } = await cluster(3)
     await exchange(1000)

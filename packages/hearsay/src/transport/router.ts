@@ -281,8 +281,10 @@ export class Router implements SocketRouter {
       search.isBroken = true
       search.passedChecks = 0
     }
-    if ((socket.isKnownToPeer || !socket.hasFailed) && now - search.checkedAt >= CHECK_INTERVAL_MS)
-      this.#check(socket, peer, search)
+    // After a heal, two connections can each move to a tunnel through the other, and only the direct path frees them.
+    const mayReturn = route !== undefined && search.passedChecks > 0 && !search.isCheckPending
+    const isDue = now - search.checkedAt >= CHECK_INTERVAL_MS || (mayReturn && socket.isStalled(now))
+    if (isDue && (socket.isKnownToPeer || !socket.hasFailed)) this.#check(socket, peer, search)
     if (!socket.isStalled(now)) search.round = search.nextRoundAt = 0
     else if (search.isBroken || socket.hasFailed || route !== undefined) this.#probe(socket, peer, search, now)
   }
