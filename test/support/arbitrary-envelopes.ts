@@ -365,17 +365,25 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     forward: peers,
   }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.ack, { id: uint, reached: peers }),
-  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, { id: uint, epoch: uint, detour }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, { id: uint, epoch: uint, isEstablished: flag, detour }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, {
     id: uint,
     epoch: uint,
-    settled: fc.record({ coordinator: uint, view: uint, at: uint, isEstablished: flag, isInDoubt: flag }),
+    isEstablished: flag,
+    settled: fc.record({ coordinator: uint, view: uint, at: uint, isInDoubt: flag }),
   }),
-  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, { id: uint, coordinator: uint, clock: uint, detour }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, {
     id: uint,
     coordinator: uint,
     clock: uint,
+    isEstablished: flag,
+    detour,
+  }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, {
+    id: uint,
+    coordinator: uint,
+    clock: uint,
+    isEstablished: flag,
     watermark: fc.record({ epoch: uint, ageMs: uint }),
   }),
   of(RING_PROTOCOL, RING_TAGS.status, {

@@ -522,6 +522,23 @@ describe('a node that starts during a partition', () => {
     await net.until(() => reader.isConfirmed, 90_000)
   })
 
+  it.each([1, 2, 3, 4])('does not suspect a partition while it is with a confirmed member (seed %i)', async (seed) => {
+    const { net, nodes } = await cluster(3, {}, { network: { seed } })
+    const [staying, leaving, silent] = nodes
+    net.cutPower(silent)
+    await net.advance(15_000)
+    const next = await net.createNode({ join: staying.name, plugins: [cache()] })
+    next.cache('c')
+    await net.advance(1500)
+    await net.settle(leaving.leave())
+    await net.advance(5000)
+    const reports = (node: typeof next) => node.findings().filter(({ code }) => code === 'ERR_CACHE_UNCONFIRMED')
+    expect(reports(staying)).toMatchObject([{ message: expect.stringContaining(silent.name) }])
+    expect(reports(next)).toEqual([])
+    await net.settle(staying.leave())
+    expect(reports(next)).toMatchObject([{ message: expect.stringContaining(staying.name) }])
+  })
+
   it('is confirmed if it is the first member with the plugin', async () => {
     const net = virtualNetwork()
     await net.createCluster(3)

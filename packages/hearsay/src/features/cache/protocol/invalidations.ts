@@ -94,10 +94,13 @@ export class Invalidations implements Layer<InvalidationMessage> {
     return [...this.#failed].map(({ name }) => name)
   }
 
-  /** The names of the unreachable members that this node is waiting for. Only a newly started node waits for them. */
+  /**
+   * The names of the unreachable members that keep the watermark from advancing. Only a newly started node waits for
+   * them, and only while all of its members are new too.
+   */
   get lost(): string[] {
-    const { isInDoubt, lost, searching = [] } = this.watermark
-    return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
+    const { isInDoubt, hasEstablishedMember, lost, searching = [] } = this.watermark
+    return isInDoubt && !hasEstablishedMember ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
   }
 
   /** Whether any invalidation from this node is still queued or unacknowledged. */

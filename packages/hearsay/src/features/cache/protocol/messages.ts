@@ -67,32 +67,24 @@ export interface Ack {
   readonly reached: readonly PeerId[]
 }
 
-/** How certain a node is that its member list includes all running members. */
-export interface Knowledge {
-  /**
-   * Whether every member has learned of this node. From then on, this node hears of every member failure. Once true,
-   * the flag stays true.
-   */
-  readonly isEstablished: boolean
-  /**
-   * Whether the node may be unaware of some members. This happens if a member disappears before `isEstablished` becomes
-   * true.
-   */
-  readonly isInDoubt: boolean
-}
-
 /** A member's periodic message to the coordinator. */
 export interface Report {
   readonly tag: typeof INVALIDATION_TAGS.report
   readonly id: number
   readonly epoch: number
   /**
+   * Whether every member has learned of the sender. From then on, the sender hears of every member failure. Once true,
+   * the flag stays true.
+   */
+  readonly isEstablished: boolean
+  /**
    * The sender's progress. All members known to the sender have applied the sender's invalidations up to time `at`,
    * measured on the coordinator's clock. `coordinator` is an instance id. `view` is the digest of the sender's member
-   * list.
+   * list. `isInDoubt` is true if that list may be incomplete, because a member disappeared before the sender was
+   * established.
    */
   readonly settled?:
-    | ({ readonly coordinator: number; readonly view: number; readonly at: number } & Knowledge)
+    | { readonly coordinator: number; readonly view: number; readonly at: number; readonly isInDoubt: boolean }
     | undefined
   readonly detour?: Detour | undefined
 }
@@ -103,6 +95,8 @@ export interface Reply {
   readonly id: number
   readonly coordinator: number
   readonly clock: number
+  /** Whether the coordinator or one of its members is established. */
+  readonly isEstablished: boolean
   /**
    * Confirms that the recipient has applied every invalidation older than `ageMs`. The watermark is valid only if the
    * recipient's epoch equals `epoch`.
@@ -144,7 +138,7 @@ const BATCH = record<Batch>({
   finalView: optional(UINT),
   stopped: optional(UINT),
 })
-const SETTLED = optional(record({ coordinator: UINT, view: UINT, at: UINT, isEstablished: FLAG, isInDoubt: FLAG }))
+const SETTLED = optional(record({ coordinator: UINT, view: UINT, at: UINT, isInDoubt: FLAG }))
 const WATERMARK = optional(record({ epoch: UINT, ageMs: UINT }))
 const DETOUR = optional(record<Detour>({ peer: PEER, isSecondHop: FLAG }))
 
@@ -161,11 +155,18 @@ export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEv
   codecs: {
     [INVALIDATION_TAGS.push]: record({ id: UINT, batch: BATCH, forward: list(PEER, MAX_PEERS) }),
     [INVALIDATION_TAGS.ack]: record({ id: UINT, reached: list(PEER, MAX_PEERS) }),
-    [INVALIDATION_TAGS.report]: record({ id: UINT, epoch: UINT, settled: SETTLED, detour: DETOUR }),
+    [INVALIDATION_TAGS.report]: record({
+      id: UINT,
+      epoch: UINT,
+      isEstablished: FLAG,
+      settled: SETTLED,
+      detour: DETOUR,
+    }),
     [INVALIDATION_TAGS.reply]: record({
       id: UINT,
       coordinator: UINT,
       clock: UINT,
+      isEstablished: FLAG,
       watermark: WATERMARK,
       detour: DETOUR,
     }),

@@ -1,6 +1,5 @@
 import { BoundedMap } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
-import type { Knowledge } from './messages.ts'
 
 const DIGEST_MODULUS = 0x1_0000_0000_0000
 
@@ -16,7 +15,14 @@ export interface ViewMember {
   /** When the member returned after it had been declared failed. The time is on `InvalidationNode.clock`. */
   returnedAt?: number
   /** The member's latest valid report. Set only on the coordinator. */
-  settled?: { readonly at: number; readonly revision: number } & Knowledge
+  settled?: {
+    readonly at: number
+    readonly revision: number
+    readonly isEstablished: boolean
+    readonly isInDoubt: boolean
+  }
+  /** Whether the member has said that it is established. For the coordinator, this covers its members too. */
+  isEstablished?: boolean
 }
 
 /** The set of members that must acknowledge this node's invalidations. Nodes compare these sets by digest. */

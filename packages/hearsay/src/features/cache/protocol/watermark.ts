@@ -57,6 +57,11 @@ export class Watermark {
     return !this.isEstablished && (this.lost.size > 0 || this.searching !== undefined)
   }
 
+  /** Whether an established member participates. If so, no member's doubt holds up the watermark. */
+  get hasEstablishedMember(): boolean {
+    return this.isEstablished || [...this.#view.members.values()].some(({ isEstablished }) => isEstablished)
+  }
+
   /** The coordinator, or `undefined` if it is this node. */
   get coordinator(): PeerId | undefined {
     let lowest: { readonly instance: number; readonly peer?: PeerId } = this.#node
@@ -82,7 +87,7 @@ export class Watermark {
       return
     }
     const clock = this.#clock
-    const { isEstablished, isInDoubt } = this
+    const { epoch, isEstablished, isInDoubt } = this
     const settled =
       at === undefined || clock === undefined
         ? undefined
@@ -90,10 +95,9 @@ export class Watermark {
             coordinator: clock.coordinator,
             view: this.#view.digest,
             at: Math.max(0, Math.floor(at + clock.offset)),
-            isEstablished,
             isInDoubt,
           }
-    const report: Report = { tag: INVALIDATION_TAGS.report, id: ++this.#lastId, epoch: this.epoch, settled }
+    const report: Report = { tag: INVALIDATION_TAGS.report, id: ++this.#lastId, epoch, isEstablished, settled }
     this.#sentAt.set(report.id, now)
     this.#unanswered = { to, report }
     this.#env.send(to, report, 'datagram')
@@ -119,15 +123,16 @@ export class Watermark {
     else if (!this.#node.isStrict || from === this.coordinator) this.#onReply(message)
   }
 
-  #onReport(from: PeerId, { id, epoch, settled, detour }: Report): void {
+  #onReport(from: PeerId, { id, epoch, isEstablished, settled, detour }: Report): void {
     const member = this.#view.members.get(detour?.peer ?? from)
     if (member === undefined) return
+    member.isEstablished = isEstablished
     const coordinator = this.#node.instance
     const now = this.#node.clock()
     const revision = settled?.coordinator === coordinator ? this.#view.revisionOf(settled.view) : undefined
     let watermark: Reply['watermark']
     if (settled !== undefined && revision !== undefined) {
-      member.settled = { ...settled, at: Math.min(settled.at, now), revision }
+      member.settled = { ...settled, at: Math.min(settled.at, now), revision, isEstablished }
       if (epoch !== 0 && epoch !== this.epoch && !this.#covered.has(epoch)) {
         this.#setEpoch(this.epoch === 0 ? epoch : this.#newEpoch(), this.epoch === 0)
         this.#covered.set(epoch, true)
@@ -135,15 +140,18 @@ export class Watermark {
       watermark = this.#minimum(member.revision)
     }
     const back = detour && { peer: detour.peer, isSecondHop: false }
-    const reply = { tag: INVALIDATION_TAGS.reply, id, coordinator, clock: Math.floor(now), watermark, detour: back }
-    this.#env.send(from, reply, 'datagram')
+    const state = { coordinator, clock: Math.floor(now), isEstablished: this.hasEstablishedMember, watermark }
+    this.#env.send(from, { tag: INVALIDATION_TAGS.reply, id, ...state, detour: back }, 'datagram')
   }
 
-  #onReply({ id, coordinator, clock, watermark }: Reply): void {
+  #onReply({ id, coordinator, clock, isEstablished, watermark }: Reply): void {
     const sentAt = this.#sentAt.get(id)
     if (sentAt === undefined) return
     for (const earlier of [...this.#sentAt.keys()]) if (earlier <= id) this.#sentAt.delete(earlier)
     if (this.#unanswered?.report.id === id) this.#unanswered = undefined
+    if (!this.isEstablished)
+      for (const member of this.#view.members.values())
+        member.isEstablished = isEstablished && member.instance === coordinator
     const isNew = this.#clock?.coordinator !== coordinator
     this.#clock = { coordinator, offset: clock - this.#node.clock() }
     this.#confirm(sentAt, watermark)
