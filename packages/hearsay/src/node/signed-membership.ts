@@ -494,7 +494,8 @@ export class SignedMembership {
     const isCapped = state !== 'alive' && known !== undefined && node !== this.#owner.name
     const incarnation = isCapped ? Math.min(message.incarnation, known.incarnation) : message.incarnation
     const checked = { node, peer, meta, versions, incarnation, state }
-    if (state !== 'alive') return known === undefined || this.#mayAccuse(sender.name, checked) ? checked : undefined
+    if (state !== 'alive' && known !== undefined) return this.#mayAccuse(sender.name, checked) ? checked : undefined
+    if (state === 'dead') return checked
     if (!this.#mayUseAddress(message, holders.get(peer))) return undefined
     holders.set(peer, node)
     return checked

@@ -42,6 +42,19 @@ describe('the catalog', () => {
     for (const node of nodes) expect([...node.catalog.view.services()]).toEqual([])
   })
 
+  it.each([false, true])('lists a member that its seed suspects, from the start (strict: %s)', async (strict) => {
+    const net = virtualNetwork({ strict })
+    const [seed] = await net.createCluster(2, () => ({ plugins: [catalog()] as const }))
+    const slow = await net.createNode({ name: 'slow', join: 'node-1', plugins: [catalog()] })
+    slow.catalog.register({ name: 'db' })
+    await net.advance(2000)
+    net.pause(slow)
+    await net.until(() => seed?.member('slow')?.status === 'suspect', 5000, 10)
+    const next = await net.createNode({ join: 'node-1', plugins: [catalog()] })
+    net.setTimeout(() => net.resume(slow), 500)
+    expect(summary(await net.settle(next.catalog.discover('db')))).toBe('slow/db passing')
+  })
+
   it('selects by tags and health, and sorts by round-trip time', async () => {
     const { net, a, b, c } = await cluster(3)
     net.addLatency(40, [a], [b])

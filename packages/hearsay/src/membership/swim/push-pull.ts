@@ -245,18 +245,19 @@ export class PushPullExchange {
 
   /**
    * Merges one record from a peer's table. A `dead` record counts only as a suspicion, because the member may already
-   * have refuted it.
+   * have refuted it. A joining node also adds the members that its seed suspects, because most of them are alive.
    */
   #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean, mayBeReplay: boolean): void {
     const { node, incarnation } = member
     if (this.#rules.isRedundant(member)) return
     const code = checkUpdate(this.#context, member, isSolicited)
     const isSeed = isSolicited && this.#joining?.has(from) === true // its list may have any size
-    if (code !== undefined) this.reject(from, code)
-    else if (member.state === 'alive')
+    if (code !== undefined) return this.reject(from, code)
+    const isNewSuspect = isSeed && member.state === 'suspect' && this.#context.table.find(node) === NO_ROW
+    if (member.state === 'alive' || isNewSuspect)
       this.#rules.onAlive({ ...member, tag: SWIM_TAGS.alive }, isSeed ? undefined : from)
-    else if (mayBeReplay && node !== this.#context.node) return
-    else if (member.state === 'left') this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from: node })
+    if (member.state === 'alive' || (mayBeReplay && node !== this.#context.node)) return
+    if (member.state === 'left') this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from: node })
     else this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from: this.#context.node })
   }
 }
