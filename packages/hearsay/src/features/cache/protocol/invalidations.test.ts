@@ -30,7 +30,14 @@ function setUp() {
   const last = (tag: number) => env.sent.findLast(({ message }) => message.tag === tag)?.message
   const report = () => last(INVALIDATION_TAGS.report) as Report
   const reply = (id: number, watermark: Reply['watermark']) =>
-    layer.onMessage(PEER, { tag: INVALIDATION_TAGS.reply, id, coordinator: 10, clock: env.now(), watermark })
+    layer.onMessage(PEER, {
+      tag: INVALIDATION_TAGS.reply,
+      id,
+      coordinator: 10,
+      clock: env.now(),
+      isEstablished: true,
+      watermark,
+    })
   layer.onEvent({ type: 'member-joined', member })
   layer.start()
   env.advance(layer, 1000)
