@@ -58,6 +58,7 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['POST store/compare', 'DifferenceResponse', "Compare with another member's replica", { body: store.compareBody }],
     ['GET store/backup', 'bytes', 'Download a backup', { query: store.backupQuery }],
     ['POST store/restore', 'RestoreLine', 'Restore a backup', { query: store.restoreQuery, body: 'bytes' }],
+    ['POST store/accept-data-loss', 'DataLossResponse', 'Accept an incomplete store', { body: store.dataLossBody }],
     ['GET store/quarantine', 'EntryLine', 'Stream the quarantined entries', { query: store.quarantineQuery }],
     ['POST store/quarantine/restore', 'QuarantineResponse', 'Restore quarantined keys', { body: store.quarantineBody }],
     ['POST store/quarantine/discard', 'QuarantineResponse', 'Discard quarantined keys', { body: store.quarantineBody }],

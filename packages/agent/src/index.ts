@@ -83,6 +83,7 @@ export type { Survey } from './diagnosis/survey.ts'
 export type { MemberExplanation, Opinion } from './diagnosis/why.ts'
 export type {
   ChangeLine,
+  DataLossResponse,
   DifferenceResponse,
   KeyDifferenceLine,
   EntryResponse,

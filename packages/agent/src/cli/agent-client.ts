@@ -7,6 +7,7 @@ import type {
   ChangeLine,
   CoordinatesResponse,
   DebugResponse,
+  DataLossResponse,
   DifferenceResponse,
   DnsResponse,
   DoctorResponse,
@@ -320,6 +321,10 @@ export class AgentClient {
   /** Yields the quarantined entries that are selected. */
   quarantinedEntries({ keys, ...query }: StoreSelection): AsyncGenerator<EntryLine> {
     return this.#stream(withQuery('store/quarantine', { ...query, key: keys }))
+  }
+
+  acceptDataLoss(query: { readonly store?: string }): Promise<DataLossResponse> {
+    return this.#request('POST', 'store/accept-data-loss', query)
   }
 
   releaseQuarantined(action: 'restore' | 'discard', query: StoreSelection): Promise<QuarantineResponse> {

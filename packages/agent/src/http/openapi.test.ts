@@ -156,6 +156,7 @@ async function callStoreRoutes(a: Agent): Promise<void> {
   await call(a, 'POST store/compare', { with: 'b' })
   const backup = await call(a, 'GET store/backup?force=true')
   await call(a, 'DELETE store?key=k')
+  await call(a, 'POST store/accept-data-loss', {})
   await call(a, 'POST store/restore?mode=overwrite&dryRun=true', backup)
   for (const action of ['restore', 'discard']) await call(a, `POST store/quarantine/${action}`, { prefix: '' })
 }

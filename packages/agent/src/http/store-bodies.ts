@@ -70,6 +70,9 @@ export const restoreQuery: v.GenericSchema<
   dryRun: flagText,
 })
 
+/** `POST store/accept-data-loss`. */
+export const dataLossBody: v.GenericSchema<unknown, StoreSelector> = v.strictObject({ store })
+
 /** `GET store/quarantine`. */
 export const quarantineQuery: v.GenericSchema<unknown, StoreSelector & KeyParameters & Pick<KeySelection, 'prefix'>> =
   v.strictObject({ store, prefix: v.optional(text), key: repeatedText })

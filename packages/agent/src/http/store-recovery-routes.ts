@@ -7,8 +7,8 @@ import type { AgentNode } from '../options.ts'
 import { LineStream, sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
-import { backupQuery, quarantineBody, quarantineQuery, restoreQuery } from './store-bodies.ts'
-import { type QuarantineResponse, type RestoreLine, toEntryLines } from './store-responses.ts'
+import { backupQuery, dataLossBody, quarantineBody, quarantineQuery, restoreQuery } from './store-bodies.ts'
+import { type DataLossResponse, type QuarantineResponse, type RestoreLine, toEntryLines } from './store-responses.ts'
 import { withUpload } from './upload.ts'
 import { validate } from './validate.ts'
 
@@ -31,6 +31,14 @@ export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, s
     scope.addContentTypeParser(BACKUP_TYPE, (_request, _body, parsed) => parsed(null))
     scope.post('/v1/hearsay/store/restore', (request, reply) => restore(stores, request, reply))
     done()
+  })
+  http.post('/v1/hearsay/store/accept-data-loss', async (request): Promise<DataLossResponse> => {
+    const { store = stores.defaultName } = validate(dataLossBody, request.body)
+    const info = node.stores().find(({ name }) => name === store) // the agent's internal stores can be incomplete too
+    if (info === undefined)
+      throw new RequestError(404, 'ERR_NO_SUCH_STORE', `store "${store}" is not open on the agent`)
+    await node.acceptDataLoss(store)
+    return { schema: SCHEMA, keys: info.size }
   })
   http.get('/v1/hearsay/store/quarantine', (request, reply) => {
     const { store, prefix, key: keys } = validate(quarantineQuery, request.query)

@@ -77,6 +77,12 @@ export type RestoreLine =
   | ({ readonly type: 'done' } & RestoreResult)
   | { readonly type: 'error'; readonly code: string; readonly message: string }
 
+/** `POST store/accept-data-loss`. */
+export interface DataLossResponse extends Versioned {
+  /** The number of keys with which the store continues. */
+  readonly keys: number
+}
+
 /** `POST store/quarantine/restore` and `POST store/quarantine/discard`. */
 export interface QuarantineResponse extends Versioned {
   /** The number of keys that were restored or discarded. */

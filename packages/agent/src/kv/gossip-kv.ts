@@ -79,7 +79,7 @@ export class GossipKv implements Watchable<KvEntry> {
     if (this.#isSynced) return
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch((error: unknown) => {
       if (!(error instanceof HearsayError) || !['ERR_ABORTED', 'ERR_NOT_CAUGHT_UP'].includes(error.code)) throw error
-      const causes = 'it has not joined its cluster, or the sync is still running'
+      const causes = 'it has not joined its cluster, or the sync is unfinished (see "hearsay doctor")'
       throw new ConsulError(503, `this agent does not have all keys yet: ${causes}; try again`)
     })
     this.#isSynced = true

@@ -1,3 +1,4 @@
+import type { Scheduler } from 'hearsay-common/io'
 import type { Logger } from './api.ts'
 
 /** Options for `node.leave()`, and for `close()` on any handle. */
@@ -56,6 +57,8 @@ export interface Lifecycle {
   /** Whether a shutdown or a leave has begun. */
   isStopping: boolean
   logger?: Logger | undefined
+  /** The node's timers, which may run in virtual time. */
+  timers?: Scheduler | undefined
   /**
    * The shutdown steps that run before the HTTP servers close. These steps stop other members from sending requests to
    * this node.

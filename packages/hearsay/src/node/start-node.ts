@@ -132,6 +132,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#settings = settings
     this.#tags = settings.tags
     lifecycleOf(this).logger = settings.logger
+    lifecycleOf(this).timers = host
     this.#cluster = new ClusterName(plugins)
     const random = host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
     this.#instance = settings.strict === undefined ? random : bindInstance(name, random)

@@ -252,6 +252,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       rtt: [MEMBER, text('a')],
       crdt: [name('counter'), { valid: GCounter, invalid: [...except(), undefined, Map] }, ABORTABLE],
       aggregate: [name('load'), options({ signal: SIGNAL, by: text('tag:rack', '', 'rack', 'tag:', 'zone') })],
+      acceptDataLoss: [name('store')],
       store: [
         name('other'),
         options({

@@ -83,7 +83,11 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
 }
 
 /** Maps each of the larger optional plugins to the methods that it adds to a node. */
-const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads: ['share', 'fetch', 'acceptPayloads'] }
+const OPTIONAL_METHODS = {
+  store: ['store', 'stores', 'acceptDataLoss'],
+  crdt: ['crdt'],
+  payloads: ['share', 'fetch', 'acceptPayloads'],
+}
 
 const STUBS = new WeakSet<object>()
 

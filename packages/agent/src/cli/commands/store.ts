@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { examples } from '../help.ts'
+import { acceptDataLossCommand } from '../store/accept-data-loss.ts'
 import { backupCommand } from '../store/backup.ts'
 import { diffCommand } from '../store/diff.ts'
 import { getCommand } from '../store/get.ts'
@@ -24,6 +25,7 @@ export function storeCommand(): Command {
     backupCommand(),
     restoreCommand(),
     quarantineCommand(),
+    acceptDataLossCommand(),
   ]
   for (const subcommand of subcommands) command.addCommand(subcommand)
   return examples(command, [

@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { createNode } from 'hearsay'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
@@ -270,5 +272,23 @@ describe('the stores of an agent', () => {
       code: 4,
       stderr: expect.stringContaining('no peer could take over store "on-demand"') as string,
     })
+  }, 60_000)
+})
+
+describe('hearsay store accept-data-loss', () => {
+  it('makes the KV store answer again after its only complete replica was lost during a sync', async () => {
+    const source = await start('source')
+    const kv = (agent: Agent, path: string, init?: RequestInit): Promise<Response> => call(agent, `../kv/${path}`, init)
+    for (let i = 0; i < 40; i++) await kv(source, `k${i}`, { method: 'PUT', body: randomBytes(500_000) })
+    const a = await start('a', { join: source.node.address })
+    const size = (): number => a.node.stores().find(({ name }) => name === 'consul-kv')?.size ?? 0
+    const first = kv(a, '?keys')
+    while (size() === 0) await setImmediate()
+    await source.close()
+    expect([(await first).status, (await kv(a, '?keys')).status]).toEqual([503, 503])
+    expect((await run(a, 'store', 'accept-data-loss', '--store', 'typo')).code).toBe(3)
+    expect((await run(a, 'store', 'accept-data-loss', '--store', 'consul-kv')).stdout).toBe(`keys\t${size()}\n`)
+    await waitUntil('the KV store answers', async () => (await kv(a, '?keys')).status === 200)
+    expect(size()).toBeLessThan(40)
   }, 60_000)
 })

@@ -128,11 +128,12 @@ describe('store.backup()', () => {
     expect(await cluster.net.settle(store.backup('/backup'))).toMatchObject({ keys: 2 })
   })
 
-  it('refuses a replica whose first sync was interrupted', async () => {
+  it('refuses a replica whose first sync was interrupted, until a whole backup has been merged', async () => {
     const cluster = new Cluster()
     const { net } = cluster
     const source = await cluster.start()
     await cluster.write(source, many(40, 'x'.repeat(100_000)))
+    const backup = await cluster.backUp(source)
     const node = await net.createNode({ name: 'new', join: source.node.address, clockOffsetMs: 20_000 * DAY_MS })
     const store = await node.store('s')
     await net.until(() => store.size > 0)
@@ -140,8 +141,12 @@ describe('store.backup()', () => {
     await net.until(() => node.member(source.node.name)?.status === 'failed', 60_000, 100)
     await net.settle(node.remove(source.node.name))
     await expect(net.settle(store.ready())).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
-    await net.settle(store.ready())
+    const replica = { node, store, disk: net.disk(node) }
+    await cluster.restore(replica, backup, { prefix: 'key/000' })
     await expect(net.settle(store.backup('/backup'))).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
+    await cluster.restore(replica, backup)
+    await net.settle(store.ready())
+    expect(await net.settle(store.backup('/backup'))).toMatchObject({ keys: 40 })
   })
 
   it('replaces a file that may have keys with a backup that has none only if forced', async () => {
@@ -403,5 +408,55 @@ describe('store.restore()', () => {
     expect(a.store.digest).toBe(source.store.digest)
     full.disk.fill()
     await expect(cluster.restore(full, backup)).rejects.toEqual(withCode('ERR_FILE', /disk is full/))
+  })
+})
+
+// regression: interrupted-restore-cannot-be-run-again
+describe('a restore that is completed later', () => {
+  it.each(['prefix', 'abort', 'crash'])('loses no key if the store is written meanwhile (%s)', async (how) => {
+    const cluster = new Cluster()
+    const { net } = cluster
+    const lost = await cluster.start()
+    await cluster.write(lost, many(3000, 'v'))
+    await cluster.write(lost, { 'config/hot': '1', 'config/gone': '1', 'config/old': '1' })
+    await cluster.write(lost, { 'config/gone': undefined })
+    await net.advance(60_000)
+    await cluster.write(lost, { 'config/old': undefined })
+    await cluster.passDays(30.5)
+    const backup = await cluster.backUp(lost)
+    net.crash(lost.node)
+    await net.fastForward(DAY_MS)
+
+    const a = await cluster.start()
+    const b = await cluster.start(a)
+    await cluster.write(a, { 'z/new': '1' })
+    await net.advance(5000)
+    const stop = new AbortController()
+    const onProgress: RestoreOptions['onProgress'] = ({ phase }) => phase === 'restore' && stop.abort()
+    await cluster
+      .restore(a, backup, how === 'prefix' ? { prefix: 'config/' } : { signal: stop.signal, onProgress })
+      .catch((error: unknown) => expect(error).toEqual(withCode('ERR_ABORTED')))
+    await net.until(() => b.store.get('config/hot') !== undefined)
+    if (how === 'crash') net.crash(a.node)
+    await cluster.write(b, { 'config/hot': '2' })
+    const c = await cluster.start(b)
+    await cluster.write(c, { 'config/hot': '3' })
+    await net.advance(180_000)
+
+    expect(await cluster.restore(c, backup)).toMatchObject({ quarantined: 0 })
+    expect(await cluster.converge(c, b)).toEqual({ ...many(3000, 'v'), 'config/hot': '3', 'z/new': '1' })
+  })
+
+  it('still forgets tombstones in time, and remembers those deletions', async () => {
+    const cluster = new Cluster()
+    const lost = await cluster.start()
+    await cluster.write(lost, { kept: '1', deleted: '1' })
+    const backup = await cluster.backUp(lost)
+    const a = await cluster.start()
+    await cluster.restore(a, backup)
+    await cluster.write(a, { deleted: undefined })
+    for (const days of [16, 16]) await cluster.passDays(days)
+    expect(a.node.stores()[0]?.tombstones).toBe(0)
+    expect(await cluster.restore(a, backup)).toMatchObject({ restored: 0, quarantined: 1 })
   })
 })

@@ -182,29 +182,52 @@ describe('ReplicatedStore.ready', () => {
     expect(await net.settle(size)).toBe(40)
   })
 
-  it('resolves in every region if all replicas are incomplete', async () => {
+  it('rejects in every region while all replicas are incomplete, until the loss is accepted on one', async () => {
     const net = dataNetwork()
     const [, first] = await loseSource(net)
     await expect(net.settle(first.store.ready())).rejects.toThrow('lacks records')
     const options = { join: first.node.address, region: 'us' }
     const nodes = await Promise.all([1, 2, 3].map((i) => net.createNode({ ...options, name: `us${i}` })))
-    await net.settle(Promise.all(nodes.map(async (node) => (await node.store('s')).ready())))
-    expect(nodes.map((node) => node.stores()[0]?.size)).toEqual(nodes.map(() => first.store.size))
+    const stores = await Promise.all(nodes.map((node) => node.store('s')))
+    const outcomes = (): Promise<string[]> =>
+      net.settle(Promise.all(stores.map((store) => store.ready().then(() => `${store.size}`, String))), 120_000)
+    for (const outcome of await outcomes()) expect(outcome).toContain("node.acceptDataLoss('s')")
+    await net.settle(first.node.acceptDataLoss('s'))
+    expect(await outcomes()).toEqual(nodes.map(() => `${first.store.size}`))
+    await expect(first.node.acceptDataLoss('t')).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 
-  it('rejects once if that source is removed, and all its copies are reported until it returns', async () => {
+  it('rejects every time if that source is removed, and all its copies are reported until it returns', async () => {
     const net = dataNetwork()
     const [source, first] = await loseSource(net)
-    await expect(net.settle(first.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
-    await net.settle(first.store.ready())
     const second = await join(net, 'second', first)
-    await net.settle(second.store.ready())
+    for (const { store } of [first, first, second, second])
+      await expect(net.settle(store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     const status = (): unknown[] =>
       [first, second].flatMap(({ node }) => [node.stores()[0]?.isComplete, ...node.findings().map(({ code }) => code)])
     expect(status()).toEqual([false, 'ERR_STORE_INCOMPLETE', false, 'ERR_STORE_INCOMPLETE'])
     net.resume(source.node)
-    await net.until(() => status().join() === 'true,true')
-    expect([first.store.size, second.store.size]).toEqual([40, 40])
+    await net.settle(Promise.all([first.store.ready(), second.store.ready()]))
+    expect([first.store.size, second.store.size, ...status()]).toEqual([40, 40, true, true])
+  })
+
+  it.each(['pause', 'crash'])('is complete after its source returns from a %s to many new writes', async (fault) => {
+    const net = dataNetwork()
+    let node = await net.createNode({ name: 'source' })
+    const source = { node, store: await node.store('s', { durable: '/s' }) }
+    await net.settle(source.store.ready())
+    for (let i = 0; i < 40; i++) await net.settle(source.store.set(`k${i}`, new Uint8Array(100_000)))
+    const copy = await join(net, 'new', source)
+    await net.until(() => copy.store.size > 0)
+    if (fault === 'pause') net.pause(node)
+    else net.crash(node)
+    await net.advance(60_000)
+    for (let i = 0; i < 60; i++) await copy.store.set(`new${i}`, new Uint8Array(100_000))
+    if (fault === 'pause') net.resume(node)
+    else await (node = await net.restart(node, { join: 'new' })).store('s', { durable: '/s' })
+    await net.advance(60_000)
+    const status = [node, copy.node].flatMap((each) => each.stores().map(({ size, isComplete }) => [size, isComplete]))
+    expect(status.flat()).toEqual([100, true, 100, true])
   })
 
   it('waits for the replica that has the data, however many newcomers answer first', async () => {

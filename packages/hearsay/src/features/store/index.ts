@@ -54,6 +54,17 @@ export interface StoreApi {
    * for (const { name, size } of node.stores()) console.log(name, size)
    */
   stores(): readonly StoreInfo[]
+
+  /**
+   * Continues with the records that a store has, after its only complete replica was lost while this one was syncing
+   * (the finding `ERR_STORE_INCOMPLETE`). `ready()` then resolves again, here and on the replicas that sync with this
+   * one. If the lost replica returns after all, its records are merged. Has no effect on a complete store.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the store is not open on this node; `ERR_FILE`; `ERR_CLOSED`.
+   * @example
+   * await node.acceptDataLoss(store.name)
+   */
+  acceptDataLoss(store: string): Promise<void>
 }
 
 /**
@@ -73,7 +84,7 @@ export function store(...none: []): Plugin<StoreApi> {
       const registry = new StoreRegistry(context)
       const open = <T>(name: string, options: OpenStoreOptions<T> = {}): Promise<ReplicatedStore<T>> =>
         registry.open(name, options)
-      return { store: open, stores: () => registry.info() }
+      return { store: open, stores: () => registry.info(), acceptDataLoss: (name) => registry.acceptDataLoss(name) }
     },
   }
 }

@@ -43,6 +43,7 @@ export type AnyOpenStore = Pick<
   | 'released'
   | 'fail'
   | 'recover'
+  | 'markComplete'
   | 'handOver'
   | 'release'
 >
@@ -208,9 +209,16 @@ export class OpenStore<T> {
   async catchUp(): Promise<void> {
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
-    if (!(await new Promise((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve))))) return
+    await new Promise<void>((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve)))
+    if (this.replica.isComplete) return
     const { message, advice } = incompleteFinding(this.name)
-    throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}, or call ready() again to continue without them`)
+    throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}`)
+  }
+
+  /** Declares the replica complete, whatever its partition policy. @throws {HearsayError} `ERR_FILE` or `ERR_CLOSED`. */
+  async markComplete(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure
+    await this.#commitLocally((callbacks) => this.replica.markComplete(callbacks))
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_FILE` or `ERR_UNAVAILABLE`. */

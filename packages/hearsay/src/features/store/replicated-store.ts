@@ -40,7 +40,8 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * `ready()` resolves when this node has joined the cluster and caught up. To catch up, the node must sync with a
  * complete replica, or hear from every member that may have a replica. The default timeout of `ready()` is extended as
  * long as records keep arriving. `ready()` rejects with `ERR_NOT_CAUGHT_UP` if the only complete replica crashes during
- * the sync and does not return within 30 seconds. It rejects with `ERR_FILE` after a storage failure.
+ * the sync and does not return within 30 seconds. So does every further call, until that replica returns, a backup is
+ * restored, or you call `node.acceptDataLoss()`. It rejects with `ERR_FILE` after a storage failure.
  *
  * `close()` waits until a peer confirms that it has all of this node's records.
  *

@@ -251,11 +251,12 @@ describe('a key that was never deleted', () => {
     const heal = net.partition([a.node], [b.node])
     if (fault === 'restart') {
       await b.node.close()
-      b = await cluster.start(undefined, b)
+      b = await cluster.open(undefined, b)
+      await expect(net.settle(b.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     }
     const newcomers = fault === 'newcomer' ? [await cluster.open(b)] : []
     const heals = [heal, ...newcomers.map(({ node }) => net.partition([a.node], [node]))]
-    await net.advance(150_000)
+    await net.advance(fault === 'restart' ? 120_000 : 150_000)
     for (const end of heals) end()
     await net.settle(b.node.join(a.node.address))
     expect([(await cluster.converge(a, b, ...newcomers)).length, a.warnings]).toEqual([101, []])

@@ -1,4 +1,4 @@
-import { HearsayError, type NodeWarning } from 'hearsay-common'
+import { badOption, checkName, HearsayError, type NodeWarning } from 'hearsay-common'
 import { forkSignal, Waiters } from 'hearsay-common/io'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Drain } from '../../node/leave.ts'
@@ -121,6 +121,15 @@ export class StoreRegistry {
       ...this.#context.run(() => storeInfo(multiplexed, (peer) => nameOf(this.#context, peer))),
       mayWrite,
     }))
+  }
+
+  /** Implements `node.acceptDataLoss`. */
+  async acceptDataLoss(name: string): Promise<void> {
+    this.#context.assertOpen()
+    checkName('store', name)
+    const store = this.#stores.get(name)
+    if (store?.isClosed !== false) throw badOption(`${subjectOf('store', name)} is not open on this node`)
+    await store.markComplete()
   }
 
   #open(): AnyOpenStore[] {

@@ -61,7 +61,7 @@ export function incompleteFinding(store: string): Finding {
   return {
     code: 'ERR_STORE_INCOMPLETE',
     message: `store "${store}" lacks records, because the only complete replica failed while another was syncing from it`,
-    advice: 'Start that node again, or restore a backup',
+    advice: `Start that node again, or restore a backup. To continue without them, call node.acceptDataLoss('${store}') or run \`hearsay store accept-data-loss --store ${store}\``,
   }
 }
 

@@ -64,21 +64,29 @@ export class StoreRestore<T> {
     const store = this.#store
     const { backups } = store.replica
     await this.#write([]) // fails early if the store rejects writes
-    const verified = await this.#verify()
+    const { verified, newKeys } = await this.#verify()
     const isMerge = this.#mode === 'merge' && this.#options.dryRun !== true
+    if (isMerge && newKeys > 0)
+      await runStep(
+        store,
+        this.#options.signal,
+        () => new Promise<void>((done) => store.read(() => backups.holdHistory(done))),
+      )
     backups.merges += Number(isMerge)
     try {
       await this.#pass(verified, (records) => this.#write(records))
     } finally {
       backups.merges -= Number(isMerge)
     }
-    if (isMerge && this.#selection === '' && verified.header.store === store.name)
+    if (isMerge && this.#selection === '' && verified.header.store === store.name) {
       await store.commit((callbacks) => backups.adoptHistory(verified.header.history, callbacks))
+      if (!store.multiplexed.isCatchingUp) await store.markComplete()
+    }
     return { ...this.#totals, createdAt: verified.header.createdAt }
   }
 
   /** Checks that the backup is intact, fits in the store, and has the selected keys. */
-  async #verify(): Promise<Pass> {
+  async #verify(): Promise<{ readonly verified: Pass; readonly newKeys: number }> {
     const store = this.#store
     const selection = this.#selection
     const missing = new Set(typeof selection === 'string' ? [] : selection)
@@ -89,7 +97,7 @@ export class StoreRestore<T> {
       found += usable.length
       for (const { key } of usable) missing.delete(key)
     })
-    if (found > 0 && missing.size === 0) return verified
+    if (found > 0 && missing.size === 0) return { verified, newKeys }
     const problem = verified.records === 0 ? 'is empty' : describeMissing(selection, [...missing])
     throw new HearsayError('ERR_NO_SUCH_KEY', `${this.#label} ${problem}, so nothing was restored`)
   }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { fastify } from 'fastify'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { store } from '../../features/store/index.ts'
@@ -90,6 +91,25 @@ describe('createProbes()', () => {
     expect(await seen()).toEqual([200, 503, 'the node is shutting down\n'])
     await net.settle(leaving)
     expect(live().status).toBe(200)
+  })
+
+  // regression: readyz-stays-503-after-sync-recovers
+  it('is ready once an interrupted sync has completed, and not before', async () => {
+    const net = virtualNetwork({ plugins: [store()], bandwidth: { bytesPerSecond: 1e6 } })
+    const durable = '/sessions'
+    const first = await net.createNode({ name: 'first' })
+    const source = await first.store('sessions', { durable })
+    for (let i = 0; i < 40; i++) await net.settle(source.set(`key-${i}`, randomBytes(60_000)))
+    const second = await net.createNode({ name: 'second', join: 'first' })
+    const copy = await second.store('sessions', { durable })
+    const { ready } = createProbes(second, { waitFor: [copy] })
+    await net.until(() => copy.size > 0)
+    net.crash(first)
+    await net.advance(120_000)
+    expect([copy.size < 40, ready().status]).toEqual([true, 503])
+    await (await net.restart(first, { join: 'second' })).store('sessions', { durable })
+    await net.advance(30_000)
+    expect([copy.size, ready().status]).toEqual([40, 200])
   })
 
   it('fails both probes if the node closes without a leave', async () => {

@@ -4,6 +4,9 @@ import type { WaitOptions } from 'hearsay-common/io'
 import type { BaseNode } from '../../node/base-node.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
+/** The delay before `ready()` is called again after it has rejected, as it does during a disk failure. */
+const RETRY_MS = 1000
+
 /** Options for {@link createProbes}. */
 export interface ProbeOptions {
   /**
@@ -56,11 +59,15 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   const lifecycle = lifecycleOf(node)
   const pending = new Map<(typeof waitFor)[number], string>([[node, 'the node has not joined its cluster yet']])
   for (const handle of waitFor) pending.set(handle, `"${handle.name ?? 'a handle'}" is not ready`)
-  for (const handle of pending.keys())
-    handle.ready({ timeoutMs: Infinity }).then(
+  const awaitReady = (handle: (typeof waitFor)[number]): void =>
+    void handle.ready({ timeoutMs: Infinity }).then(
       () => pending.delete(handle),
-      () => {}, // a handle that has closed stays pending
+      (error: unknown) => {
+        const isClosed = node.isClosed || (error as { code?: unknown } | undefined)?.code === 'ERR_CLOSED'
+        if (!isClosed) lifecycle.timers?.schedule(RETRY_MS, () => awaitReady(handle))
+      },
     )
+  for (const handle of pending.keys()) awaitReady(handle)
 
   const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
   const whyUnready = (): string | undefined =>

@@ -17,7 +17,7 @@ export interface SyncHost {
   finishSearch(): PeerSearch | undefined
 }
 
-/** If a peer fails during a sync, this node waits this many ticks (30 seconds) for the peer to return. */
+/** An incomplete replica that has synced with all its peers waits this many ticks (30 seconds) for a complete one. */
 const MAX_WAITING_TICKS = 120
 /**
  * While this replica waits for unreachable members, it syncs with its reachable peers at this interval (10 seconds).
@@ -30,21 +30,18 @@ const RESYNC_TICKS = 40
  */
 export class CatchUp {
   readonly #host: SyncHost
-  readonly #onDone: (wasInterrupted: boolean) => void
+  readonly #onDone: () => void
   readonly #synced = new Set<PeerId>()
   /** The peers whose last sync failed, in the order of their failures. */
   readonly #failed = new Set<PeerId>()
   /** The peers that have failed to fetch this replica's records. */
   readonly #refused = new Set<PeerId>()
   #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
-  /** The ticks since the last failure. */
+  /** The ticks since the last sync ended. */
   #ticks = 0
 
-  /**
-   * @param onDone - Called when the catch-up ends. `wasInterrupted` is true if records are still missing because their
-   *   only holder has failed.
-   */
-  constructor(host: SyncHost, onDone: (wasInterrupted: boolean) => void) {
+  /** @param onDone - Called when the catch-up ends. The replica is incomplete then if no complete one was found. */
+  constructor(host: SyncHost, onDone: () => void) {
     this.#host = host
     this.#onDone = onDone
   }
@@ -78,8 +75,7 @@ export class CatchUp {
     const holder = search.holders.find((id) => !this.#synced.has(id) && !this.#failed.has(id) && !peers.get(id))
     if (holder !== undefined && peers.add(holder, true) !== undefined) return this.#sync(holder, false)
     if (this.#host.missing.length > 0) return
-    const wasInterrupted = !replica.isComplete && this.#failed.size > 0
-    if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
+    if (replica.isComplete || this.#ticks >= MAX_WAITING_TICKS) this.#finish()
   }
 
   /**
@@ -99,7 +95,8 @@ export class CatchUp {
     const onSynced = (): void => {
       this.#synced.add(peer)
       this.#state = 'idle'
-      if (isEnough && replica.isComplete) this.#finish(false)
+      this.#ticks = 0
+      if (isEnough && replica.isComplete) this.#finish()
       else this.advance()
     }
     this.#state = 'syncing'
@@ -123,8 +120,8 @@ export class CatchUp {
     this.#ticks = 0
   }
 
-  #finish(wasInterrupted: boolean): void {
+  #finish(): void {
     this.#state = 'done'
-    this.#onDone(wasInterrupted)
+    this.#onDone()
   }
 }

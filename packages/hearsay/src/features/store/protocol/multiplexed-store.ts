@@ -77,7 +77,7 @@ export class MultiplexedStore {
   #unsearchable: PeerId[] = []
   /** The number of `#unsearchable` members that this node has greeted during the current search. */
   #greeted = 0
-  #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
+  #catchUp: { readonly task: CatchUp; readonly callbacks: (() => void)[] } | undefined
   #handover: Handover | undefined
   #isTicking = false
   #unsavedBytes = 0
@@ -150,17 +150,15 @@ export class MultiplexedStore {
     this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
   }
 
-  /**
-   * Syncs with a peer, and then calls `callback`. The callback runs even if there is no peer to sync with.
-   * `wasInterrupted` is true if a peer failed during the sync and records are still missing.
-   */
-  catchUp(callback: (wasInterrupted: boolean) => void): void {
+  /** Syncs with a peer, and then calls `callback`, even if there is no peer or the replica remains incomplete. */
+  catchUp(callback: () => void): void {
     if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
     const callbacks = [callback]
-    const task = new CatchUp(this, (wasInterrupted) => {
+    const task = new CatchUp(this, () => {
       this.#catchUp = undefined
-      if (!this.replica.isComplete) this.#env.emit({ type: 'store-incomplete' })
-      for (const done of callbacks) done(wasInterrupted)
+      if (this.replica.isComplete) this.replica.onCaughtUp()
+      else this.#env.emit({ type: 'store-incomplete' })
+      for (const done of callbacks) done()
     })
     this.#catchUp = { task, callbacks }
     this.findPeers()

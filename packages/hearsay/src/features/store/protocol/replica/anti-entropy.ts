@@ -261,12 +261,13 @@ export class StoreAntiEntropy {
     if (history === undefined) return true
     exchange.history ??= history
     this.#host.onPeerClock(exchange.options.peer, history.wallMs, this.#env.now() - sentAt)
-    return this.#host.records.history.mergeRecent(history)
+    return this.#host.records.history.mergeRecent(history, this.#host.wallMs())
   }
 
   #onSummary(running: Running): void {
     const { records, wallMs } = this.#host
-    if (records.totals.count === 0 && running.exchange.peerRecords > 0) records.firstSync.onPartial(wallMs())
+    const { peerRecords, options } = running.exchange
+    if (records.totals.count === 0 && peerRecords > 0) records.firstSync.onPartial(options.peer, wallMs(), true)
     this.#continue(running)
   }
 
@@ -279,7 +280,7 @@ export class StoreAntiEntropy {
     let isMerged = false
     let isLast = false
     this.#env.clearTimer(running.timer)
-    if (exchange.hasMore) this.#host.records.firstSync.onPartial(this.#host.wallMs())
+    if (exchange.hasMore) this.#host.records.firstSync.onPartial(exchange.options.peer, this.#host.wallMs(), false)
     this.#host.records.whenFlushed(() => {
       if (isMerged) this.#continue(running)
       else isLast = !this.#sendNext(running)
@@ -347,9 +348,14 @@ export class StoreAntiEntropy {
     const { records, wallMs } = this.#host
     if (history === undefined || !records.history.mergeSettled(history)) return
     this.#historyAt.set(options.peer, this.#env.now())
-    if (history.partialUntilMs <= history.wallMs) {
-      if (peerRecords > 0) records.firstSync.onComplete()
-    } else if (missingLocally > missingRemotely) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
+    if (history.partialUntilMs > history.wallMs)
+      records.firstSync.onIncompletePeer(
+        options.peer,
+        wallMs(),
+        history.partialUntilMs,
+        missingLocally > missingRemotely,
+      )
+    else if (peerRecords > 0) records.firstSync.onComplete()
   }
 
   #end(running: Running, result: ReplicaDifference | undefined): void {

@@ -8,6 +8,10 @@ import { includesWrite, type Version } from './version.ts'
 
 /** The maximum number of clocks in a {@link ClockVector}. A full vector takes about 45 KB. */
 const MAX_CLOCKS = 4096
+/** No writer has this clock id. In the encoded recent entries, its time is the end of a {@link DeletionHistory.hold}. */
+const HOLD_CLOCK = Number.MAX_SAFE_INTEGER
+/** The minimum time between two holds, so that entries take effect even if backups are merged all the time. */
+const HOLD_GAP_MS = 300_000
 
 /**
  * A version vector of bounded size. It maps each writer's clock id to a time in milliseconds. A write is "covered" if
@@ -32,6 +36,13 @@ class ClockVector {
     this.#times.set(clock, timeMs)
     if (this.#times.size > MAX_CLOCKS) this.#evictOldest()
     return true
+  }
+
+  /** Removes a clock's entry, and returns its time, or 0 if there was none. */
+  take(clock: number): number {
+    const timeMs = this.#times.get(clock) ?? 0
+    this.#times.delete(clock)
+    return timeMs
   }
 
   /**
@@ -114,6 +125,7 @@ export class DeletionHistory {
    * one first. `timeMs` is the time of a batch's earliest overwrite or deletion.
    */
   #recent: readonly [HistoryPart, HistoryPart]
+  #heldUntilMs: number
   #isSettledDirty = false
   #isRecentDirty = false
 
@@ -127,6 +139,7 @@ export class DeletionHistory {
     this.#isStrict = isStrict
     this.#settled = load(METADATA_KEYS.settledHistory) ?? { replaced: new ClockVector(), timeMs: 0 }
     this.#recent = [emptyGeneration(), load(METADATA_KEYS.recentHistory) ?? emptyGeneration()]
+    this.#heldUntilMs = this.#recent[1].replaced.take(HOLD_CLOCK)
   }
 
   /**
@@ -175,9 +188,23 @@ export class DeletionHistory {
     return wasReplaced(stamp) || (!hasKey && origin !== undefined && wasReplaced(origin))
   }
 
+  /**
+   * Keeps new entries from taking effect for half of `tombstoneMs`, here and on the peers that fetch this history. A
+   * cluster that has restored a part of a backup lacks writes that its entries cover, and would take the rest of the
+   * backup for deleted. The delay is harmless, because an entry is needed only once a later tombstone is purged.
+   * @returns Whether a hold has begun.
+   */
+  hold(nowMs: number): boolean {
+    if (this.#isStrict || this.#isHeld(nowMs, HOLD_GAP_MS)) return false
+    this.#heldUntilMs = nowMs + Math.floor(this.#tombstoneMs / 2)
+    this.#isRecentDirty = true
+    return true
+  }
+
   /** Merges the older generation in `#recent` into `#settled`, and starts a new generation. */
-  settle(): void {
+  settle(nowMs: number): void {
     const [older, newer] = this.#recent
+    if (this.#isHeld(nowMs)) return
     if (older.replaced.isEmpty && newer.replaced.isEmpty) return
     if (this.#settled.replaced.merge(older.replaced)) this.#isSettledDirty = true
     this.#recent = [newer, emptyGeneration()]
@@ -192,10 +219,15 @@ export class DeletionHistory {
    * Adds a peer's recent entries, or returns false if the entries are malformed. Call it before receiving the peer's
    * records.
    */
-  mergeRecent({ recent }: EncodedHistory): boolean {
+  mergeRecent({ recent }: EncodedHistory, nowMs: number): boolean {
     if (this.#isStrict) return true
     const theirs = decodePart(recent)
     const newest = this.#recent[1]
+    const heldUntilMs = theirs?.replaced.take(HOLD_CLOCK) ?? 0
+    if (heldUntilMs > this.#heldUntilMs && heldUntilMs <= nowMs + this.#tombstoneMs) {
+      this.#heldUntilMs = heldUntilMs
+      this.#isRecentDirty = true
+    }
     if (theirs !== undefined && newest.replaced.merge(theirs.replaced, this.#settled.replaced)) {
       // A write is later than the one that it replaces. Without this bound, peers would pass an old time around forever.
       const earliestMs = Math.max(theirs.timeMs, this.#settled.replaced.earliestBehind(theirs.replaced))
@@ -227,6 +259,12 @@ export class DeletionHistory {
     this.#isRecentDirty = false
   }
 
+  /** A hold that ends too far in the future comes from a wrong clock, and is dropped. */
+  #isHeld(nowMs: number, gapMs = 0): boolean {
+    if (this.#heldUntilMs > nowMs + this.#tombstoneMs) this.#heldUntilMs = 0
+    return this.#heldUntilMs > 0 && nowMs < this.#heldUntilMs + gapMs
+  }
+
   #outlivesTombstone({ stamp, untilMs, value }: Version): boolean {
     return value !== undefined && untilMs - stamp.wallMs > this.#tombstoneMs && !this.#isStrict
   }
@@ -237,6 +275,7 @@ export class DeletionHistory {
       all.replaced.merge(replaced)
       all.timeMs = Math.min(all.timeMs, timeMs)
     }
+    all.replaced.raise(HOLD_CLOCK, this.#heldUntilMs)
     return encodePart(all)
   }
 }

@@ -1,12 +1,13 @@
 import { ByteWriter } from 'hearsay-common'
+import type { PeerId } from '../../../../core/env.ts'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
 import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**
- * Remembers, across restarts, that a replica's first sync is incomplete. Until that sync completes, the replica must
- * not apply new entries of its deletion history. Otherwise, old records that have not been fetched yet would look
- * deleted.
+ * Remembers, across restarts, that a replica's first sync is incomplete. Until that sync completes, the replica is
+ * not ready, and must not apply new entries of its deletion history. Otherwise, old records that have not been fetched
+ * yet would look deleted.
  */
 export class FirstSync {
   readonly #tombstoneMs: number
@@ -14,11 +15,16 @@ export class FirstSync {
   /** Whether {@link onComplete} has been called since the replica was opened. */
   #isDone = false
   #isDirty = false
+  /**
+   * The peers with which a sync has begun and not ended. Undefined unless the replica was complete before those syncs.
+   */
+  #unfinished: Set<PeerId> | undefined
 
-  constructor(storage: RecordStorage, tombstoneMs: number) {
+  constructor(storage: RecordStorage, tombstoneMs: number, hasRecords: boolean) {
     const row = storage.get(METADATA_KEYS.partial)
     this.#tombstoneMs = tombstoneMs
     this.#partialUntilMs = (row && readChecked(row, (from) => from.integer('a time'))) ?? 0
+    if (hasRecords) this.onCaughtUp()
   }
 
   /**
@@ -29,9 +35,27 @@ export class FirstSync {
     return this.#partialUntilMs
   }
 
-  /** Records that the first sync is incomplete: more pages are coming, or the peer itself lacks records. */
-  onPartial(nowMs: number, untilMs: number = Number.POSITIVE_INFINITY): void {
-    if (!this.#isDone && this.#partialUntilMs <= nowMs) this.#set(Math.min(untilMs, nowMs + this.#tombstoneMs))
+  /** Records that the replica has caught up, which it may have done without any peer. */
+  onCaughtUp(): void {
+    if (this.#partialUntilMs === 0) this.#unfinished ??= new Set()
+  }
+
+  /** Records that a peer has more records to send. @param isEmpty - Whether this replica has none yet. */
+  onPartial(peer: PeerId, nowMs: number, isEmpty: boolean): void {
+    if (isEmpty) this.#unfinished = undefined
+    this.#unfinished?.add(peer)
+    this.#mark(nowMs, Number.POSITIVE_INFINITY)
+  }
+
+  /**
+   * Records that all records of an incomplete peer have been fetched. A replica that was complete before is complete
+   * again: it may be the very replica that the peer is waiting for.
+   * @param isCopy - Whether this replica lacked more of the peer's records than the peer lacked of its records.
+   */
+  onIncompletePeer(peer: PeerId, nowMs: number, untilMs: number, isCopy: boolean): void {
+    this.#unfinished?.delete(peer)
+    if (this.#unfinished?.size === 0) this.#set(0)
+    else if (isCopy) this.#mark(nowMs, untilMs)
   }
 
   /**
@@ -49,6 +73,10 @@ export class FirstSync {
     out.integer(this.#partialUntilMs)
     batch.push([METADATA_KEYS.partial, this.#partialUntilMs === 0 ? undefined : withChecksum(out)])
     this.#isDirty = false
+  }
+
+  #mark(nowMs: number, untilMs: number): void {
+    if (!this.#isDone && this.#partialUntilMs <= nowMs) this.#set(Math.min(untilMs, nowMs + this.#tombstoneMs))
   }
 
   #set(untilMs: number): void {

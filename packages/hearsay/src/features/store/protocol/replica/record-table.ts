@@ -81,12 +81,13 @@ export class RecordTable {
     this.#options = options
     this.#damaged = new Set(strict?.unverified)
     this.history = new DeletionHistory(storage, tombstoneMs, strict !== undefined)
-    this.firstSync = new FirstSync(storage, strict ? Math.min(tombstoneMs, STORE_DEFAULTS.tombstoneMs) : tombstoneMs)
     this.index = new RangeIndex({
       scan: (range) => this.scan(range),
       deadlineOf: (record) => deadlineOf(record, tombstoneMs),
     })
     this.#totals = loadTotals(storage) ?? new Totals()
+    const maxSyncMs = strict ? Math.min(tombstoneMs, STORE_DEFAULTS.tombstoneMs) : tombstoneMs
+    this.firstSync = new FirstSync(storage, maxSyncMs, this.#totals.count > 0)
   }
 
   /** The totals of all records. A value that has expired still counts as `live` until the next expiry pass. */

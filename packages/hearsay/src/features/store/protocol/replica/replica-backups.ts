@@ -1,4 +1,5 @@
 import { sameBytes } from 'hearsay-common'
+import type { PeerId } from '../../../../core/env.ts'
 import { compareTimestamps } from '../../../../replication/clocks/timestamp.ts'
 import type { EncodedHistory } from './deletion-history.ts'
 import type { StoreWrite, WriteCallbacks } from './entry.ts'
@@ -39,6 +40,8 @@ export interface ReplicaBackupsHost {
   readonly write: (writes: readonly StoreWrite[], callbacks: WriteCallbacks) => void
   /** Stores changes, and pushes them to peers. */
   readonly commit: (changes: readonly Change[], callbacks: WriteCallbacks) => void
+  readonly peers: () => readonly PeerId[]
+  readonly requestPull: (peer: PeerId, callback: (isStored: boolean) => void) => void
   readonly quarantine: (records: readonly EncodedRecord[]) => void
 }
 
@@ -126,9 +129,26 @@ export class ReplicaBackups {
     else this.#overwrite(records, callbacks)
   }
 
+  /**
+   * Holds the deletion history before a merge that may remain incomplete. Calls `callback` once a peer has the hold
+   * too, or none has confirmed it, so that the hold outlives this node as the restored records do.
+   */
+  holdHistory(callback: () => void): void {
+    const { records, peers, requestPull, commit, wallMs } = this.#host
+    const asked = records.history.hold(wallMs()) ? peers() : []
+    let left = asked.length
+    commit([], {})
+    if (left === 0) callback()
+    for (const peer of asked)
+      requestPull(peer, (isStored) => {
+        left = isStored && left > 0 ? 0 : left - 1
+        if (left === 0) callback()
+      })
+  }
+
   /** Adds a backup's deletion history. Call this method after all of the backup's records have been merged. */
   adoptHistory(history: EncodedHistory, callbacks: WriteCallbacks): void {
-    this.#host.records.history.mergeRecent(history)
+    this.#host.records.history.mergeRecent(history, this.#host.wallMs())
     this.#host.records.history.mergeSettled(history)
     this.#host.commit([], callbacks)
   }

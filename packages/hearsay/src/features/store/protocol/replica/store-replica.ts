@@ -142,6 +142,8 @@ export class StoreReplica implements Layer<StoreMessage> {
       makeRoom: (keys) => this.#makeRoom(keys),
       write: (writes, callbacks) => this.batch(writes, callbacks),
       commit: (changes, callbacks) => this.#commitLocal(changes, callbacks),
+      peers: () => [...sampler.neighbors, ...regions.remotePeers],
+      requestPull: (peer, callback) => this.requestPull(peer, callback),
       quarantine: (obsolete) => this.#setAside(obsolete, []),
     })
     this.#changeFeed = new ChangeFeed(random)
@@ -352,6 +354,17 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#afterPushes(() => this.#pulls.request(peer, callback))
   }
 
+  /** Records that the first catch-up has ended. */
+  onCaughtUp(): void {
+    this.#records.firstSync.onCaughtUp()
+  }
+
+  /** Declares an incomplete replica complete. Its peers follow when they next sync with it. */
+  markComplete({ onDurable }: WriteCallbacks): void {
+    if (!this.isComplete) this.#records.firstSync.onComplete()
+    this.#commit([], onDurable)
+  }
+
   /** Stops acknowledging writes from peers, because this replica is about to go away. */
   leave(): void {
     this.#isLeaving = true
@@ -446,7 +459,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     const isBehind = !this.isComplete || this.#antiEntropy.mayLag(this.#settledAt) || this.backups.merges > 0
     if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !isBehind) {
       this.#settledAt = now
-      this.#records.history.settle()
+      this.#records.history.settle(this.#wallMs())
       this.#records.write([], () => {})
     }
     this.#view.onTime()
