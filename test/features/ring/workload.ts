@@ -1,5 +1,5 @@
 import { randomInt } from 'hearsay-common'
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import type { HearsayNode, ProbeOptions } from '../../../packages/hearsay/src/index.ts'
 import { cache, type Ring, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
 import { CacheWorkload } from './cache-workload.ts'
 import { CLEANUP_MS, REQUEST_TIMEOUT_MS, type Snapshot, type WorkloadHost } from './history.ts'
@@ -63,6 +63,8 @@ class Counters extends Map<string, Counter> {
 export class ShardingWorkload {
   readonly ring: Ring<Increment, number>
   readonly cache: CacheWorkload
+  /** The ring, the cache and the singleton, for a readiness probe. */
+  readonly handles: NonNullable<ProbeOptions['waitFor']>
   readonly #node: ShardingNode
   readonly #host: WorkloadHost
   readonly #counters: Counters
@@ -88,12 +90,14 @@ export class ShardingWorkload {
     this.ring.on('change', () => {
       for (const { key, owners } of this.#pending) owners.add(this.#ownerOf(key))
     })
-    this.cache = new CacheWorkload(node.cache<number>('times', { coalesce: host.coalesce }), host)
+    const times = node.cache<number>('times', { coalesce: host.coalesce })
+    this.cache = new CacheWorkload(times, host)
     node.ready({ timeoutMs: Infinity }).then(
       () => host.record({ type: 'joined' }),
       () => {},
     )
     this.#singleton = node.singleton('task', ({ signal }) => this.#runTask(signal), { requireQuorum })
+    this.handles = [this.ring, times, this.#singleton]
   }
 
   /** Increments a random key. The promise resolves when the request has settled. */

@@ -1,0 +1,134 @@
+import { createProbes, type HearsayNode, type Probes } from '../../../packages/hearsay/src/index.ts'
+import { type ReplicatedStore, store } from '../../../packages/hearsay/src/plugins/index.ts'
+import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { Entry, Observation } from '../../features/ring/history.ts'
+import { ShardingWorkload, shardingPlugins } from '../../features/ring/workload.ts'
+import { SECOND } from '../whole-node/plan.ts'
+import type { Layout } from './layout.ts'
+
+type Plugins = [ReturnType<typeof store>, ...ReturnType<typeof shardingPlugins>]
+
+/** Returns the plugins that the application needs. */
+export const applicationPlugins = (): Plugins => [store(), ...shardingPlugins()]
+
+export type ApplicationNode = HearsayNode<Plugins>
+
+/** What the processes of a run have done and seen. */
+export interface History {
+  readonly applications: Application[]
+  /** The keys of the acknowledged writes, each with the time of its acknowledgment. */
+  readonly writes: Map<string, number>
+  readonly sharding: Entry[]
+  readonly violations: string[]
+}
+
+const RING_KEYS = 12
+/** A write that is this recent when a process starts counts as concurrent, so its `ready()` may lack it. */
+export const CONCURRENT_MS: number = SECOND
+/** The share of its 25 seconds that `handleShutdown()` gives to `leave()`, at least. */
+const LEAVE_TIMEOUT_MS = 7.5 * SECOND
+
+/** One process, written as the production checklist says. It has a store, a cache, a quorum ring and a singleton. */
+export class Application {
+  readonly node: ApplicationNode
+  readonly client: number
+  readonly sharding: ShardingWorkload
+  state: 'running' | 'stopping' | 'ended' = 'running'
+  isStoreReady = false
+  readonly #net: VirtualNetwork
+  readonly #layout: Layout
+  readonly #history: History
+  readonly #flags: ReplicatedStore
+  readonly #probes: Probes
+  #writes = 0
+
+  static async open(net: VirtualNetwork, layout: Layout, history: History, node: ApplicationNode): Promise<Application> {
+    const flags = await node.store('flags', layout.isDurable ? { durable: '/flags' } : {})
+    return new Application(net, layout, history, node, flags)
+  }
+
+  private constructor(
+    net: VirtualNetwork,
+    layout: Layout,
+    history: History,
+    node: ApplicationNode,
+    flags: ReplicatedStore,
+  ) {
+    this.node = node
+    this.client = history.applications.push(this) - 1
+    this.#net = net
+    this.#layout = layout
+    this.#history = history
+    this.#flags = flags
+    this.sharding = new ShardingWorkload(node, {
+      client: this.client,
+      keys: RING_KEYS,
+      requireQuorum: true,
+      now: () => net.now,
+      sleep: (ms) => net.sleep(ms),
+      record: (observation) => this.#record(observation),
+    })
+    this.#probes = createProbes(node, { waitFor: [flags, ...this.sharding.handles] })
+    const before = net.now - CONCURRENT_MS
+    flags.ready({ timeoutMs: Infinity }).then(
+      () => {
+        this.isStoreReady = true
+        const missing = this.missingWrites(before)
+        if (missing.length > 0) this.#violation(`ready() resolved without ${missing.length} acknowledged writes`)
+      },
+      () => {},
+    )
+  }
+
+  /** Whether `/readyz` answers 200. */
+  get isReady(): boolean {
+    return this.state === 'running' && this.#probes.ready().status === 200
+  }
+
+  /** Returns what an operator can see: the answer of `/readyz`, and the findings. */
+  async describe(): Promise<string> {
+    const findings = this.node.findings().map(({ code, message }) => `${code} ${message}`)
+    return `${this.node.name}: ${[(await this.#probes.ready().text()).trim(), ...findings].join('; ')}`
+  }
+
+  /** Returns the keys that were acknowledged before a time, and that this replica lacks. */
+  missingWrites(before: number): string[] {
+    return [...this.#history.writes].flatMap(([key, at]) => (at < before && this.#flags.get(key) === undefined ? key : []))
+  }
+
+  /** Serves some requests. A deployment that must survive crashes waits for a second copy of each write. */
+  serve(random: () => number): void {
+    const key = `${this.client}.${this.#writes++}`
+    const { isGraceful } = this.#layout
+    this.#flags.set(key, 'on', { replicas: isGraceful ? 1 : 2 }).then(
+      () => this.state === 'ended' || this.#history.writes.set(key, this.#net.now),
+      (error: unknown) => isGraceful && this.#violation(`a write failed: ${String(error)}`),
+    )
+    void this.sharding.request(random)
+    this.sharding.cache.act(random).catch((error: unknown) => {
+      if (this.state === 'running') this.#violation(`the cache failed: ${String(error)}`)
+    })
+  }
+
+  /** Shuts down, as on SIGTERM. Resolves to the descriptions of the state that found no other member. */
+  async terminate(): Promise<string[]> {
+    this.state = 'stopping'
+    const { unconfirmed } = await this.sharding.leave(() => this.node.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
+    this.state = 'ended'
+    return unconfirmed.map(({ kind, name, reason }) => `${kind} "${name}" (${reason})`)
+  }
+
+  /** Records that the process will never run again. */
+  onKilled(): void {
+    this.#record({ type: 'killed' })
+    this.state = 'ended'
+  }
+
+  #record(observation: Observation): void {
+    if (this.state !== 'ended') this.#history.sharding.push({ ...observation, client: this.client, at: this.#net.now })
+  }
+
+  #violation(text: string): void {
+    this.#history.violations.push(`${this.node.name} at ${(this.#net.now / SECOND).toFixed(3)} s: ${text}`)
+  }
+}

@@ -1,0 +1,29 @@
+import { FAULTS, layoutOf, OPERATIONS } from '../../simulation/deployments/layout.ts'
+import { runLayout } from '../../simulation/deployments/run.ts'
+import type { Check } from '../check.ts'
+import { reportTotals, seedCheck } from '../seed-check.ts'
+
+/** The guides' layouts under an orchestrator, in virtual time. See test/simulation/deployments/README.md. */
+export const check: Check = seedCheck({
+  name: 'deployments',
+  title: 'the deployments of the guides lose no write, run nothing twice and end ready, without an operator',
+  seeds: { small: 22, full: 220 },
+  runSeed: (seed) => runLayout(layoutOf(seed)),
+  worker: 'test/simulation/deployments/seed-worker.js',
+  summarize(report, outcomes) {
+    const applied = outcomes.flatMap((outcome) => outcome.applied)
+    for (const step of [...OPERATIONS, ...FAULTS]) {
+      const { length } = applied.filter((each) => each === step)
+      report.figure(step, length)
+      if (outcomes.length > 1) report.expect(length > 0, `no run had a ${step}, so this case was not tested`)
+    }
+    report.figure('runs without any fault', outcomes.filter(({ layout }) => layout.isGraceful).length)
+    reportTotals(report, outcomes, {
+      writes: 'acknowledged writes',
+      ringAnswers: 'answered ring requests',
+      singletonRuns: 'runs of the singleton',
+      cacheReads: 'cache reads',
+      startsWithoutAMachine: 'cold starts without a machine',
+    })
+  },
+})
