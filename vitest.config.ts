@@ -59,7 +59,7 @@ const SLOW = [
   'packages/hearsay/src/features/{keys/old-keys,serf/name-conflicts,ring/{exclusive,churn},singleton/quorum}.test.ts',
   'packages/hearsay/src/features/{{crdt,store}/*handover,store/backup,aggregate/{groups,gauges}}.test.ts',
   'packages/hearsay/src/features/crdt/protocol/types/{writer-ids,sketches}.test.ts',
-  'packages/hearsay/src/{membership/swim/observers,node/{seeds,mass-failure},transport/cluster-guard}.test.ts',
+  'packages/hearsay/src/{membership/swim/observers,node/{seeds,bootstrap,mass-failure},transport/cluster-guard}.test.ts',
   'packages/hearsay/src/{adapters/**/*,replication/overlay/**/with-membership}.test.ts',
   'packages/hearsay/src/{plugin-api/ready,plugins/arguments}.test.ts',
   'packages/hearsay/src/platform/{http/*,discovery/*,backpressure,exceptions,identity}.test.ts',

@@ -1,3 +1,4 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createProbes, type HearsayNode, type Probes } from '../../../packages/hearsay/src/index.ts'
 import { type ReplicatedStore, store } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
@@ -82,7 +83,11 @@ export class Application {
 
   /** Whether `/readyz` answers 200. */
   get isReady(): boolean {
-    return this.state === 'running' && this.#probes.ready().status === 200
+    // The middleware is much cheaper than a `Response`.
+    let status = 0
+    const response = { writeHead: (code: number) => ({ end: () => (status = code) }) }
+    this.#probes({ url: '/readyz' } as IncomingMessage, response as unknown as ServerResponse, () => {})
+    return this.state === 'running' && status === 200
   }
 
   /** Returns what an operator can see: the answer of `/readyz`, and the findings. */

@@ -65,6 +65,11 @@ export interface ClosableStorage extends RecordStorage {
 /** The parts of a host that only the kernel and the transport use. */
 export interface NodeHost extends Host {
   readonly network: Network
+  /**
+   * Whether no earlier process can have had this node's address, as with a port that the system has chosen. No running
+   * cluster can then have the node as a seed.
+   */
+  readonly isAddressNew: boolean
   /** Starts delivering protocol timers. */
   start(target: TimerTarget): void
   /**

@@ -11,12 +11,13 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   /**
    * Resolves when this node is in a cluster.
    *
-   * A node becomes ready when it joins a member that is already ready, or when such a member joins it. A node without
-   * seeds becomes ready once it has tried to contact the members in its snapshot, if any.
+   * A node becomes ready when it joins a member that is already ready, or when such a member joins it. It is not ready
+   * while another live member has its name.
    *
-   * A node that lists itself as a seed starts a new cluster after two probe intervals (2 s). It does so only if each
-   * other seed is also starting up, refuses connections, or has a host name that does not exist. If a seed is
-   * unreachable but might be running, the node keeps waiting and emits the warning `ERR_NO_SEED`.
+   * A node that has no seeds, or lists itself as a seed, waits two probe intervals (2 s) for a running cluster to find
+   * it, and then starts a new one. Without seeds and with port 0, it does not wait. If another seed might be running,
+   * the node keeps waiting and reports `ERR_NO_SEED`, unless enough other members are waiting too. See
+   * {@link bootstrap}.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -27,6 +28,17 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * await node.ready()
    */
   ready(options?: WaitOptions): Promise<void>
+  /**
+   * Starts a cluster without waiting for the seeds. This node and the members that are waiting with it become ready.
+   * Call it on one node, when `ERR_NO_SEED` lasts and you know that no cluster is running. If one is running after all,
+   * there are two until they meet, and `ready()` resolves without the data of the other.
+   *
+   * @returns `false` if this node was already in a cluster, in which case nothing changes.
+   * @throws {HearsayError} `ERR_CLOSED`.
+   * @example
+   * if (process.env.BOOTSTRAP === 'true') node.bootstrap()
+   */
+  bootstrap(): boolean
   /**
    * Resolves when this node has joined another node or has tried each seed once. Every member that this node knows at
    * that point joined the cluster before this node did.

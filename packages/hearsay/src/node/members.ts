@@ -5,6 +5,7 @@ import type { PeerId } from '../core/env.ts'
 import { type MembershipEvent, type TransportEvent } from '../core/ports.ts'
 import { type SerfEvent, type SerfMember, type SerfMemberEvent } from '../membership/serf/events.ts'
 import { LANES } from '../membership/serf/lanes.ts'
+import type { Finding } from '../transport/ports.ts'
 import type { Member, MemberStatus, MembershipStats } from './api.ts'
 import type { MemberDirectory } from './directory.ts'
 import type { EventDispatcher } from './event-dispatcher.ts'
@@ -155,10 +156,8 @@ export class Members {
 
   #onConflict(name: string, claimant: string): void {
     if (this.#emitAbout(name, 'conflict', { claimant })?.self !== true) return
-    const advice =
-      'if that is a previous instance of this node, the name is reclaimed once it is declared failed; otherwise rename one of them'
-    const message = `${claimant} is also named ${name}: ${advice}`
-    this.#events.warn({ code: 'ERR_NAME_CONFLICT', message, peer: claimant })
+    const { code, message, advice } = describeNameConflict(name, claimant)
+    this.#events.warn({ code, message: `${message}: ${advice}`, peer: claimant })
   }
 
   #onTransport({ member: { node: name }, transport, isUp }: TransportEvent): void {
@@ -215,6 +214,13 @@ export class Members {
     if (isKept || cached !== undefined) this.#views.set(row.node, { member, meta: row.meta, peer: row.peer })
     return member
   }
+}
+
+/** Describes another node that has this node's name. */
+export function describeNameConflict(name: string, address: string): Finding {
+  const advice =
+    'if that is a previous instance of this node, the name is reclaimed once it is declared failed; otherwise rename one of them'
+  return { code: 'ERR_NAME_CONFLICT', message: `${address} is also named ${name}`, advice }
 }
 
 /** Decodes untrusted member metadata. Malformed metadata yields no tags. */

@@ -86,8 +86,9 @@ export class PluginRegistry {
   /**
    * Runs the `leave` hooks, and then runs all `drain` hooks concurrently. The `leave` hooks get at most half of
    * `timeoutMs`.
+   * @param preparation - Work that precedes the hooks. It gets at most a fifth of `timeoutMs`.
    */
-  async leave({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions): Promise<UnconfirmedState[]> {
+  async leave({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions, preparation?: Promise<void>): Promise<UnconfirmedState[]> {
     const { host, warn } = this.#shared
     const abort = (): void => this.#draining.abort()
     const cancelTimeout = host.schedule(timeoutMs, abort)
@@ -102,6 +103,8 @@ export class PluginRegistry {
       ofHandles.add(keyOf(state))
       unconfirmed.push(state)
     })
+    if (preparation !== undefined)
+      await withTimeout(host, Promise.race([preparation, this.#closed]), timeoutMs / 5).catch(() => {})
     const wrapUp = new AbortController()
     const cancelWrapUp = host.schedule(0.4 * timeoutMs, () => wrapUp.abort())
     await this.#runInReverse('leave', timeoutMs / 2, wrapUp.signal)

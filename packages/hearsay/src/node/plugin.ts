@@ -296,12 +296,11 @@ export interface PluginMembership {
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
-   * Adds addresses that the node tries to join, besides its seeds. Call this method during `setup`. Calling it also
-   * causes missed user events to be replayed when the node first joins.
-   * @param next - Returns the `host:port` addresses for one join attempt. It receives the addresses of the live
-   *   members, or `undefined` while the node is alone.
+   * Tells the node which members it knew before it restarted. The node tries to join them, besides its seeds, and
+   * receives the user events that it has missed. Call this method during `setup`.
+   * @param members - The `host:port` address of each member, by name.
    */
-  addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
+  setFormerMembers(members: ReadonlyMap<string, string>): void
   /**
    * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still
    * see the member. The member stays hidden even if it restarts. Do not call this method from a layer's handler.

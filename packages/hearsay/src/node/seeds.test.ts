@@ -156,7 +156,7 @@ describe('a seed that does not respond', () => {
     const b = await net.createNode({ join: ['off', 'a'] })
     await net.advance(1000)
     await net.restart(a)
-    await net.settle(b.ready(), 1000)
+    await net.until(() => aliveCount(b) === 2, 1000)
   })
 
   it('does not delay a node that a ready member joins', async () => {
@@ -171,14 +171,14 @@ describe('a seed that does not respond', () => {
 describe('new nodes that find only each other', () => {
   it.each([
     ['a chain', [['old'], ['n0'], ['n1'], ['n2']]],
-    ['the same seeds', Array.from({ length: 3 }, () => ['old', 'n0', 'n1'])],
-    ['a cycle', [['old', 'n2'], ['n0'], ['n1']]],
+    ['the same seeds', Array.from({ length: 3 }, () => ['old', 'older', 'n0', 'n1'])],
+    ['a cycle', [['old', 'older', 'n2'], ['n0'], ['n1']]],
   ])('are not ready, say why, and are all ready as soon as one reaches the cluster: %s', async (_, seeds) => {
     const net = dataNetwork()
-    const old = await net.createNode({ name: 'old' })
+    const old = await net.createCluster(2, (i) => ({ name: i === 0 ? 'old' : 'older' }))
     const nodes: DataNode[] = []
     for (const [i, join] of seeds.entries()) nodes.push(await net.createNode({ name: `n${i}`, join }))
-    const heal = net.partition([old], nodes)
+    const heal = net.partition(old, nodes)
     const seen = nodes.map(watch)
     await net.advance(90_000)
     expect(nodes.map(aliveCount)).toEqual(nodes.map(() => nodes.length))

@@ -3,10 +3,12 @@ import type { PeerId } from '../core/env.ts'
 import type { Membership } from '../core/ports.ts'
 import type { NodeHost } from '../host/host.ts'
 import type { SeedSource } from '../host/seed-source.ts'
+import { NO_CONNECTION } from '../transport/stream-exchanges.ts'
+import { FormerMembers } from './former-members.ts'
 import type { Joiner } from './joiner.ts'
-import type { PluginMembership } from './plugin.ts'
 import { MEMBER_LIST_WAIT_MS, type Readiness, type SeedOutcome } from './readiness.ts'
 import type { RejoinTarget } from './rejoiner.ts'
+import { SeedWatcher, type WatchedSeed } from './seed-watcher.ts'
 import { DEFAULT_PORT } from './settings.ts'
 
 /**
@@ -29,7 +31,13 @@ const SLOW_LOOKUP_MS = 5000
  */
 const SEED_PING_INTERVAL_MS = 500
 
-type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
+/**
+ * How long a node that is about to leave waits for a missing seed to answer. If one does, the node waits as long again,
+ * so that the features on both sides find each other.
+ */
+const LAST_LOOK_MS = 500
+
+const FOREIGN_CLUSTER = 'ERR_FOREIGN_CLUSTER'
 
 /** The interface that {@link Seeds} needs from its node. */
 export interface SeedsContext {
@@ -37,6 +45,8 @@ export interface SeedsContext {
   readonly membership: Membership
   readonly joiner: Joiner
   readonly readiness: Readiness
+  /** How long a node waits before it starts a cluster. */
+  readonly graceMs: number
   readonly syncWith: (peer: PeerId) => void
   readonly warn: (warning: NodeWarning) => void
 }
@@ -44,16 +54,19 @@ export interface SeedsContext {
 /** Joins the cluster through one seed address. */
 type JoinPeer = (peer: PeerId) => Promise<SeedOutcome>
 
-/** Resolves a node's seeds, including those that plugins add, and joins them concurrently. */
+/** Resolves a node's seeds, and joins them and the node's former members concurrently. */
 export class Seeds implements RejoinTarget {
   /**
    * The configured seeds, as discovery sources. A plain address is wrapped in a source that always returns that
    * address.
    */
   readonly sources: readonly SeedSource[]
+  readonly watcher: SeedWatcher
   readonly #context: SeedsContext
   readonly #host: NodeHost
-  readonly #extras: ExtraSeeds[] = []
+  #former = new FormerMembers(new Map(), () => 0)
+  /** Whether this node has tried all missing former members since most of the others returned. */
+  #hasTriedFormer = false
   /** The lookups in progress. Concurrent attempts share them. */
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** Whether to replay missed user events. Set if the node has been a member before. */
@@ -70,15 +83,17 @@ export class Seeds implements RejoinTarget {
     this.sources = seeds.map((seed) => context.host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
     this.#context = context
     this.#host = context.host
+    this.watcher = new SeedWatcher({ ...context, resolve: (seed) => this.#resolve(seed) })
+    void context.readiness.ready.then(() => this.watcher.start())
   }
 
   get isEmpty(): boolean {
-    return this.sources.length === 0 && this.#extras.length === 0
+    return this.sources.length === 0 && this.#former.isEmpty
   }
 
-  add(next: ExtraSeeds): void {
-    this.#extras.push(next)
-    this.#shouldReplay = true
+  setFormerMembers(members: ReadonlyMap<string, string>): void {
+    this.#former = new FormerMembers(members, () => this.#host.random())
+    this.#shouldReplay = !this.#former.isEmpty
   }
 
   /** Loads the optional packages needed by the discovery sources. */
@@ -94,6 +109,7 @@ export class Seeds implements RejoinTarget {
 
   close(): void {
     this.#isClosed = true
+    this.watcher.stop()
     for (const source of this.sources) source.close?.()
   }
 
@@ -110,15 +126,50 @@ export class Seeds implements RejoinTarget {
       if (isMember && readiness.dependsOnSeeds) syncWith(peer) // a join would also be announced to the whole cluster
       return this.#joinPeer(peer, isMember, replay)
     }
-    const joinExtras = (hosts: readonly HostPort[]) => Promise.all(hosts.map((host) => this.#joinHost(host, join)))
+    const joinFormer = (addresses: readonly string[]) =>
+      Promise.all(addresses.slice(0, MAX_SEEDS).map((address) => this.#joinHost(parseAddress(address), join)))
     const member = readiness.isReady ? undefined : membership.randomLive()
     if (member !== undefined) syncWith(member) // it may have reached the cluster meanwhile
+    const former = this.#former
+    // A node may start a cluster without its seeds only after it has tried every member that might still run the old one.
+    const triesAll = !readiness.isReady && former.hasMajority
+    const addresses = former.isEmpty ? new Set<string>() : this.#liveAddresses()
+    const watched: WatchedSeed[] = []
     const [outcomes] = await Promise.all([
-      Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join))),
-      joinExtras(this.#extraHosts(live)),
+      Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join, watched))),
+      joinFormer(triesAll ? former.missing(addresses) : former.next(addresses, !this.#isSearching())),
     ])
-    if (this.sources.length === 0 && !readiness.isReady && this.isAlone()) await joinExtras(this.#allExtraHosts())
-    if (!this.#isClosed) readiness.onSeedsTried(this.#refresh(outcomes.flat()), this.#extras.length > 0)
+    if (this.sources.length === 0 && !triesAll && readiness.distance > 0)
+      await joinFormer(former.missing(this.#liveAddresses()))
+    if (this.#isClosed) return
+    this.#hasTriedFormer ||= triesAll
+    this.watcher.update(watched)
+    this.report(this.#refresh(outcomes.flat()))
+  }
+
+  /** Passes the outcomes of a join attempt to the node's {@link Readiness}. */
+  report(outcomes: readonly SeedOutcome[]): void {
+    const { readiness } = this.#context
+    const { book } = this.#host.network
+    readiness.onSeedsTried(outcomes, {
+      isReturning: !this.#former.isEmpty,
+      hasFormerMajority: this.#hasTriedFormer && this.#former.hasMajority,
+      machines: new Set([...this.#livePeers()].map((peer) => book.hostOf(peer))).size,
+    })
+  }
+
+  /**
+   * Joins the missing seeds one last time before this node leaves. A seed may have started a second cluster, which
+   * would be all that remains, and which lacks this node's state. Returns undefined if no seed is missing.
+   */
+  lookBeforeLeaving(): Promise<void> | undefined {
+    const { readiness, membership } = this.#context
+    if (!readiness.isReady || !this.watcher.hasMissingSeed) return undefined
+    const { liveCount } = membership
+    const wait = (): Promise<void> => new Promise((resolve) => this.#host.schedule(LAST_LOOK_MS, resolve))
+    return Promise.race([this.joinSeeds(false), wait()]).then(() =>
+      membership.liveCount > liveCount ? wait() : undefined,
+    )
   }
 
   /** An attempt lasts until its slowest seed times out. A seed that refused the connection may have joined meanwhile. */
@@ -133,14 +184,27 @@ export class Seeds implements RejoinTarget {
   }
 
   /** Call when this node learns of another member. */
-  onMember(): void {
+  onMember(name: string): void {
     const { readiness } = this.#context
+    const hadMajority = this.#former.hasMajority
+    this.#former.onMember(name, true)
+    if (this.#former.hasMajority && !hadMajority) this.#host.schedule(MEMBER_LIST_WAIT_MS, () => this.#retryIfWaiting())
     if (this.#hasMetMember) return
     this.#hasMetMember = true
     this.#host.schedule(MEMBER_LIST_WAIT_MS, () => {
       readiness.onJoined()
-      if (readiness.distance > 0 && !this.#isClosed) void this.joinSeeds(false)
+      this.#retryIfWaiting()
     })
+  }
+
+  /** Call when a member has failed or left. */
+  onMemberGone(name: string): void {
+    this.#former.onMember(name, false)
+    this.watcher.onMemberLost()
+  }
+
+  #retryIfWaiting(): void {
+    if (this.#context.readiness.distance > 0 && !this.#isClosed) void this.joinSeeds(false)
   }
 
   /**
@@ -162,16 +226,26 @@ export class Seeds implements RejoinTarget {
     return this.#host.random() / 0x100000000
   }
 
-  async #joinSource(source: SeedSource, index: number, join: JoinPeer): Promise<SeedOutcome[]> {
+  /** @param watched - Receives the hosts that the source has returned. */
+  async #joinSource(source: SeedSource, index: number, join: JoinPeer, watched: WatchedSeed[]): Promise<SeedOutcome[]> {
     const seed = source.text
+    const { book, self } = this.#host.network
+    const startedAt = this.#host.now()
     let hosts: readonly HostPort[]
     try {
       hosts = await this.#lookUp(`source ${index}`, seed, () => this.#host.track(source.find()))
     } catch (error) {
       this.#warn(seed, errorMessage(error))
-      return [{ seed, status: 'unreachable', reason: 'discovery failed' }]
+      return [{ seed, status: 'unusable', reason: 'discovery failed' }]
     }
-    const outcomes = (await Promise.all(hosts.slice(0, MAX_SEEDS).map((host) => this.#joinHost(host, join)))).flat()
+    const joinHost = async (host: HostPort): Promise<SeedOutcome[]> => {
+      const own = await this.#joinHost(host, join)
+      const addresses = own.flatMap((outcome) => ('reason' in outcome && outcome.ip === undefined ? [] : outcome.seed))
+      const others = own.filter((outcome) => outcome.seed !== book.describe(self))
+      watched.push({ ...host, addresses, answeredAt: others.some(hasAnswered) ? startedAt : Number.NEGATIVE_INFINITY })
+      return own
+    }
+    const outcomes = (await Promise.all(hosts.slice(0, MAX_SEEDS).map(joinHost))).flat()
     if (source.announce !== undefined) return [...outcomes, { seed, status: 'self' }]
     return outcomes.length > 0 ? outcomes : [{ seed, status: 'absent', reason: 'found no address' }]
   }
@@ -180,27 +254,35 @@ export class Seeds implements RejoinTarget {
     const seed = formatHostPort(host, port)
     let peers: readonly PeerId[]
     try {
-      peers = await this.#lookUp(seed, seed, () => this.#host.network.resolve(host, port))
+      peers = await this.#resolve({ host, port })
     } catch (error) {
       this.#warn(seed, `the seed ${seed} cannot be resolved: ${errorMessage(error)}; check the name and the DNS server`)
       const isUnknownName = (error as { readonly code?: unknown }).code === 'ENOTFOUND'
-      return [{ seed, status: isUnknownName ? 'absent' : 'unreachable', reason: 'cannot be resolved' }]
+      return [{ seed, status: isUnknownName ? 'absent' : 'unusable', reason: 'cannot be resolved' }]
     }
     return Promise.all(peers.slice(0, MAX_SEEDS).map(join))
+  }
+
+  #resolve({ host, port }: HostPort): Promise<readonly PeerId[]> {
+    const seed = formatHostPort(host, port)
+    return this.#lookUp(seed, seed, () => this.#host.network.resolve(host, port))
   }
 
   async #joinPeer(peer: PeerId, isMember: boolean, replay: boolean): Promise<SeedOutcome> {
     const { book, self } = this.#host.network
     const seed = book.describe(peer)
+    const ip = book.hostOf(peer)
     if (peer === self) return { seed, status: 'self' }
     if (isMember) return { seed, status: 'member', peer }
     this.#watch(peer)
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
-    if (failure === undefined) this.#unjoined.delete(peer)
     if (failure !== undefined) {
-      const isAbsent = failure.refused || failure.reason.includes('ERR_FOREIGN_CLUSTER')
-      return { seed, status: isAbsent ? 'absent' : 'unreachable', reason: failure.reason }
+      const { refused, reason } = failure
+      const isAbsent = refused || reason.includes(FOREIGN_CLUSTER)
+      const status = isAbsent ? 'absent' : reason.startsWith(NO_CONNECTION) ? 'silent' : 'unusable'
+      return { seed, status, reason, ip }
     }
+    this.#unjoined.delete(peer)
     if (this.isAlone()) return { seed, status: 'self' } // another address of this node, or a load balancer that chose it
     this.#shouldReplay = false
     return { seed, status: 'member', peer }
@@ -256,26 +338,21 @@ export class Seeds implements RejoinTarget {
     if (!this.#isClosed) this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: seed })
   }
 
-  #extraHosts(livePeers: ReadonlySet<PeerId>): readonly HostPort[] {
-    if (this.#extras.length === 0) return []
+  #liveAddresses(): Set<string> {
     const { book } = this.#host.network
-    const live = this.isAlone() ? undefined : new Set([...livePeers].map((peer) => book.describe(peer)))
-    return this.#extras.flatMap((next) => next(live)).map((address) => parseAddress(address))
-  }
-
-  /**
-   * Returns all seeds that plugins have added. A plugin returns only a few seeds per call, so each plugin is called
-   * repeatedly.
-   */
-  #allExtraHosts(): readonly HostPort[] {
-    const addresses = Array.from({ length: MAX_SEEDS }, () => this.#extras.flatMap((next) => next(undefined))).flat()
-    return [...new Set(addresses)].slice(0, MAX_SEEDS).map((address) => parseAddress(address))
+    return new Set([...this.#livePeers()].map((peer) => book.describe(peer)))
   }
 
   #livePeers(): ReadonlySet<PeerId> {
     const live = [...this.#context.membership.members()].filter(({ state }) => state === 'alive' || state === 'suspect')
     return new Set(live.map(({ peer }) => peer))
   }
+}
+
+/** Returns whether some process is running at a seed's address. */
+function hasAnswered(outcome: SeedOutcome): boolean {
+  if (!('reason' in outcome)) return true
+  return outcome.ip !== undefined && (outcome.status === 'unusable' || outcome.reason.includes(FOREIGN_CLUSTER))
 }
 
 function fixedSeed(text: string): SeedSource {

@@ -191,10 +191,10 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     const warn = (warning: NodeWarning): void => this.#events.warn(warning)
     const syncWith = (peer: PeerId): void => void (this.isClosed || this.#layers.run(() => swim.syncWith(peer)))
     const graceMs = FIRST_NODE_GRACE_PROBES * settings.swim.probeIntervalMs
-    const readiness = new Readiness({ host, graceMs, liveCount: () => swim.liveCount, syncWith, warn })
+    const readiness = new Readiness({ host, name, graceMs, liveCount: () => swim.liveCount, syncWith, warn })
     swim.exchangeWaiting(readiness)
     this.#readiness = readiness
-    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, syncWith, warn })
+    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, graceMs, syncWith, warn })
     this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
     this.#swim.on('joined', ({ peer }) => {
@@ -203,7 +203,12 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     })
     this.#swim.on('join-failed', (failure) => this.#joiner.settle(failure.peer, failure))
     this.#swim.on('member-joined', ({ member }) => {
-      if (member.node !== name) this.#seeds.onMember()
+      if (member.node !== name) this.#seeds.onMember(member.node)
+    })
+    this.#swim.on('member-gone', ({ member }) => this.#seeds.onMemberGone(member.node))
+    this.#swim.on('member-suspected', () => this.#seeds.watcher.onMemberLost())
+    this.#swim.on('transport', ({ transport, isUp }) => {
+      if (transport === 'datagram' && !isUp) this.#seeds.watcher.onUdpBlocked()
     })
     if (signed !== undefined)
       this.#swim.on('member-gone', ({ member }) => this.#layers.run(() => signed.onGone(member)))
@@ -254,6 +259,14 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       { catchUp: () => this.#readiness.ready, describeWait },
       options,
     )
+  }
+
+  bootstrap(): boolean {
+    this.#assertOpen()
+    if (this.#readiness.distance === 0) return false
+    this.#settings.logger?.info({ members: this.#swim.layer.liveCount }, 'starting a cluster without the seeds')
+    this.#readiness.resolve()
+    return true
   }
 
   get seedsTried(): Promise<void> {
@@ -343,13 +356,14 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     assertNotAborted(signal) // it may have been aborted in the meantime
     signal?.addEventListener('abort', this.#onAbort, { once: true })
     this.#seeds.announce()
-    if (this.#seeds.isEmpty) this.#readiness.resolve()
+    if (this.#seeds.isEmpty) this.#seeds.report([])
     else this.#rejoiner.start()
   }
 
   async #leave(options: LeaveOptions): Promise<LeaveResult> {
-    const unconfirmed = this.isClosed ? [] : await this.#plugins.leave(options) // a plugin may need a join that is still in progress
-    this.#rejoiner.stop()
+    const unconfirmed = this.isClosed ? [] : await this.#plugins.leave(options, this.#seeds.lookBeforeLeaving())
+    this.#rejoiner.stop() // only now, because a plugin may need a join that is still in progress
+    this.#seeds.watcher.stop()
     if (this.#closing === undefined) {
       safely(() => this.#settings.logger?.info({ unconfirmed: unconfirmed.length }, 'handover finished'))
       await new Promise<void>((resolve) => {
@@ -538,7 +552,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         peerOf: (name) => this.#members.peerOf(name),
         addressOf: (peer) => network.book.describe(peer),
         resolve: (host, port) => network.resolve(host, port),
-        addSeeds: (next) => this.#seeds.add(next),
+        setFormerMembers: (members) => this.#seeds.setFormerMembers(members),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),
         isExcluded: (peer) => this.#directory.isExcluded(peer),
         setPeerKey: (peer, key) => this.#transport.setPeerKey(peer, key),

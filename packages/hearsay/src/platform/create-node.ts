@@ -15,7 +15,7 @@ import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
 /** Warning codes. Each one means that the node cannot join its cluster without an operator's help. */
-const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
+const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_CONFLICT', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**
  * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`, and each code

@@ -7,11 +7,6 @@ import type { NodeOptions } from './options.ts'
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /**
- * How often a replica checks its connection to the first replica, which listens on the first port of the range. The
- * interval is short, because a restarted first replica could otherwise form a separate cluster.
- */
-const FIRST_PORT_CHECK_MS = 500
-/**
  * Timings for the port search. It waits `timeoutMs` for each port to respond, and pauses for `pauseMs` after trying all
  * ports.
  */
@@ -50,7 +45,6 @@ export function replicaOptions(
     ...options,
     join: [...new Set([...seeds, firstAddress])],
     ...(typeof options.snapshot === 'string' && { snapshot: `${options.snapshot}.${port}` }),
-    plugins: [...options.plugins, firstPortWatcher(firstAddress)],
   }
 }
 
@@ -76,32 +70,6 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
       context.hook('start', () => {
         void context.joined.then(() => (isReady = true))
         void node.seedsTried.then(() => host.defer(() => void search()))
-      })
-      return {}
-    },
-  }
-}
-
-/**
- * Returns a plugin that makes this node rejoin the first replica whenever that replica is missing. The first replica
- * listens on the first port of the port range. It cannot reconnect by itself after a restart, because it does not know
- * the other replicas' ports.
- */
-function firstPortWatcher(firstAddress: string): Plugin {
-  return {
-    name: 'first-port-watcher',
-    setup(context) {
-      const { node, host } = context
-      let isLeaving = false
-      const check = async (): Promise<void> => {
-        if (isLeaving || node.isClosed) return
-        const isMember = node.members().some(({ address, status }) => address === firstAddress && status === 'alive')
-        if (!isMember) await node.join(firstAddress, { replay: true })
-        host.schedule(FIRST_PORT_CHECK_MS, () => void check())
-      }
-      context.hook('start', () => void context.joined.then(check))
-      context.hook('leave', () => {
-        isLeaving = true
       })
       return {}
     },

@@ -20,6 +20,7 @@ import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
  */
 export class SocketHost implements NodeHost {
   readonly network: Network
+  readonly isAddressNew: boolean
   readonly crypto: HostCrypto = new NodeCrypto()
   readonly files: FileSystem = NODE_FILES
   readonly #sockets: SocketNetwork
@@ -29,7 +30,8 @@ export class SocketHost implements NodeHost {
   readonly #afterCallback: (() => void)[] = []
   #isClosed = false
 
-  private constructor(sockets: SocketNetwork, driver: TimerDriver, filter: PacketFilter | undefined) {
+  private constructor(sockets: SocketNetwork, driver: TimerDriver, filter: PacketFilter | undefined, isAddressNew: boolean) {
+    this.isAddressNew = isAddressNew
     this.#sockets = sockets
     this.#driver = driver
     this.network = filter === undefined ? sockets : new FilteredNetwork(sockets, filter, this)
@@ -43,7 +45,7 @@ export class SocketHost implements NodeHost {
    */
   static async open(settings: SocketSettings, timeoutMs: number, filter?: PacketFilter): Promise<SocketHost> {
     const driver = new TimerDriver()
-    return new SocketHost(await SocketNetwork.open(settings, timeoutMs, driver), driver, filter)
+    return new SocketHost(await SocketNetwork.open(settings, timeoutMs, driver), driver, filter, settings.bind.port === 0)
   }
 
   get lagMs(): number {

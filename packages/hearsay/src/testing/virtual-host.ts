@@ -40,6 +40,7 @@ const EPSILON_MS = 0.0005
 export class VirtualHost implements NodeHost, Network, TcpProcess {
   readonly machine: VirtualMachine
   readonly hasDatagrams: boolean
+  readonly isAddressNew: boolean
   readonly certificateExpiresAt: undefined = undefined
   readonly crypto: HostCrypto
   readonly sockets: Set<VirtualSocket> = new Set()
@@ -87,7 +88,8 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #isInCallback = false
   readonly #afterCallback = new Fifo<() => void>()
 
-  constructor(world: VirtualWorld, machine: VirtualMachine, env: Env, hasDatagrams: boolean) {
+  constructor(world: VirtualWorld, machine: VirtualMachine, env: Env, hasDatagrams: boolean, isAddressNew: boolean) {
+    this.isAddressNew = isAddressNew
     this.#world = world
     this.#sim = world.sim
     this.machine = machine

@@ -30,6 +30,9 @@ const DIAL_LIMITS: SocketLimits = {
 /** If a TCP ping has not connected within this time, the link is assumed to be broken. */
 const SLOW_DIAL_MS = 500
 
+/** The start of the reason for a failed exchange, if the peer's machine neither accepted nor refused the connection. */
+export const NO_CONNECTION = 'cannot connect'
+
 /** Receives the output of {@link StreamExchanges}. */
 export interface StreamListener {
   onMessage(from: PeerId, message: Message): void
@@ -161,9 +164,11 @@ export class StreamExchanges {
       abort()
       if (message.tag === SWIM_TAGS.pushPull)
         this.#durations[reason === undefined ? 'answered' : 'failed'].add(host.now() - startedAt)
-      if (reason !== undefined) this.#listener.onUndeliverable(to, message, { message: reason, refused })
+      const prefix = hasConnected || refused ? '' : `${NO_CONNECTION}: `
+      if (reason !== undefined) this.#listener.onUndeliverable(to, message, { message: prefix + reason, refused })
       else if (response !== undefined) this.#listener.onMessage(to, response)
     }
+    let hasConnected = false
     let hasResponse = false
     const onEnd = (error?: SocketError): void => {
       const reason = error?.message ?? (isOneWay ? undefined : 'the connection was closed without a response')
@@ -179,6 +184,7 @@ export class StreamExchanges {
         if (!this.#dials.has(abort)) return
         cancelSlowDial?.()
         cancelSlowDial = undefined
+        hasConnected = true
         deadline.extend()
         this.#write(socket, this.#codec.encode(message, 'dialer', keyring && signer?.wrap(keyring, 'stream', to)))
         if (isOneWay) socket.end()

@@ -127,6 +127,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           return now
         },
         watermark: () => layer.watermark.time,
+        isCaughtUp: () => layer.watermark.isCaughtUp,
         hasLeft: () => layer.hasLeft,
         async publish(name, items, redisResult) {
           const call = { name }

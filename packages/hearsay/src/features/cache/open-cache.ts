@@ -74,6 +74,8 @@ export interface CacheOwner {
   now(): number
   /** Returns the watermark: this node has received every invalidation made before this time. */
   watermark(): number
+  /** See `Watermark.isCaughtUp`. */
+  isCaughtUp(): boolean
   /** Whether this node has left the cluster. After that, the other members no longer send it invalidations. */
   hasLeft(): boolean
   /** Waits for `isInRedis`, the result of the Redis update. Then sends the invalidations to the other members. */
@@ -220,7 +222,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   protected override readyCheck(): ReadyCheck {
     const polls = new Waiters(this.#owner.context.host, { pollMs: READY_POLL_MS })
     return {
-      catchUp: (signal) => polls.wait(() => Number.isFinite(this.#owner.watermark()), { signal }),
+      catchUp: (signal) => polls.wait(() => this.#owner.isCaughtUp(), { signal }),
       describeWait: () => 'the node has not joined its cluster, or has not heard from every member that may be running',
     }
   }

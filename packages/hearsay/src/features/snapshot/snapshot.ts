@@ -1,4 +1,4 @@
-import { HearsayError, type NodeWarning, shuffle } from 'hearsay-common'
+import { HearsayError, type NodeWarning } from 'hearsay-common'
 import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io'
 import { maxLamportTime } from '../../core/lamport-clock.ts'
 import type { SerfMember } from '../../membership/serf/events.ts'
@@ -45,46 +45,13 @@ function notASnapshot(path: string, reason: string): HearsayError {
   return new HearsayError('ERR_CORRUPT', `${path} is not a snapshot: ${reason}; ${advice}`)
 }
 
-/** The number of addresses that an isolated node tries at a time. */
-const BATCH_SIZE = 3
-
-/**
- * The addresses of the members that a node knew before it restarted. Until it has joined, the node tries a few
- * addresses at a time. After joining, it tries each missing member once more, because the restarted cluster may have
- * formed separate groups.
- */
-export class FormerMembers {
-  #addresses: readonly string[]
-
-  /** @param random - Returns 32 random bits. */
-  constructor(addresses: Iterable<string>, random: () => number) {
-    const shuffled = [...addresses]
-    shuffle(shuffled, random) // so that nodes restarting together do not all contact the same members
-    this.#addresses = shuffled
-  }
-
-  get isEmpty(): boolean {
-    return this.#addresses.length === 0
-  }
-
-  /**
-   * Returns the addresses to try next.
-   * @param live - The addresses of the live members, or `undefined` if the node is alone.
-   */
-  next(live: ReadonlySet<string> | undefined): readonly string[] {
-    const remaining = this.#addresses.filter((address) => live?.has(address) !== true)
-    const batch = remaining.slice(0, live === undefined ? BATCH_SIZE : 1)
-    const rest = remaining.slice(batch.length)
-    this.#addresses = live === undefined ? [...rest, ...batch] : rest
-    return batch
-  }
-}
-
 /**
  * The maximum number of unconfirmed members in the snapshot. A member is unconfirmed if this node has not seen it since
  * restarting.
  */
 const MAX_UNCONFIRMED = 1000
+/** A member that is still unconfirmed this long after the node has joined has probably left while the node was down. */
+const UNCONFIRMED_MS = 10 * 60_000
 
 /**
  * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
@@ -135,12 +102,13 @@ export class Snapshot {
     }
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.layer.resume({ member: clock, event, query })
-    const addresses = [...this.#state.alive].filter(([name]) => name !== node.name).map(([, address]) => address)
+    membership.setFormerMembers(new Map([...this.#state.alive].filter(([name]) => name !== node.name)))
     for (const name of this.#state.alive.keys()) this.#unconfirmed.add(name)
-    const former = new FormerMembers(addresses, () => host.random())
-    if (!former.isEmpty) membership.addSeeds((live) => former.next(live))
+    if (this.#unconfirmed.size > 0)
+      void this.#context.joined.then(() => host.schedule(UNCONFIRMED_MS, () => this.#limitUnconfirmed(0)))
     for (const type of ['join', 'update'] as const) serf.on(type, ({ member }) => this.#onAlive(member))
-    for (const type of ['leave', 'fail', 'reap'] as const) serf.on(type, ({ member }) => this.#onGone(member))
+    // A failed member stays, because it may only be partitioned, and must then count toward a majority after a restart.
+    for (const type of ['leave', 'reap'] as const) serf.on(type, ({ member }) => this.#onGone(member))
     serf.on('events-skipped', ({ ltime }) => this.#advance('event-clock', ltime))
     serf.on('query', (received) => this.#advance('query-clock', received.query.ltime))
     this.#context.use(deliveryLog()).record = (ltime, deliver) => {
@@ -160,18 +128,18 @@ export class Snapshot {
     const address = this.#context.membership.addressOf(peer)
     const isChanged = this.#state.alive.get(node) !== address
     this.#unconfirmed.delete(node)
-    this.#limitUnconfirmed()
+    this.#limitUnconfirmed(MAX_UNCONFIRMED)
     if (isChanged && !node.includes('\n')) this.#record(`alive: ${node} ${address}`) // a newline in a name could inject records
     this.#advance('clock', this.#context.membership.serf.layer.clocks.member - 1)
   }
 
   /**
-   * Drops the oldest members from `#unconfirmed` until at most `MAX_UNCONFIRMED` remain. Without this limit, members
+   * Drops the oldest members from `#unconfirmed` until at most `max` remain. Without a limit, members
    * that left while this node was down would stay in the snapshot forever.
    */
-  #limitUnconfirmed(): void {
+  #limitUnconfirmed(max: number): void {
     for (const node of this.#unconfirmed) {
-      if (this.#unconfirmed.size <= MAX_UNCONFIRMED) return
+      if (this.#unconfirmed.size <= max) return
       this.#unconfirmed.delete(node)
       this.#record(`not-alive: ${node}`)
     }

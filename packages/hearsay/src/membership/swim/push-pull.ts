@@ -26,6 +26,8 @@ export interface WaitingExchange {
   readonly distance: number
   /** Called after a peer's member table has been merged into this node's table. */
   onMemberList(peer: PeerId, distance: number): void
+  /** Called instead if that table has a live member with this node's name at another address, `holder`. */
+  onNameTaken(peer: PeerId, holder: PeerId): void
 }
 
 /** Decides whether a peer's member table is merged. */
@@ -211,7 +213,7 @@ export class PushPullExchange {
     ours: readonly MemberRecord[] = this.#members(),
   ): string | undefined {
     const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
-    const { node, table, selfRow } = this.#context
+    const { env, node, table, selfRow } = this.#context
     const self = findRecord(theirs.members, node, selfRow)
     this.wasAbsent ??= self === undefined || self.state === 'dead'
     // the metadata holds the instance id, so no replayed message from an earlier run has it
@@ -224,7 +226,9 @@ export class PushPullExchange {
     if (theirs.state !== undefined) {
       emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, mayBeReplay, state: theirs.state })
     }
-    if (theirs.members.length > 0 && this.#context.table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
+    const isNameTaken = self !== undefined && self.peer !== env.self && (self.state === 'alive' || self.state === 'suspect')
+    if (isNameTaken) this.waiting?.onNameTaken(from, self.peer)
+    else if (theirs.members.length > 0 && table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
     return undefined
   }
 

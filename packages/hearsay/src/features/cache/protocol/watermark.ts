@@ -6,6 +6,8 @@ import type { View, ViewMember } from './view.ts'
 
 /** How long to wait for the coordinator's reply before resending a report through another member. */
 const DETOUR_AFTER_MS = 400
+/** A new node gets its first watermark within this many rounds of reports, unless some member holds it up. */
+const FIRST_WATERMARK_ROUNDS = 5
 
 /**
  * Computes the watermark: the time up to which this node has received every invalidation. The member with the lowest
@@ -22,6 +24,8 @@ export class Watermark {
   /** The send time of each recent report, by report id. */
   #sentAt = new BoundedMap<number, number>(4)
   #lastId: number
+  /** The rounds in which this node was in contact with an established cluster, but had no watermark yet. */
+  #stalledRounds = 0
   #unanswered: { readonly to: PeerId; readonly report: Report } | undefined
   /**
    * The coordinator's instance id and clock offset. The coordinator's time is at least this node's time plus `offset`.
@@ -62,6 +66,14 @@ export class Watermark {
     return this.isEstablished || [...this.#view.members.values()].some(({ isEstablished }) => isEstablished)
   }
 
+  /**
+   * Whether this node has a watermark, or has joined a cluster whose own watermark is held up by a failed member. It
+   * then serves like the other members do, so a replacement for a lost machine need not wait for `failedTimeoutMs`.
+   */
+  get isCaughtUp(): boolean {
+    return Number.isFinite(this.time) || (!this.isEstablished && this.#stalledRounds > FIRST_WATERMARK_ROUNDS)
+  }
+
   /** The coordinator, or `undefined` if it is this node. */
   get coordinator(): PeerId | undefined {
     let lowest: { readonly instance: number; readonly peer?: PeerId } = this.#node
@@ -81,6 +93,8 @@ export class Watermark {
     const to = this.coordinator
     const now = this.#node.clock()
     const at = this.#settledAt()
+    const hasContact = to === undefined || this.#unanswered === undefined
+    if (!this.isEstablished && this.hasEstablishedMember && hasContact && this.#node.isReady()) this.#stalledRounds++
     if (to === undefined) {
       if (this.#view.members.size > 0) this.#confirm(now, this.#minimum(0))
       else if (at !== undefined && !this.isInDoubt) this.time = now
