@@ -24,7 +24,9 @@ export class Watermark {
   /** The send time of each recent report, by report id. */
   #sentAt = new BoundedMap<number, number>(4)
   #lastId: number
-  /** The rounds in which this node was in contact with an established cluster, but had no watermark yet. */
+  /** Whether a report or a reply has arrived in this round. */
+  #hasContact = false
+  /** The rounds in which this node was in contact with its cluster, but had no watermark yet. */
   #stalledRounds = 0
   #unanswered: { readonly to: PeerId; readonly report: Report } | undefined
   /**
@@ -67,7 +69,7 @@ export class Watermark {
   }
 
   /**
-   * Whether this node has a watermark, or has joined a cluster whose own watermark is held up by a failed member. It
+   * Whether this node has a watermark, or has joined a cluster whose watermark is held up by a missing member. It
    * then serves like the other members do, so a replacement for a lost machine need not wait for `failedTimeoutMs`.
    */
   get isCaughtUp(): boolean {
@@ -93,8 +95,8 @@ export class Watermark {
     const to = this.coordinator
     const now = this.#node.clock()
     const at = this.#settledAt()
-    const hasContact = to === undefined || this.#unanswered === undefined
-    if (!this.isEstablished && this.hasEstablishedMember && hasContact && this.#node.isReady()) this.#stalledRounds++
+    if (!this.isEstablished && this.#hasContact && this.#node.isReady()) this.#stalledRounds++
+    this.#hasContact = false
     if (to === undefined) {
       if (this.#view.members.size > 0) this.#confirm(now, this.#minimum(0))
       else if (at !== undefined && !this.isInDoubt) this.time = now
@@ -130,6 +132,7 @@ export class Watermark {
 
   onMessage(from: PeerId, message: Report | Reply): void {
     const { detour } = message
+    this.#hasContact = true
     if (detour?.isSecondHop === false) {
       if (this.#node.peers.includes(detour.peer))
         this.#env.send(detour.peer, { ...message, detour: { peer: from, isSecondHop: true } }, 'datagram')
