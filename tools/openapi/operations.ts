@@ -25,6 +25,7 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
   Membership: [
     ['GET members', 'MembersResponse', 'List the members'],
     ['GET feed', 'FeedResponse', 'Get the changes of the member list', { query: feedQuery }],
+    ['POST bootstrap', 'BootstrapResponse', 'Start a cluster without waiting for the seeds'],
     ['POST join', 'JoinResponse', 'Join a cluster', { body: node.joinBody }],
     ['POST leave', 'LeaveResponse', 'Leave the cluster and stop the agent'],
     ['POST remove', 'RemoveResponse', 'Remove a failed member', { body: node.removeBody }],

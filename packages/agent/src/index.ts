@@ -35,6 +35,7 @@ export type {
   UserEventLine,
   InfoResponse,
   JoinResponse,
+  BootstrapResponse,
   LeaveResponse,
   LiveResponse,
   MembersResponse,

@@ -18,7 +18,7 @@ export class Readiness {
   get notReadyReason(): string | undefined {
     if (this.#node.isClosed) return 'the agent has stopped'
     if (this.#isLeaving) return 'the agent is leaving the cluster'
-    if (!this.#hasJoined) return 'no seed has responded yet'
+    if (!this.#hasJoined) return 'the agent has not joined its cluster yet'
     return this.#node.catalog.isReady ? undefined : 'the catalog has not been received yet'
   }
 

@@ -16,6 +16,7 @@ import type {
   EvidenceResponse,
   InfoResponse,
   JoinResponse,
+  BootstrapResponse,
   KeysResponse,
   LeaveResponse,
   LogLevel,
@@ -160,6 +161,10 @@ export class AgentClient {
 
   join(addresses: readonly string[], replay: boolean): Promise<JoinResponse> {
     return this.#request('POST', 'join', { addresses, replay })
+  }
+
+  bootstrap(): Promise<BootstrapResponse> {
+    return this.#request('POST', 'bootstrap', {})
   }
 
   event(name: string, payload: Uint8Array, coalesce: boolean): Promise<EventResponse> {

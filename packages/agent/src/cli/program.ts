@@ -23,6 +23,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
   },
   'Manage the cluster:': {
     members: async () => (await import('./commands/members.ts')).membersCommand(),
+    bootstrap: async () => (await import('./commands/bootstrap.ts')).bootstrapCommand(),
     join: async () => (await import('./commands/join.ts')).joinCommand(),
     leave: async () => (await import('./commands/leave.ts')).leaveCommand(),
     remove: async () => (await import('./commands/remove.ts')).removeCommand(),

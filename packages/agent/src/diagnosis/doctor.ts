@@ -56,6 +56,7 @@ const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
 
 const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_SEED: 'ready',
+  ERR_NAME_CONFLICT: 'ready',
   ERR_NOT_CAUGHT_UP: 'ready',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',

@@ -84,7 +84,7 @@ describe('the HTTP API', () => {
 
   it('is not ready until a seed has responded', async () => {
     const agent = await start({ join: '127.0.0.1:1' })
-    const reason = 'no seed has responded yet'
+    const reason = 'the agent has not joined its cluster yet'
     expect(await call(agent, 'GET', 'health/ready')).toEqual({ status: 503, body: { schema: 1, ready: false, reason } })
   })
 

@@ -34,6 +34,7 @@ import {
   type EventResponse,
   type InfoResponse,
   type JoinResponse,
+  type BootstrapResponse,
   type LeaveResponse,
   type MembersResponse,
   type OpenApiDocument,
@@ -140,6 +141,10 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
   http.post('/v1/hearsay/join', (request): Promise<JoinResponse> => {
     const { addresses, replay = false } = validate(joinBody, request.body)
     return node.join(addresses, { replay }).then((result) => ({ schema: SCHEMA, ...result }))
+  })
+  http.post('/v1/hearsay/bootstrap', (): BootstrapResponse => {
+    const started = [node.bootstrap(), agent.wan?.bootstrap()].includes(true)
+    return { schema: SCHEMA, started }
   })
   http.post('/v1/hearsay/event', (request): EventResponse => {
     const { name, coalesce = false, ...payload } = validate(eventBody, request.body)

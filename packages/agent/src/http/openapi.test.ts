@@ -111,6 +111,7 @@ describe('the OpenAPI document', () => {
     const reload = () => Promise.resolve({ applied: [], needRestart: ['bind'] })
     const a = await start('a', { ...common, logger, reload, zone: 'x', partition: { expected: 2 } })
     const b = await start('b', common)
+    await call(a, 'POST bootstrap')
     await call(a, 'POST join', { addresses: [b.node.address, '127.0.0.1:1'] })
     await callMessageRoutes(a, b)
     await callStoreRoutes(a)

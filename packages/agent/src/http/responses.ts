@@ -110,6 +110,12 @@ export interface CoordinatesResponse extends Versioned {
 /** The response to `POST join`. */
 export interface JoinResponse extends Versioned, JoinResult {}
 
+/** The response to `POST bootstrap`. */
+export interface BootstrapResponse extends Versioned {
+  /** False if the agent was already in a cluster and, if it is a gateway, in a WAN pool. */
+  readonly started: boolean
+}
+
 /** The response to `POST event`. */
 export interface EventResponse extends Versioned, SendResult {}
 

@@ -1,0 +1,18 @@
+import { Command } from 'commander'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { examples } from '../help.ts'
+
+/** `hearsay bootstrap`. */
+export function bootstrapCommand(): Command {
+  const command = new Command('bootstrap')
+    .description('start a cluster without waiting for the seeds; use it only if no cluster is running')
+    .action(run)
+  return examples(addClientOptions(command), ['hearsay bootstrap'])
+}
+
+async function run(options: ClientOptions): Promise<void> {
+  const { client, output } = createContext(options)
+  const response = await client.bootstrap()
+  if (output.mode === 'json') output.json(response)
+  else output.line(response.started ? 'started a cluster' : 'this agent is already in a cluster')
+}
