@@ -83,6 +83,7 @@ echo 'passed the replacement of a dead and a running host'
 for n in 1 4 6; do cut_power $n; done
 for n in 4 1; do boot $n; done
 runbook 4 'checks --status critical'
+runbook 4 'hearsay bootstrap'
 for n in 1 4; do has_data $n; done
 await '^2$' listed 4
 await 'waits for host-' on 1 hearsay doctor

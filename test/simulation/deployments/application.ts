@@ -26,7 +26,8 @@ export interface History {
 const RING_KEYS = 12
 /** A write that is this recent when a process starts counts as concurrent, so its `ready()` may lack it. */
 export const CONCURRENT_MS: number = SECOND
-/** The share of its 25 seconds that `handleShutdown()` gives to `leave()`, at least. */
+/** The shares of its 25 seconds that `handleShutdown()` gives to the running requests and to `leave()`. */
+const DRAIN_MS = 12.5 * SECOND
 const LEAVE_TIMEOUT_MS = 7.5 * SECOND
 
 /** One process, written as the production checklist says. It has a store, a cache, a quorum ring and a singleton. */
@@ -41,6 +42,7 @@ export class Application {
   readonly #history: History
   readonly #flags: ReplicatedStore
   readonly #probes: Probes
+  readonly #requests = new Set<Promise<unknown>>()
   #writes = 0
 
   static async open(net: VirtualNetwork, layout: Layout, history: History, node: ApplicationNode): Promise<Application> {
@@ -105,19 +107,21 @@ export class Application {
   serve(random: () => number): void {
     const key = `${this.client}.${this.#writes++}`
     const { isGraceful } = this.#layout
-    this.#flags.set(key, 'on', { replicas: isGraceful ? 1 : 2 }).then(
+    const write = this.#flags.set(key, 'on', { replicas: isGraceful ? 1 : 2 }).then(
       () => this.state === 'ended' || this.#history.writes.set(key, this.#net.now),
       (error: unknown) => isGraceful && this.#violation(`a write failed: ${String(error)}`),
     )
-    void this.sharding.request(random)
-    this.sharding.cache.act(random).catch((error: unknown) => {
-      if (this.state === 'running') this.#violation(`the cache failed: ${String(error)}`)
+    const cached = this.sharding.cache.act(random).catch((error: unknown) => {
+      if (this.state !== 'ended') this.#violation(`the cache failed: ${String(error)}`)
     })
+    const all = Promise.all([write, cached, this.sharding.request(random)]).finally(() => this.#requests.delete(all))
+    this.#requests.add(all)
   }
 
   /** Shuts down, as on SIGTERM. Resolves to the descriptions of the state that found no other member. */
   async terminate(): Promise<string[]> {
     this.state = 'stopping'
+    await Promise.race([Promise.all(this.#requests), this.#net.sleep(DRAIN_MS)])
     const { unconfirmed } = await this.sharding.leave(() => this.node.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
     this.state = 'ended'
     return unconfirmed.map(({ kind, name, reason }) => `${kind} "${name}" (${reason})`)

@@ -26,6 +26,8 @@ const REQUEST_MS = { busy: 250, waiting: 3 * SECOND }
 const OUTAGES_MS = [0, 3 * SECOND, 20 * SECOND, 90 * SECOND]
 /** How long after a crash the members may still send requests to the dead process. */
 const DETECTION_MS = 15 * SECOND
+/** The time that an operator needs to read a finding. */
+const OPERATOR_MS = 5 * SECOND
 const SLACK_MS = 50
 
 /** Runs a layout and judges its history. The same layout always gives the same outcome. */
@@ -33,6 +35,10 @@ export async function runLayout(layout: Layout): Promise<Outcome> {
   const run = new Run(layout)
   await run.play()
   return run.outcome()
+}
+
+function advises({ application }: Slot, words: string): boolean {
+  return application?.node.findings().some(({ advice }) => advice.includes(words)) === true
 }
 
 class Run {
@@ -222,14 +228,19 @@ class Run {
     await Promise.all(early.map((slot) => platform.start(slot)))
     if (listsOnlyReady) {
       // No design lets pods find each other that DNS does not list. They must say so, and the operator then obeys.
-      await platform.until('does not say that DNS must list it', early, ({ application }) =>
-        (application as Application).node.findings().some(({ advice }) => advice.includes('not ready yet')),
-      )
+      await platform.until('does not say that DNS must list it', early, (slot) => advises(slot, 'not ready yet'))
       platform.listsOnlyReady = false
     }
     if (late !== undefined) {
       await platform.until(`waits for ${late.name}`, early, ({ application }) => application?.isStoreReady === true)
       await platform.start(late)
+    }
+    if (slots.length < this.#layout.size) {
+      // Nor can too few nodes know that they are the whole cluster.
+      await platform.until('does not name forgetMissing()', slots, (slot) => advises(slot, 'forgetMissing()'))
+      await platform.until('has not joined', slots, ({ application }) => application?.isStoreReady === true)
+      await platform.net.sleep(OPERATOR_MS)
+      slots[0]?.application?.node.partition?.forgetMissing()
     }
     await platform.untilReady()
     platform.listsOnlyReady = listsOnlyReady
