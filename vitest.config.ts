@@ -54,7 +54,7 @@ const SLOW = [
   'packages/common/src/node/programs/*.test.ts',
   'packages/hearsay/src/features/crdt/protocol/types/{lww-map,faulty-member}.test.ts',
   'packages/hearsay/src/features/{catalog,federation}/*.test.ts',
-  'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
+  'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart,voters}}.test.ts',
   'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/{regions,retention}}.test.ts',
   'packages/hearsay/src/features/{keys/old-keys,serf/name-conflicts,ring/{exclusive,churn},singleton/quorum}.test.ts',
   'packages/hearsay/src/features/{{crdt,store}/*handover,store/backup,aggregate/{groups,gauges}}.test.ts',

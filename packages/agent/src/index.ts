@@ -47,6 +47,7 @@ export type {
   QueryResponseLine,
   ReadyResponse,
   RemoveResponse,
+  ForgetMissingResponse,
   RespondResponse,
   RpcInfo,
   RttResponse,

@@ -19,6 +19,7 @@ export class Readiness {
     if (this.#node.isClosed) return 'the agent has stopped'
     if (this.#isLeaving) return 'the agent is leaving the cluster'
     if (!this.#hasJoined) return 'the agent has not joined its cluster yet'
+    if (this.#node.partition?.isReady === false) return 'the agent has no vote yet'
     return this.#node.catalog.isReady ? undefined : 'the catalog has not been received yet'
   }
 

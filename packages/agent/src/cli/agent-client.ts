@@ -21,6 +21,7 @@ import type {
   LeaveResponse,
   LogLevel,
   LogLevelResponse,
+  ForgetMissingResponse,
   MembersResponse,
   ProbesResponse,
   PublishResponse,
@@ -355,6 +356,10 @@ export class AgentClient {
 
   remove(name: string, options: RemoveOptions): Promise<RemoveResponse> {
     return this.#request('POST', 'remove', { name, ...options })
+  }
+
+  forgetMissing(): Promise<ForgetMissingResponse> {
+    return this.#request('POST', 'forget-missing', {})
   }
 
   async leave(): Promise<LeaveResponse> {

@@ -27,6 +27,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     join: async () => (await import('./commands/join.ts')).joinCommand(),
     leave: async () => (await import('./commands/leave.ts')).leaveCommand(),
     remove: async () => (await import('./commands/remove.ts')).removeCommand(),
+    'forget-missing': async () => (await import('./commands/forget-missing.ts')).forgetMissingCommand(),
     quarantine: async () => (await import('./commands/quarantine.ts')).quarantineCommand(),
     tags: async () => (await import('./commands/tags.ts')).tagsCommand(),
     keys: async () => (await import('./commands/keys.ts')).keysCommand(),

@@ -58,6 +58,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_SEED: 'ready',
   ERR_NAME_CONFLICT: 'ready',
   ERR_NOT_CAUGHT_UP: 'ready',
+  ERR_EXPECTED_TOO_LOW: 'voters',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',
   ERR_FOREIGN_CLUSTER: 'datacenter',
@@ -150,10 +151,13 @@ function checkPartition({ partition, comparison }: Findings): CheckOutcome {
   if (quorumStatus === 'minority')
     return failed(
       `this node is in a minority of the ${members} members${detail}`,
-      'Check the network between the two sides',
+      'Check the network between the two sides; if the missing members have stopped for good, run hearsay forget-missing',
     )
   if (quorumStatus === 'forming')
-    return warning('fewer members have joined than expected', 'Start the remaining members')
+    return warning(
+      'fewer members have joined than expected',
+      'Start the remaining members; if there are none, run hearsay forget-missing',
+    )
   if (brokenLinks.length > 0)
     return warning(
       `the link between ${list(brokenLinks.map(({ from, to }) => `${from} and ${to}`))} is down`,

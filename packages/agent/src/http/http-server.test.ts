@@ -88,6 +88,14 @@ describe('the HTTP API', () => {
     expect(await call(agent, 'GET', 'health/ready')).toEqual({ status: 503, body: { schema: 1, ready: false, reason } })
   })
 
+  it('is not ready until it has its vote', async () => {
+    const agent = await start({ partition: { expected: 1, settleMs: 600_000 } })
+    await agent.node.catalog.ready()
+    expect((await call(agent, 'GET', 'health/ready')).body).toMatchObject({ reason: 'the agent has no vote yet' })
+    await call(agent, 'POST', 'forget-missing', {})
+    await waitUntil('it is ready', async () => (await call(agent, 'GET', 'health/ready')).status === 200)
+  })
+
   it('is not ready while DNS cannot answer from the catalog', async () => {
     const agent = await start()
     await agent.node.ready()

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent, TraceOptions } from 'hearsay'
+import { badOption } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
@@ -40,6 +41,7 @@ import {
   type OpenApiDocument,
   type PublishResponse,
   type RemoveResponse,
+  type ForgetMissingResponse,
   type RttResponse,
   SCHEMA,
   type StatsResponse,
@@ -153,6 +155,13 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
   http.post('/v1/hearsay/remove', (request): Promise<RemoveResponse> => {
     const { name, ...options } = validate(removeBody, request.body)
     return node.remove(name, options).then(() => ({ schema: SCHEMA, removed: true }))
+  })
+  http.post('/v1/hearsay/forget-missing', (): ForgetMissingResponse => {
+    const { partition } = node
+    if (partition === undefined) throw badOption('this agent has no voters, because it lacks the "partition" setting')
+    const forgotten = partition.view.missing
+    partition.forgetMissing()
+    return { schema: SCHEMA, forgotten }
   })
   http.post(
     '/v1/hearsay/leave',

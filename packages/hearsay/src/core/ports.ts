@@ -149,6 +149,8 @@ export interface QuorumLease {
   readonly term: number
   /** True if this node has a lease, and sees all other possible lease holders as live members. */
   readonly knowsAllHolders: boolean
+  /** Returns whether an instance is known to have asked for a lease recently. */
+  hasRequested(instance: number): boolean
 }
 
 /** A member's location, as set by its `region` and `zone` options. An unset field is the empty string. */

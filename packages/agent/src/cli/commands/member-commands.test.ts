@@ -210,6 +210,14 @@ describe('hearsay remove', () => {
   })
 })
 
+describe('hearsay forget-missing', () => {
+  it('starts a cluster with fewer agents than expected', async () => {
+    const { node, httpAddress = '' } = await start('alone', { partition: { expected: 3 } })
+    expect(await runCli(['forget-missing', '--http', httpAddress])).toEqual({ code: 0, stdout: '', stderr: '' })
+    await waitUntil('it has a majority', () => node.partition?.view.quorumStatus === 'majority')
+  })
+})
+
 describe('hearsay leave', () => {
   it.each([
     ['memory', Uint8Array.of(1), 4],

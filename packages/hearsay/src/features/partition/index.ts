@@ -16,7 +16,7 @@ export type { PartitionPolicy } from './protocol/options.ts'
 export interface PartitionPluginOptions {
   /**
    * Enables partition detection: the node tracks whether it is in the majority. See {@link PartitionApi.partition}. Set
-   * this option on every voting member, with the same `expected` (the initial number of voters). Members without this
+   * this option on every voting member. `expected` is the initial number of voters. Members without this
    * option receive no partition detection traffic. Default: disabled.
    */
   readonly partition?: PartitionSettings | undefined

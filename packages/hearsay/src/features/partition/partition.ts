@@ -1,7 +1,7 @@
 import type { PeerId } from '../../core/env.ts'
 import type { QuorumLease } from '../../core/ports.ts'
 import type { Drain } from '../../node/leave.ts'
-import type { PluginContext } from '../../node/plugin.ts'
+import type { PluginContext, ProtocolPeers } from '../../node/plugin.ts'
 import type * as guard from './protocol/events.ts'
 import type { RepairProgress } from './protocol/messages.ts'
 import type { PartitionOptions } from './protocol/options.ts'
@@ -13,6 +13,10 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 
 /** A node that has waited this long for its first majority reports a finding. */
 const SLOW_START_MS = 5000
+/** A finding is logged once it has lasted from one check to the next. Most end by themselves before that. */
+const LOG_CHECK_MS = 15_000
+const FORGET_MISSING =
+  'call node.partition.forgetMissing() or run "hearsay forget-missing" on one node, or in strict mode on each'
 
 /** The interface through which a plugin repairs and verifies its replicated data after a partition. */
 export interface DataRepair {
@@ -36,6 +40,10 @@ export class Partition {
   readonly #guard: PartitionGuard
   readonly #repairs: DataRepair[] = []
   readonly #leaseListeners: (() => void)[] = []
+  readonly #voteListeners: (() => void)[] = []
+  readonly #peers: ProtocolPeers
+  #hasJoined = false
+  #isReady = false
   #sourceView: guard.PartitionView | undefined
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
 
@@ -45,19 +53,28 @@ export class Partition {
     const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
     const progress = (): RepairProgress => totalProgress(this.#repairs)
     const { host, membership, node } = context
+    const { pauseToleranceMs, suspicionMult, probeIntervalMs } = context.settings.swim
+    const isRaised = pauseToleranceMs > suspicionMult * probeIntervalMs // by default, a fast failover matters more
     const mounted = context.mount(
       PARTITION_PROTOCOL,
       (env, peers) =>
         new PartitionGuard(env, peers, settings, progress, membership.addresses, {
           instance: Number.parseInt(node.instance, 16),
           isStrict: context.trust !== undefined,
+          pauseToleranceMs: isRaised ? pauseToleranceMs : 0,
           elapsed: () => host.elapsed(),
           wallClock: () => host.wallClock(),
           liveInstances: () => new Set(peers.neighbors.map((peer) => peers.instanceOf(peer))),
         }),
     )
     mounted.on('lease', () => this.#leaseListeners.forEach((listener) => listener()))
+    mounted.on('vote', () => {
+      this.#isReady ||= this.#guard.hasVote
+      this.#voteListeners.forEach((listener) => listener())
+    })
     this.#guard = mounted.layer
+    this.#peers = mounted.peers
+    void context.joined.then(() => (this.#hasJoined = true))
     this.#guard.setMayBootstrap(false)
     // members of another version may have a majority of their own
     const update = (): void =>
@@ -72,12 +89,17 @@ export class Partition {
       const peer = mounted.peers.neighbors.find((other) => mounted.peers.instanceOf(other) === instance)
       if (peer !== undefined) context.run(() => swim.suspectIfExited(peer))
     })
-    context.diagnose(() => (this.view.quorumStatus === 'minority' ? [describeMinority(this.view)] : []))
     const startedAt = host.now()
-    context.diagnose(() => {
-      const isWaiting = this.view.quorumStatus === 'forming' && host.now() - startedAt >= SLOW_START_MS
-      return isWaiting ? [describeForming(mounted.peers.neighbors.length + 1, options.expected)] : []
-    })
+    const findings = (): Finding[] => {
+      const { view } = this
+      const { expected } = options
+      if (view.quorumStatus === 'minority') return [describeMinority(view)]
+      if (view.quorumStatus === 'majority') return 2 * expected > view.members ? [] : [describeGrown(view, expected)]
+      const running = mounted.peers.neighbors.length + 1
+      return host.now() - startedAt < SLOW_START_MS ? [] : [describeForming(running, expected)]
+    }
+    context.diagnose(findings)
+    logLasting(context, findings)
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
     mounted.on('link-broken', ({ link, isBroken }) => {
       context.emit({ type: 'linkBroken', link: { ...this.#namedLink(link), isBroken } })
@@ -120,7 +142,28 @@ export class Partition {
   }
 
   /**
-   * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster.
+   * Whether this node may pass a readiness probe. True once the node has had its vote, so that the cluster can lose
+   * another member. Also true if the first majority needs more nodes, because an orchestrator may start those only when
+   * this node is ready. It never becomes false again. `createProbes()` checks this property.
+   */
+  get isReady(): boolean {
+    return (this.#isReady ||= this.awaitsNodes)
+  }
+
+  /** @internal Whether no majority can form until more nodes have been started or upgraded. */
+  get awaitsNodes(): boolean {
+    const isMixed = this.#peers.incompatible.length > 0 && this.#guard.view.quorumStatus === 'forming'
+    return this.#hasJoined && (isMixed || this.#guard.awaitsNodes)
+  }
+
+  /** @internal Whether this node is a voter, and reaches a majority. */
+  get hasVote(): boolean {
+    return this.#guard.hasVote
+  }
+
+  /**
+   * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster. It
+   * also starts a cluster that has fewer than `expected` nodes.
    *
    * In strict mode, call it on every reachable node. Outside strict mode, call it on only one node. In either mode, if
    * the unreachable members are still running, there can be two majorities (split brain) until the partition heals.
@@ -146,6 +189,11 @@ export class Partition {
     return this.#guard.lease
   }
 
+  /** @internal Calls `listener` when {@link hasVote} changes. */
+  watchVote(listener: () => void): void {
+    this.#voteListeners.push(listener)
+  }
+
   /** @internal Starts requesting the quorum lease, or releases it. */
   setLeaseWanted(isWanted: boolean): void {
     this.#context.run(() => this.#guard.setLeaseWanted(isWanted))
@@ -166,8 +214,7 @@ export class Partition {
       this.#context.run(() => this.#guard.handOver())
     })
     if (this.#guard.isDepartureConfirmed) return
-    const advice =
-      'if they lose their majority and no partition is to blame, call partition.forgetMissing() on one of them'
+    const advice = `if they lose their majority and no partition is to blame, ${FORGET_MISSING}`
     const message = `no peer confirmed that ${node.name} has left, so the others may count it as missing: ${advice}`
     const { members, missing } = this.#guard.view
     const reason = missing.length < members ? 'timeout' : 'no-peer'
@@ -189,11 +236,32 @@ export class Partition {
   }
 }
 
+/** Warns of each finding that lasts, once. */
+function logLasting({ host, warn }: PluginContext<PartitionEvent>, findings: () => readonly Finding[]): void {
+  const check = (previous: ReadonlyMap<string, number>): void => {
+    const counts = new Map<string, number>()
+    for (const { code, message, advice } of findings()) {
+      counts.set(code, (previous.get(code) ?? 0) + 1)
+      if (counts.get(code) === 2) warn({ code, message: `${message}; ${advice}` })
+    }
+    host.schedule(LOG_CHECK_MS, () => check(counts))
+  }
+  host.schedule(LOG_CHECK_MS, () => check(new Map()))
+}
+
+function describeGrown({ members }: PartitionView, expected: number): Finding {
+  return {
+    code: 'ERR_EXPECTED_TOO_LOW',
+    message: `partition.expected is ${expected}, but there are ${members} voters: ${expected} that restart without reaching the others would form a second majority`,
+    advice: `set partition.expected to ${members}, or at least to ${Math.floor(members / 2) + 1}, in a rolling deploy`,
+  }
+}
+
 function describeForming(running: number, expected: number): Finding {
   return {
     code: 'ERR_NO_QUORUM',
     message: `the cluster has had no majority yet, and this node sees ${running} of the ${expected} expected voters`,
-    advice: 'start all expected nodes with the same partition option, and check that they can reach their seeds',
+    advice: `start all expected nodes with the partition option, and check that they can reach their seeds; if no other node runs or will start, ${FORGET_MISSING}`,
   }
 }
 
@@ -205,8 +273,7 @@ function describeMinority({ members, missing }: PartitionView): Finding {
   return {
     code: 'ERR_NO_QUORUM',
     message: `this node has no majority of the ${members} voters${names}`,
-    advice:
-      'repair the network; if the missing members have stopped for good, call node.partition.forgetMissing() on one node, or in strict mode on each',
+    advice: `repair the network; if the missing members have stopped for good, ${FORGET_MISSING}`,
   }
 }
 

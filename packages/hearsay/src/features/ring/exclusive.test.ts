@@ -90,6 +90,14 @@ describe('ring: exclusive ownership', () => {
       expect(error).toMatchObject({ code: 'ERR_EMPTY_RING', message: expect.stringContaining('has no quorum') })
   })
 
+  it('reports a member that owns keys without requireQuorum', async () => {
+    const { cluster, net, a } = await startThree()
+    expect(a.node.findings()).toEqual([])
+    await cluster.start('plain', {}, { ...VOTER, join: 'a' })
+    await net.advance(5000)
+    expect(a.node.findings()).toMatchObject([{ code: 'ERR_BAD_OPTION', message: expect.stringContaining('plain') }])
+  })
+
   it('does not report the success of a handler that was paused past its lease', async () => {
     const cluster = new CounterRing()
     const { net } = cluster

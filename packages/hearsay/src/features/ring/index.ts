@@ -5,6 +5,7 @@ import type { Plugin } from '../../node/plugin.ts'
 import { log, nameOf, watchIncompatible } from '../../plugin-api/context.ts'
 import { alreadyOpen, checkOpening, subjectOf } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
+import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
 import { type RequestContext, rpc } from '../rpc/index.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
@@ -117,6 +118,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           })),
       )
       const lease = quorum?.watchLease(() => rings.forEach((open) => open.onLease()))
+      quorum?.watchVote(() => rings.forEach((open) => open.updateWeight()))
+      context.diagnose(() => [...rings.values()].flatMap(describeUnleased))
       const updateLease = (): void => {
         if (!isAbandoned) quorum?.setLeaseWanted([...rings.values()].some((open) => open.needsLease))
       }
@@ -186,6 +189,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
                 hasQuorum() &&
                 describeIncompatible() === undefined &&
                 Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
+              hasVote: () => !settings.requireQuorum || quorum?.hasVote === true,
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
               nameOf: (peer) => nameOf(context, peer),
               updateLease,
@@ -209,6 +213,12 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
 
 function describeOverdue(open: OpenRing): string {
   return `${open.describeWait()} after ${open.context.settings.handoffTimeoutMs} ms, so the keys that this node has gained still wait`
+}
+
+function describeUnleased({ name, context }: OpenRing): Finding[] {
+  const names = escapeForTerminal(context.ownership.unleased.slice(0, 5).join(', '))
+  const message = `ring "${name}" has requireQuorum, but not on ${names}, so a partition can give a key two owners`
+  return names === '' ? [] : [{ code: 'ERR_BAD_OPTION', message, advice: 'set requireQuorum on every member' }]
 }
 
 /** Finishes this node's handoff when it leaves, and reports the keys that it could not hand over. */

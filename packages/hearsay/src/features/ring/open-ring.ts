@@ -41,6 +41,8 @@ export interface RingOwner {
    * versions.
    */
   isEligible(): boolean
+  /** Returns whether this node has its vote. Always true without `requireQuorum`. */
+  hasVote(): boolean
   sendLoad(member: string, load: number): void
   nameOf(peer: PeerId): string
   /** Called when {@link OpenRing.needsLease} may have changed. */
@@ -110,6 +112,11 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** The node that has opened the ring. */
   get node(): BaseNode {
     return this.context.node
+  }
+
+  /** Read by `createProbes()`. */
+  get requiresQuorum(): boolean {
+    return this.context.settings.requireQuorum
   }
 
   /** Whether work on a key is running. */
@@ -227,9 +234,14 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     ]
   }
 
+  /** Like `ready()`, but does not wait for this node's vote. Resolves to false on a timeout. */
+  async untilServing(timeoutMs: number): Promise<boolean> {
+    return (await this.#waiters.wait(() => this.#isReady(), { timeoutMs })) === true
+  }
+
   protected override readyCheck(): ReadyCheck {
     return {
-      catchUp: (signal) => this.#waiters.wait(() => this.#isReady(), { signal }),
+      catchUp: (signal) => this.#waiters.wait(() => this.#isReady() && this.#owner.hasVote(), { signal }),
       describeWait: () => this.describeWait(),
     }
   }
@@ -305,6 +317,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       return `${this.#owner.nameOf(peer)} ${problem}`
     })
     if (this.#lacksMajority()) waits.push(NO_MAJORITY)
+    else if (!this.#owner.hasVote()) waits.push('this node has no vote yet')
     return (
       describeIncompatible() ??
       (waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys')

@@ -42,7 +42,8 @@ export interface SingletonApi {
  * only after the returned promise has settled.
  *
  * If the task returns, it is not started again while this node remains the owner. If the task throws, the node warns
- * with `ERR_SINGLETON_FAILED` and restarts it. The restart delay begins at 1 second and doubles up to 30 seconds.
+ * with `ERR_SINGLETON_FAILED` and restarts it. The restart delay begins at 1 second and doubles up to 30 seconds. A
+ * task that is aborted because the process has paused gets the same warning, and a delay from the second time on.
  *
  * With the `store` option, each run gets a higher `fencingToken` than all earlier runs on any member. The token is the
  * `createRevision` of the key `singleton/NAME` in that store.
@@ -80,8 +81,9 @@ export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffT
 /**
  * This node's handle to a singleton.
  *
- * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. After `close()`, only
- * other members can run the task. If the task is running on this node, `close()` first stops it and waits for it to
+ * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. With
+ * `requireQuorum`, it also waits for this node's vote. After `close()`, only other
+ * members can run the task. If the task is running on this node, `close()` first stops it and waits for it to
  * finish. By default, `close()` waits at most `handoffTimeoutMs`.
  */
 export interface Singleton extends Handle<SingletonEvents> {

@@ -13,6 +13,7 @@ export interface Term {
 
 /** Decides which member runs a singleton. */
 export interface Election {
+  readonly requiresQuorum?: boolean
   /** Whether {@link claim} can succeed now. */
   readonly isCandidate: boolean
   /** Whether the task may continue on this node. */

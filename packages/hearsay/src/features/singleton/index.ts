@@ -6,6 +6,7 @@ import { LEASE_TTL } from '../strong-store/index.ts'
 import type { SingletonApi, SingletonOptions, SingletonTask, StrictSingletonOptions } from './api.ts'
 import type { Election } from './election.ts'
 import { LeaseElection } from './lease-election.ts'
+import { PauseWatch } from './pause-watch.ts'
 import { overlapOf, SingletonRunner } from './runner.ts'
 
 const CLAIM_TIMEOUT_MS = 30_000
@@ -18,6 +19,7 @@ function ringElection(owners: OpenRing, key: string, self: string): Election {
   let listener = (): void => {}
   owners.reportAs = overlapOf(key)
   return {
+    requiresQuorum: owners.requiresQuorum,
     get isCandidate() {
       return owners.owns(key)
     },
@@ -36,7 +38,8 @@ function ringElection(owners: OpenRing, key: string, self: string): Election {
     async claim() {
       if (!owners.owns(key)) return undefined // another member has claimed it since
       await owners.move(key, self)
-      await owners.ready({ timeoutMs: CLAIM_TIMEOUT_MS }) // all members now know that the key stays on this node
+      if (!(await owners.untilServing(CLAIM_TIMEOUT_MS))) return undefined
+      // All members now know that the key stays on this node.
       const hold = await owners.acquire(key)
       hold?.signal.addEventListener('abort', listener) // the `change` event follows a turn later
       return hold
@@ -81,6 +84,7 @@ export function singleton(
       const rings = context.use(ring())
       const runners = new Map<string, SingletonRunner>()
       const strict = new Set<SingletonRunner>()
+      const pauses = context.mountLocal((env) => new PauseWatch(env)).layer
       context.hook('drain', async ({ signal }) => {
         await Promise.allSettled([...strict].map((runner) => runner.close({ signal }))) // a ring drains by itself
       })
@@ -107,7 +111,7 @@ export function singleton(
             name,
             election,
             task as SingletonTask,
-            { handoffTimeoutMs, signal },
+            { handoffTimeoutMs, signal, pauses },
             () => {
               runners.delete(name)
               strict.delete(runner)

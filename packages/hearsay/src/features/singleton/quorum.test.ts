@@ -76,6 +76,36 @@ describe('singleton with requireQuorum', () => {
     await net.until(() => job.isRunning, 3500, 100)
   })
 
+  // regression: quorum-singleton-restarts-forever
+  describe('whose task blocks the event loop', () => {
+    async function runBlocking(blockMs: number, options: { pauseToleranceMs?: number }, requireQuorum = true) {
+      const net = virtualNetwork({ plugins: [singleton()] })
+      const result = { starts: 0, finished: 0, warnings: [] as string[] }
+      for (const node of await net.createCluster(3, { partition: { expected: 3 }, ...options })) {
+        node.on('warning', ({ code, message }) => code === 'ERR_SINGLETON_FAILED' && result.warnings.push(message))
+        const task: SingletonTask = async ({ signal }) => {
+          result.starts++
+          net.block(node, blockMs)
+          await net.sleep(blockMs + 1000, { signal })
+          result.finished++
+        }
+        void net.sleep(15_000).then(() => node.singleton('import', task, { requireQuorum }))
+      }
+      await net.advance(200_000)
+      return result
+    }
+
+    it.each([2000, 9000])('finishes after %i ms within a raised pause tolerance', async (blockMs) => {
+      expect(await runBlocking(blockMs, { pauseToleranceMs: 20_000 })).toEqual({ starts: 1, finished: 1, warnings: [] })
+    })
+
+    it.each([true, false])('otherwise warns and backs off (requireQuorum: %s)', async (requireQuorum) => {
+      const { starts, warnings } = await runBlocking(requireQuorum ? 2000 : 8000, {}, requireQuorum)
+      expect(warnings[0]).toMatch(/"import".*paused.*pauseToleranceMs/)
+      expect(starts).toBeLessThan(25)
+    })
+  })
+
   it.each(['close', 'leave'] as const)('lets the task stop after node.%s()', async (method) => {
     const { net, owner, overlaps, hasMoved } = await startThree(1)
     void owner[method]()

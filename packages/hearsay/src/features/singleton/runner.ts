@@ -6,9 +6,26 @@ import { type Context, log } from '../../plugin-api/context.ts'
 import { Handle, handleContext } from '../../plugin-api/handle.ts'
 import type { Singleton, SingletonEvents, SingletonOptions, SingletonTask } from './api.ts'
 import type { Election } from './election.ts'
+import type { PauseWatch } from './pause-watch.ts'
 
 const MIN_BACKOFF_MS = 1000
 const MAX_BACKOFF_MS = 30_000
+
+const PAUSE_ADVICE =
+  'move blocking work to a worker thread, or raise pauseToleranceMs, and with requireQuorum keep partition.missingAfterMs above it'
+
+interface RunnerOptions extends Pick<SingletonOptions, 'signal'> {
+  readonly handoffTimeoutMs: number
+  readonly pauses: PauseWatch
+}
+
+/** Why a run ended before its task had finished. */
+interface Failure {
+  readonly what: string
+  readonly detail: string
+  readonly cause?: unknown
+  readonly isPause?: boolean
+}
 
 /** Describes a task that has not stopped in time. */
 export function overlapOf(name: string): UnconfirmedState {
@@ -23,6 +40,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
   readonly #task: SingletonTask
   readonly #timeoutMs: number
   readonly #onStop: () => void
+  readonly #pauses: PauseWatch
   readonly #waiters: Waiters
   #running: AbortController | undefined
   #ownerName: string | undefined
@@ -33,7 +51,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     name: string,
     election: Election,
     task: SingletonTask,
-    { handoffTimeoutMs, signal }: Pick<SingletonOptions, 'signal'> & { readonly handoffTimeoutMs: number },
+    { handoffTimeoutMs, signal, pauses }: RunnerOptions,
     onStop: () => void,
   ) {
     super(context, 'singleton', name, signal)
@@ -42,6 +60,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     this.#task = bindContext(task)
     this.#timeoutMs = handoffTimeoutMs
     this.#onStop = onStop
+    this.#pauses = pauses
     this.#waiters = new Waiters(context.host)
     election.onChange(() => {
       if (!election.isOwner)
@@ -56,6 +75,11 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
   get isRunning(): boolean {
     this.#context.host.reportLag()
     return this.#running !== undefined
+  }
+
+  /** Read by `createProbes()`. */
+  get requiresQuorum(): boolean {
+    return this.#election.requiresQuorum === true
   }
 
   owner(): Member | undefined {
@@ -101,21 +125,31 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
       const failure = await this.#run(term.fencingToken).finally(() => term.release())
       if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
       if (failure === undefined) continue
-      const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
+      const delayMs = failure.isPause === true ? backoffMs - MIN_BACKOFF_MS : backoffMs // one pause may be an accident
+      const message = `the task of singleton "${this.name}" ${failure.what}, and restarts in ${delayMs} ms: ${failure.detail}`
       warn({ code: 'ERR_SINGLETON_FAILED', message, cause: failure.cause })
-      await this.#waiters.sleep(backoffMs)
+      await this.#waiters.sleep(delayMs)
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
     }
   }
 
   /**
-   * Runs the task. Resolves once the task's signal has aborted and the task has settled. If the task failed before the
-   * abort, the result is the task's error.
+   * Runs the task. Resolves once the task's signal has aborted and the task has settled. The result says if the task
+   * threw before the abort, or if a pause caused the abort.
    */
-  async #run(fencingToken: number | undefined): Promise<HearsayError | undefined> {
+  async #run(fencingToken: number | undefined): Promise<Failure | undefined> {
     if (this.#isStopped || !this.#election.isOwner) return undefined
     const { signal } = (this.#running = new AbortController())
-    const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
+    const run: { isSettled: boolean; failure?: Failure } = { isSettled: false }
+    signal.addEventListener('abort', () => {
+      const pausedMs = Math.round(this.#pauses.recentMs)
+      if (pausedMs === 0 || run.isSettled || this.isClosed) return
+      run.failure ??= {
+        what: `was aborted after the process had paused for ${pausedMs} ms`,
+        detail: PAUSE_ADVICE,
+        isPause: true,
+      }
+    })
     log(this.#context, { singleton: this.name }, 'singleton started')
     this.dispatch('start')
     void (async () => {
@@ -123,8 +157,8 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
         if (!signal.aborted) await this.#task({ signal, fencingToken })
       } catch (cause) {
         if (!signal.aborted) {
-          run.failure = new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause })
-          this.#abort(run.failure)
+          run.failure = { what: 'failed', detail: errorMessage(cause), cause }
+          this.#abort(new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause }))
         }
       }
       run.isSettled = true

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { badOption, checkOptions, checkValue, type NodeWarning, withMethods } from 'hearsay-common'
 import type { WaitOptions } from 'hearsay-common/io'
+import type { PartitionApi } from '../../features/partition/index.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
@@ -24,7 +25,8 @@ export interface Probes {
   readonly live: () => Response
   /**
    * The readiness probe. It fails until the node and the `waitFor` handles are ready, and fails again once a shutdown
-   * or a leave begins.
+   * or a leave begins. With the `partition` option, it also waits for the node's vote. While the first majority needs
+   * more nodes, it waits neither for the vote nor for handles with `requireQuorum`, so that those nodes get started.
    */
   readonly ready: () => Response
 }
@@ -70,8 +72,15 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   for (const handle of pending.keys()) awaitReady(handle)
 
   const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
+  const whyStarting = (): string | undefined => {
+    const { partition } = node as Partial<PartitionApi>
+    if (partition?.awaitsNodes === true)
+      for (const handle of pending.keys()) if (Reflect.get(handle, 'requiresQuorum') === true) pending.delete(handle)
+    const lacksVote = partition?.isReady === false
+    return pending.values().next().value ?? (lacksVote ? 'the node has no vote yet' : undefined)
+  }
   const whyUnready = (): string | undefined =>
-    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? pending.values().next().value)
+    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyStarting())
   const answer = (problem: string | undefined) =>
     ({
       status: problem === undefined ? 200 : 503,

@@ -58,6 +58,11 @@ export class ConfigurationAgreement {
     return new Set([this.#agreed, ...this.#proposed.values()].flatMap(({ members }) => members))
   }
 
+  /** Whether the adopted configuration has a member that may still be running. If not, a new cluster must form. */
+  get hasVoters(): boolean {
+    return this.#agreed.members.some((instanceId) => !this.#instances.hasEnded(instanceId))
+  }
+
   /** Returns whether this node knows all the configurations that a record mentions. */
   knowsAllOf({ agreed, highest, votes }: InstanceRecord): boolean {
     const { number } = this.#agreed
@@ -85,7 +90,7 @@ export class ConfigurationAgreement {
    * reached.
    */
   learn(agreed: Configuration, proposed: readonly Configuration[]): boolean {
-    if (agreed.number > this.#agreed.number) this.#agree(agreed)
+    if (supersedes(agreed, this.#agreed)) this.#agree(agreed)
     return proposed.filter((proposal) => !this.#addProposal(proposal)).length === 0
   }
 
@@ -97,6 +102,13 @@ export class ConfigurationAgreement {
     const number = this.#numberAfter(present)
     const members = [...present].sort((a, b) => a - b)
     this.#addProposal({ id: hashText(`${number}:${members.join()}`) >>> 0, number, members })
+  }
+
+  /** Like {@link propose}, unless the `running` instances can complete an open proposal. */
+  proposeUnlessVoting(running: ReadonlySet<InstanceId>): void {
+    const isVoting = this.proposed.some(({ members }) => members.every((id) => running.has(id)))
+    // Proposals that cannot complete stay open, and must leave room for one that can.
+    if (!isVoting && this.#proposed.size < MAX_PROPOSED / 2) this.propose(running)
   }
 
   /** Makes the reachable instances the new configuration, without a vote. Used when an operator requests it. */
@@ -183,6 +195,11 @@ export class ConfigurationAgreement {
     const count = remaining.filter((instanceId) => present.has(instanceId)).length
     return count === remaining.length || 2 * count > members.filter((id) => !this.#instances.hasLeft(id)).length
   }
+}
+
+/** Orders adopted configurations. Two can have the same number only if they come from separate clusters, or by force. */
+function supersedes(a: Configuration, b: Configuration): boolean {
+  return (a.number - b.number || a.members.length - b.members.length || a.id - b.id) > 0
 }
 
 const UNKNOWN: Pick<InstanceRecord, 'agreed' | 'highest' | 'votes'> = { agreed: 0, highest: 0, votes: [] }

@@ -1,12 +1,11 @@
 import type { PeerId } from '../../../core/env.ts'
-import { type ConfigurationAgreement, MAX_PROPOSED } from './agreement.ts'
+import type { ConfigurationAgreement } from './agreement.ts'
 import type { InstanceTable } from './instance-table.ts'
-import { LEASE_END_PERIODS } from './leases.ts'
 import { type Configurations, type InstanceId, PARTITION_TAGS } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 
-/** How many periods a departing voter waits for peers to respond, or for replacement nodes to join. */
-const RESPONSE_PERIODS = 2
+/** How many periods a node waits for peers to respond to its poll, or for replacement nodes to join. */
+export const RESPONSE_PERIODS = 2
 /** A leaving voter waits at most this many periods for a new configuration to be adopted. */
 const HANDOVER_PERIODS = 5
 
@@ -51,9 +50,10 @@ export class Departure {
     return ended.length === 0 || (ended.length === voters.length && this.#table.present(now).length === 0)
   }
 
-  onResponse(peer: PeerId, { tag, from, ended }: Configurations): void {
+  onResponse(peer: PeerId, { tag, from, agreed, ended }: Configurations): void {
     const left = ended.flatMap(({ instanceId, hasLeft }) => (hasLeft ? instanceId : []))
-    if (tag === PARTITION_TAGS.poll && this.#table.record(from) !== undefined) this.#leaving.add(from)
+    const isLeaving = tag === PARTITION_TAGS.poll && agreed.members.includes(from) // others poll to get a vote
+    if (isLeaving && this.#table.record(from) !== undefined) this.#leaving.add(from)
     this.#responded.add(peer)
     if (!left.includes(this.#self)) return
     this.#informed.add(peer)
@@ -69,8 +69,13 @@ export class Departure {
    * Runs the next step of a leaving voter's handover. The step can propose a new configuration. Returns whether the
    * handover is over.
    * @param peers - The peers that are being polled.
+   * @param mayPropose - Returns whether a set of instances may become the next configuration.
    */
-  handOver(peers: readonly PeerId[], now: number): boolean {
+  handOver(
+    peers: readonly PeerId[],
+    now: number,
+    mayPropose: (instances: ReadonlySet<InstanceId>) => boolean,
+  ): boolean {
     const agreement = this.#agreement
     const { expected, periodMs } = this.#options
     const periods = (now - this.#startedAt) / periodMs
@@ -84,12 +89,7 @@ export class Departure {
     if (periods < RESPONSE_PERIODS && (mayGetSuccessors || peers.some((peer) => !this.#responded.has(peer))))
       return false
     if (remaining.length === running.size && remaining.every((id) => running.has(id))) return true
-    const { proposed } = agreement
-    const isVoting = proposed.some(({ members }) => members.every((id) => running.has(id)))
-    // Proposals that cannot complete stay open, and must leave room for one that can.
-    const mayPropose =
-      agreement.isMajority(running) && (agreement.isStrictMajority(running) || periods > LEASE_END_PERIODS)
-    if (!isVoting && proposed.length < MAX_PROPOSED / 2 && mayPropose) agreement.propose(running)
+    if (mayPropose(running)) agreement.proposeUnlessVoting(running)
     return false
   }
 }

@@ -96,6 +96,11 @@ export interface DepartedEvent extends LayerEvent {
   readonly type: 'departed'
 }
 
+/** Emitted when this node gains or loses its vote. */
+export interface VoteEvent extends LayerEvent {
+  readonly type: 'vote'
+}
+
 /** Emitted when this node's lease begins or ends, and when this node has learned which other nodes hold a lease. */
 export interface LeaseEvent extends LayerEvent {
   readonly type: 'lease'
@@ -125,6 +130,7 @@ export type PartitionGuardEvent =
   | HealedEvent
   | RepairEvent
   | DepartedEvent
+  | VoteEvent
   | LeaseEvent
   | VoterMissingEvent
   | HolderSilentEvent

@@ -14,6 +14,8 @@ interface Entry {
   record: InstanceRecord
   /** When the instance wrote the record, estimated as the arrival time minus the record's age. */
   writtenAt: number
+  /** Since when the instance has been present without interruption. */
+  presentSince: number
   /** When the last direct message from the instance arrived. */
   lastDirectAt: number
   missingSince: number | undefined
@@ -66,7 +68,7 @@ export class InstanceTable {
         this.#pins?.unpin(known.record.peer)
       }
       known.record = record
-      known.writtenAt = Math.max(known.writtenAt, now - ageMs)
+      this.#refresh(known, now - ageMs)
     }
   }
 
@@ -102,10 +104,12 @@ export class InstanceTable {
     this.#inClusterSince = Math.min(this.#inClusterSince, now)
   }
 
-  /** Records a direct message from an instance. */
+  /** Records a direct message from an instance. It counts as a heartbeat, because the sender's period may be long. */
   onDirectMessage(instanceId: InstanceId, now: number): void {
     const entry = this.#entries.get(instanceId)
-    if (entry !== undefined) entry.lastDirectAt = now
+    if (entry === undefined) return
+    entry.lastDirectAt = now
+    this.#refresh(entry, now)
   }
 
   /** Makes every record `ms` milliseconds older. Used after the process was paused. */
@@ -137,6 +141,12 @@ export class InstanceTable {
   /** Returns whether an instance has written a heartbeat at or after `time`. */
   hasRunSince(instanceId: InstanceId, time: number): boolean {
     return (this.#entries.get(instanceId)?.writtenAt ?? Number.NEGATIVE_INFINITY) >= time
+  }
+
+  /** Returns whether an instance's heartbeats have covered `ms` without a gap that made it missing. */
+  hasLasted(instanceId: InstanceId, ms: number): boolean {
+    const entry = this.#entries.get(instanceId)
+    return entry !== undefined && entry.writtenAt - entry.presentSince >= ms
   }
 
   /** Returns the records of instances with a recent heartbeat. */
@@ -177,6 +187,11 @@ export class InstanceTable {
     for (const instanceId of this.#entries.keys()) this.#remove(instanceId)
   }
 
+  #refresh(entry: Entry, writtenAt: number): void {
+    if (!this.#isFresh(entry, writtenAt)) entry.presentSince = writtenAt
+    entry.writtenAt = Math.max(entry.writtenAt, writtenAt)
+  }
+
   #add(record: InstanceRecord, writtenAt: number, now: number): void {
     if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now)))
       return
@@ -184,6 +199,7 @@ export class InstanceTable {
     this.#entries.set(record.instanceId, {
       record,
       writtenAt,
+      presentSince: writtenAt,
       lastDirectAt: Number.NEGATIVE_INFINITY,
       missingSince: this.#unseenSince(record, writtenAt),
     })

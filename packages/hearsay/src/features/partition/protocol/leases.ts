@@ -9,8 +9,11 @@ import type { PartitionOptions } from './options.ts'
 const LEASE_PERIODS = 2
 const MARGIN_PERIODS = 0.5
 const RENEW_PERIODS = 0.5
-/** After this many periods, a granted lease has expired on every node. */
-export const LEASE_END_PERIODS: number = LEASE_PERIODS + MARGIN_PERIODS
+/**
+ * The longest lease, with its margin. Each holder chooses the length of its own lease, and every voter grants up to this
+ * length, so that the members' settings may differ.
+ */
+const MAX_LEASE_MS = 60_000
 
 /** The node services that {@link Leases} needs. */
 export interface LeaseHolder {
@@ -18,6 +21,8 @@ export interface LeaseHolder {
   readonly instance: number
   /** Whether strict mode is on. If so, data relayed by other members is not trusted. */
   readonly isStrict?: boolean
+  /** The longest pause that the lease should outlast, in milliseconds. Default: none. */
+  readonly pauseToleranceMs?: number
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
   /** Returns the wall-clock time. Unlike `elapsed`, it keeps advancing while the machine is suspended. */
@@ -43,6 +48,11 @@ interface Round {
 export class Leases implements QuorumLease {
   readonly #holder: LeaseHolder
   readonly #options: PartitionOptions
+  readonly #periodMs: number
+  readonly #leaseMs: number
+  /** How long the other nodes respect this node's lease. */
+  readonly #respectMs: number
+  #longestMs: number
   /** The latest known lease request of each instance. `endsAt` includes the safety margin. */
   readonly #known = new Map<number, { readonly round: number; readonly endsAt: number }>()
   readonly #pending = new Map<number, Round>()
@@ -59,6 +69,22 @@ export class Leases implements QuorumLease {
   constructor(holder: LeaseHolder, options: PartitionOptions) {
     this.#holder = holder
     this.#options = options
+    const periodMs = (this.#periodMs = Math.min(options.periodMs, MAX_LEASE_MS / (LEASE_PERIODS + MARGIN_PERIODS)))
+    // A node that pauses for `missingAfterMs` loses its majority, so a longer lease would only delay failovers.
+    const maxMs = Math.min(options.missingAfterMs, MAX_LEASE_MS) - MARGIN_PERIODS * periodMs
+    const tolerantMs = Math.min((holder.pauseToleranceMs ?? 0) + periodMs, maxMs)
+    this.#leaseMs = Math.max(LEASE_PERIODS * periodMs, tolerantMs)
+    this.#longestMs = this.#respectMs = this.#leaseMs + MARGIN_PERIODS * periodMs
+  }
+
+  /** The length of the longest lease that this node has heard of, with its margin, in milliseconds. */
+  get longestMs(): number {
+    return this.#longestMs
+  }
+
+  /** How often to check whether the lease is due, in milliseconds. */
+  get tickMs(): number {
+    return (RENEW_PERIODS * this.#periodMs) / 2
   }
 
   get term(): number {
@@ -77,7 +103,11 @@ export class Leases implements QuorumLease {
 
   /** Whether it is time to request or renew the lease. */
   get isDue(): boolean {
-    return !this.knowsAllHolders || this.expiresInMs <= (LEASE_PERIODS - RENEW_PERIODS) * this.#options.periodMs
+    return !this.knowsAllHolders || this.expiresInMs <= this.#leaseMs - RENEW_PERIODS * this.#periodMs
+  }
+
+  hasRequested(instance: number): boolean {
+    return this.#known.has(instance)
   }
 
   /** Starts a new lease request round, and returns the request to send to the voters. */
@@ -86,7 +116,7 @@ export class Leases implements QuorumLease {
     for (const [number, round] of this.#pending) if (this.#remainingMs(round) <= 0) this.#pending.delete(number)
     const [sentAt, wallSentAt] = [this.#holder.elapsed(), this.#holder.wallClock()]
     this.#pending.set(this.#round + 1, { sentAt, wallSentAt, isCensus, voters: new Set() })
-    return { lease: this.#announce(LEASE_END_PERIODS * this.#options.periodMs), isCensus }
+    return { lease: this.#announce(this.#respectMs), isCensus }
   }
 
   /**
@@ -130,18 +160,19 @@ export class Leases implements QuorumLease {
    * was dropped for lack of room, or if a record's duration was capped.
    */
   merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
-    const { maxMembers, missingAfterMs } = this.#options
+    const { maxMembers } = this.#options
     const now = this.#holder.elapsed()
     let isComplete = true
     for (const { instance, round, remainingMs } of records) {
       const known = this.#known.get(instance)
       const hasRoom = known !== undefined || this.#known.size < maxMembers
       const isNewer = round > (known?.round ?? 0)
-      const endsAt = now + Math.min(remainingMs, missingAfterMs)
+      const endsAt = now + Math.min(remainingMs, MAX_LEASE_MS)
+      this.#longestMs = Math.max(this.#longestMs, endsAt - now)
       if (this.#holder.isStrict && known !== undefined && isNewer !== isFromHolder)
         this.#known.set(instance, { round: Math.max(round, known.round), endsAt: Math.max(endsAt, known.endsAt) })
       else if (hasRoom && isNewer) this.#known.set(instance, { round, endsAt })
-      isComplete &&= hasRoom && remainingMs <= missingAfterMs
+      isComplete &&= hasRoom && remainingMs <= MAX_LEASE_MS + 1 // for rounding errors
     }
     return isComplete
   }
@@ -157,7 +188,7 @@ export class Leases implements QuorumLease {
    * missed two renewals in a row.
    */
   overdue(sinceMs: number): number[] {
-    const at = this.#holder.elapsed() + (LEASE_END_PERIODS - 2.5 * RENEW_PERIODS) * this.#options.periodMs
+    const at = this.#holder.elapsed() + this.#respectMs - 2.5 * RENEW_PERIODS * this.#periodMs
     return [...this.#known].flatMap(([instance, { endsAt }]) => (endsAt <= at && endsAt > at - sinceMs ? instance : []))
   }
 
@@ -180,6 +211,6 @@ export class Leases implements QuorumLease {
 
   #remainingMs({ sentAt, wallSentAt }: Round): number {
     const ageMs = Math.max(this.#holder.elapsed() - sentAt, this.#holder.wallClock() - wallSentAt)
-    return LEASE_PERIODS * this.#options.periodMs - ageMs
+    return this.#leaseMs - ageMs
   }
 }

@@ -20,8 +20,9 @@ export type PartitionPolicy<P = PeerId> = 'serve' | 'read-only-minority' | ((vie
 /** Options for the partition guard. */
 export interface PartitionOptions<P = PeerId> {
   /**
-   * The initial cluster size. The nodes do not agree on a configuration until this many are present. If the value is
-   * lower than the real cluster size, two groups of nodes could each form a cluster.
+   * The initial cluster size. The nodes do not agree on a configuration until this many are present. Keep it above
+   * half of the real cluster size, or two groups of nodes could each form a cluster: the node then reports
+   * `ERR_EXPECTED_TOO_LOW`. Like all these settings, it can be changed in a rolling deploy.
    */
   readonly expected: number
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
@@ -34,7 +35,8 @@ export interface PartitionOptions<P = PeerId> {
   readonly missingAfterMs: number
   /**
    * How long a change must be stable before it takes effect, in milliseconds. The delay applies when the node regains a
-   * majority and when the membership changes. Graceful leaves are not delayed. Default: 5000.
+   * majority and when the membership changes. Graceful leaves are not delayed, and a new node gets its vote after
+   * 40% of this time. Default: 5000.
    */
   readonly settleMs: number
   /** How long a missing member is remembered, in milliseconds. Default: one hour. */

@@ -15,6 +15,8 @@ import type { PartitionOptions } from './options.ts'
 import { PartitionGuard } from './partition-guard.ts'
 
 const B = 1 as PeerId
+/** Before a guard forms a cluster, it waits for `settleMs`, and then two periods for its silent peer. */
+const FORMED_MS = 9000
 
 /** Starts a guard on node 0, whose only peer is node 1. */
 function guard(options: Partial<PartitionOptions> = {}): [PartitionGuard, RecordingEnv] {
@@ -46,12 +48,12 @@ describe('PartitionGuard', () => {
   it('forms a majority alone if expected is 1', () => {
     const [layer, env] = guard({ policy: 'read-only-minority' })
     expect([layer.mayWrite, layer.view.quorumStatus]).toEqual([false, 'forming'])
-    env.advance(layer, 7000)
+    env.advance(layer, FORMED_MS)
     expect([layer.mayWrite, layer.view]).toEqual([
       true,
       { quorumStatus: 'majority', members: 1, missing: [], brokenLinks: [] },
     ])
-    expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition'])
+    expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition', 'vote'])
   })
 
   it('rejects counters that would leave no room to advance', () => {
@@ -60,13 +62,13 @@ describe('PartitionGuard', () => {
     for (const changes of [{ beat: absurd }, { highest: absurd }])
       layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
     layer.onMessage(B, configurations({ agreed: { id: 1, number: absurd, members: [7] } }))
-    env.advance(layer, 7000)
+    env.advance(layer, FORMED_MS)
     expect([layer.rejected, layer.view.quorumStatus]).toEqual([3, 'majority'])
   })
 
   it('keeps its majority when newcomers crash right after they have appeared', () => {
     const [layer, env] = guard()
-    env.advance(layer, 7000)
+    env.advance(layer, FORMED_MS)
     const newcomers = [2 ** 48 + 1, 2 ** 48 + 2].map((instanceId) => ({ record: record({ instanceId }), ageMs: 0 }))
     layer.onMessage(B, sightings({ sightings: newcomers }))
     env.advance(layer, 30_000)
@@ -113,7 +115,7 @@ describe('PartitionGuard', () => {
 
   it('responds with all records, its own first, and sends configurations to a peer that is behind', () => {
     const [layer, env] = guard()
-    env.advance(layer, 7000)
+    env.advance(layer, FORMED_MS)
     env.takeSent()
     const more = Array.from({ length: 15 }, (_, i) => ({
       record: record({ instanceId: 20 + i, peer: (20 + i) as PeerId }),

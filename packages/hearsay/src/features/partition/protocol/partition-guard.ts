@@ -6,6 +6,7 @@ import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { MemberJoinedEvent, PeerSampler, QuorumLease } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
+import { Arrival } from './arrival.ts'
 import { Departure } from './departure.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
@@ -16,6 +17,7 @@ import { mayWrite } from './may-write.ts'
 import {
   type AgedRecord,
   type Configurations,
+  type EndedInstance,
   type InstanceId,
   type InstanceRecord,
   PARTITION_TAGS,
@@ -33,11 +35,16 @@ import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './valida
  * loss.
  */
 const LINK_SILENCE_PERIODS = 10
-/** How many times per period a leaving node polls its peers. Lease requests are retried at the same rate. */
+/** How many times per period an arriving or leaving node polls its peers. */
 const POLLS_PER_PERIOD = 4
 /** A new node immediately contacts the first members that it discovers, up to this number. */
 const FIRST_CONTACTS = 3
-const TIMER = { period: 0, poll: 1, lease: 2 } as const
+/**
+ * A new node asks for its vote after this share of `settleMs`. Without the wait, nodes that crash right after their
+ * start would become voters, and the cluster could lose its majority.
+ */
+const PROBATION = 0.4
+const TIMER = { period: 0, poll: 1, lease: 2, arrival: 3 } as const
 
 /**
  * Determines whether this node is in the majority of its cluster.
@@ -73,7 +80,17 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #refusals = new Map<InstanceId, number>()
   #record: InstanceRecord
   #present: readonly InstanceRecord[] = []
+  /** The present instances that are voters, or have lasted long enough to become voters. */
+  #candidates = new Set<InstanceId>()
+  /** When the candidates or the configuration last changed. */
   #changedAt = 0
+  #changedNumber = 0
+  readonly #startedAt: number
+  /** The crashed or departed instance that had this node's address. */
+  #predecessor: InstanceId | undefined
+  #arrival: Arrival | undefined
+  #arrivalTimer: TimerId | undefined
+  #hasVote = false
   /** The start of the current uninterrupted majority. */
   #majoritySince = Number.POSITIVE_INFINITY
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
@@ -104,6 +121,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#data = data
     this.#random = () => env.random()
     this.#holder = holder
+    this.#startedAt = env.now()
     this.#minSize = this.#options.expected
     this.#instanceId = holder.isStrict ? holder.instance : randomUint48(this.#random) // which the transport can check
     this.#table = new InstanceTable(this.#options, pins)
@@ -125,6 +143,19 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /** Whether the policy currently allows this node to write. */
   get mayWrite(): boolean {
     return mayWrite(this.#options.policy, this.#view)
+  }
+
+  /** Whether this node is a voter of the adopted configuration, and reaches a majority. */
+  get hasVote(): boolean {
+    return this.#hasVote
+  }
+
+  /** Whether no peer knows of any voters, and too few nodes are running to form a cluster. */
+  get awaitsNodes(): boolean {
+    const { neighbors } = this.#sampler
+    if (this.#agreement.hasVoters || neighbors.length + 1 >= this.#options.expected) return false
+    const informed = this.#table.present(this.#env.now()).filter((record) => this.#agreement.knowsAllOf(record))
+    return neighbors.every((peer) => informed.some((record) => record.peer === peer))
   }
 
   /** This node's quorum lease, which hash rings use to guarantee exclusive ownership. */
@@ -205,12 +236,17 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   start(): void {
     this.#updateOwnRecord()
     this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, TIMER.period, 0)
+    this.#arrivalTimer = this.#env.setTimer(Math.ceil(PROBATION * this.#options.settleMs), TIMER.arrival, 0)
   }
 
   onTimer(kind: number): void {
+    if (kind === TIMER.arrival) {
+      this.#arrivalTimer = undefined
+      return this.#arrive(true)
+    }
     if (kind === TIMER.lease) return this.#keepLease()
     if (kind === TIMER.poll) {
-      this.#setPollTimer()
+      this.#setPollTimer(TIMER.poll)
       return this.#depart(true)
     }
     this.#env.setTimer(this.#options.periodMs, TIMER.period, 0)
@@ -234,6 +270,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#repair(returned.length > 0, now)
     this.#heal(returned, now)
     this.#sendRequests()
+    if (this.#arrivalTimer === undefined) this.#arrive(true)
   }
 
   onMessage(peer: PeerId, message: PartitionMessage): void {
@@ -252,9 +289,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const knowsAllLeases = this.#leases.merge(message.leases ?? [])
     if ('agreed' in message) this.#onConfigurations(peer, message, knowsAllLeases, now)
     else this.#onSightings(peer, message)
-    if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return
-    this.#updatePresent(now)
-    if (this.#agreement.isMajority(instanceIds(this.#present))) this.#updateView(now)
+    this.#updateViewEarly(now)
   }
 
   onEvent(event: LayerEvent): void {
@@ -292,7 +327,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#onGrant(this.#instanceId, request.lease.round)
     }
     this.#reportLease(false)
-    const tickMs = this.#options.periodMs / POLLS_PER_PERIOD
+    const { tickMs } = leases
     for (const instance of leases.overdue(tickMs)) this.#emit({ type: 'holder-silent', instance })
     const delayMs = Math.min(tickMs, Math.ceil(leases.expiresInMs))
     this.#leaseTimer = this.#env.setTimer(Math.max(0, delayMs), TIMER.lease, 0)
@@ -344,7 +379,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #onSightings(peer: PeerId, { tag, from }: Sightings): void {
     if (tag === PARTITION_TAGS.response) this.#links.onResponse(from)
     if (tag === PARTITION_TAGS.request) this.#sendRecords(peer, PARTITION_TAGS.response)
-    if (tag !== PARTITION_TAGS.more && this.#mayBeBehind(this.#table.record(from)))
+    const { agreed } = this.#agreement
+    const isForeign = agreed.number > 0 && !agreed.members.includes(from) // its own voters may have the same number
+    if (tag !== PARTITION_TAGS.more && (isForeign || this.#mayBeBehind(this.#table.record(from))))
       this.#sendConfigurations([peer], PARTITION_TAGS.configurations)
   }
 
@@ -361,6 +398,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     }
     this.#departure?.onResponse(peer, message)
     this.#depart(false)
+    if (this.#arrival !== undefined) this.#arrive(false)
   }
 
   /**
@@ -370,23 +408,70 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
     if (instanceId !== this.#instanceId) {
-      if (peer === this.#env.self) this.#table.end({ instanceId, hasLeft: false, ageMs: 0 }, now)
+      if (peer === this.#env.self) {
+        this.#table.end({ instanceId, hasLeft: false, ageMs: 0 }, now)
+        this.#predecessor = instanceId
+      }
       this.#table.merge(sighting, now)
     }
     // Peers would ignore this node until it had caught up with a heartbeat that it never sent.
     else if (beat > this.#record.beat) this.#record = { ...this.#record, beat }
   }
 
+  /** Whether this node should ask for a vote now. */
+  #wantsVote(now: number): boolean {
+    const { settleMs } = this.#options
+    if (this.#departure !== undefined || this.#agreement.agreed.members.includes(this.#instanceId)) return false
+    const mayCrashAgain = this.#predecessor !== undefined && !this.#table.hasLeft(this.#predecessor)
+    return now - this.#majoritySince >= settleMs && (!mayCrashAgain || now - this.#startedAt >= settleMs)
+  }
+
+  /** Starts, advances or ends this node's request for a vote. */
+  #arrive(isPollDue: boolean): void {
+    const now = this.#env.now()
+    const agreement = this.#agreement
+    const { highest } = agreement.vote
+    if (this.#wantsVote(now)) {
+      this.#arrival ??= new Arrival(this.#instanceId, this.#table, agreement, this.#options.periodMs, now)
+      agreement.step()
+      const running = this.#wantsVote(now) ? this.#arrival.running(this.#sampler.neighbors, now) : undefined
+      if (running !== undefined && this.#mayPropose(running)) agreement.proposeUnlessVoting(running)
+      agreement.step()
+    }
+    if (this.#arrival === undefined) return
+    const isOver = !this.#wantsVote(now)
+    if (isOver || isPollDue || agreement.vote.highest > highest) {
+      this.#updateOwnRecord()
+      this.#sendConfigurations(this.#sampler.neighbors, isOver ? PARTITION_TAGS.configurations : PARTITION_TAGS.poll)
+    }
+    if (isOver) this.#arrival = undefined
+    else this.#arrivalTimer ??= this.#setPollTimer(TIMER.arrival)
+    this.#updateViewEarly(now)
+  }
+
+  /**
+   * Returns whether `instances` may become the next configuration. If they are a majority only because other voters
+   * have crashed, the leases that those voters may have granted must first end.
+   */
+  #mayPropose(instances: ReadonlySet<InstanceId>): boolean {
+    const agreement = this.#agreement
+    if (!agreement.isMajority(instances)) return false
+    const { voters } = agreement
+    const mayHaveGranted = ({ instanceId, hasLeft, ageMs }: EndedInstance): boolean =>
+      voters.has(instanceId) && !hasLeft && ageMs <= this.#leases.longestMs
+    return agreement.isStrictMajority(instances) || !this.#table.ended(voters, this.#env.now()).some(mayHaveGranted)
+  }
+
   #startDeparture(): void {
     if (this.#departure !== undefined) return
     this.#departure = new Departure(this.#instanceId, this.#table, this.#agreement, this.#options, this.#env.now())
-    this.#setPollTimer()
+    this.#setPollTimer(TIMER.poll)
   }
 
-  /** Sets the poll timer. Without jitter, nodes that leave together would keep sending competing proposals. */
-  #setPollTimer(): void {
+  /** Sets a poll timer. Without jitter, nodes that arrive or leave together would keep sending competing proposals. */
+  #setPollTimer(kind: number): TimerId {
     const delayMs = ((0.5 + randomFloat(this.#random)) * this.#options.periodMs) / POLLS_PER_PERIOD
-    this.#env.setTimer(delayMs, TIMER.poll, 0)
+    return this.#env.setTimer(delayMs, kind, 0)
   }
 
   /** Advances the graceful leave, if one is in progress. */
@@ -399,7 +484,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const { highest } = this.#agreement.vote
     if (!this.#hasLeft) {
       this.#agreement.step()
-      if (departure.handOver(peers, now)) return this.leave()
+      if (departure.handOver(peers, now, (running) => this.#mayPropose(running))) return this.leave()
       this.#agreement.step()
     }
     if (isPollDue || this.#agreement.vote.highest > highest) {
@@ -410,19 +495,24 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   #updatePresent(now: number): void {
-    const present = this.#table.present(now)
-    if (!isSameSet(instanceIds(present), instanceIds(this.#present))) this.#changedAt = now
-    this.#present = present
+    const { agreed, voters } = this.#agreement
+    this.#present = this.#table.present(now)
+    const isCandidate = (id: InstanceId): boolean => voters.has(id) || this.#table.hasLasted(id, this.#options.settleMs)
+    const candidates = new Set([...instanceIds(this.#present)].filter(isCandidate))
+    if (!isSameSet(candidates, this.#candidates) || agreed.number !== this.#changedNumber) this.#changedAt = now
+    this.#candidates = candidates
+    this.#changedNumber = agreed.number
   }
 
   /**
-   * Proposes the reachable instances as the new configuration, once they have been unchanged for `settleMs`. Only the
-   * instance with the lowest id makes the proposal.
+   * Proposes the candidates as the new configuration, once they have been unchanged for `settleMs`. That removes the
+   * missing voters. Only the candidate with the lowest id makes the proposal. A node in a crash loop is no candidate,
+   * or else lasts long enough for an {@link Arrival}, so it cannot delay the removal forever.
    */
   #agree(now: number): void {
-    const instances = instanceIds(this.#present)
+    const instances = this.#candidates
     const isSettled = now - this.#changedAt >= this.#options.settleMs
-    const isFirst = this.#present.every(({ instanceId }) => instanceId >= this.#instanceId)
+    const isFirst = instances.has(this.#instanceId) && [...instances].every((id) => id >= this.#instanceId)
     const { agreed, proposed } = this.#agreement
     const known = proposed.length > 0 ? proposed : [agreed] // a proposal that cannot complete must be superseded
     const isKnown = known.some(({ members }) => isSameSet(new Set(members), instances))
@@ -431,8 +521,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       !this.#hasLeft &&
       isFirst &&
       !isKnown &&
-      this.#haveNewcomersLasted(instances) &&
-      this.#agreement.isMajority(instances)
+      (agreed.number > 0 || this.#wantsVote(now)) &&
+      this.#areNewcomersRunning(instances) &&
+      this.#mayPropose(instances)
     )
       this.#agreement.propose(instances)
     this.#agreement.step()
@@ -446,7 +537,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
     const present = instanceIds(this.#present)
-    const size = Math.max(this.#options.expected, agreed.members.filter((id) => !this.#table.hasLeft(id)).length)
+    const staying = agreed.members.filter((id) => !this.#table.hasLeft(id))
+    const size = Math.max(Math.min(this.#options.expected, agreed.members.length), staying.length)
     const isReplaced = present.size >= size && !this.#agreement.isMajority(present) && !this.#hasLeft
     const missing = isReplaced ? [...voters].filter((id) => !present.has(id) && !this.#table.hasEnded(id)) : []
     this.#refusals = new Map(missing.map((id) => [id, this.#refusals.get(id) ?? Number.NEGATIVE_INFINITY]))
@@ -460,11 +552,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#agreement.force(randomUint48(this.#random), present)
   }
 
-  /**
-   * Returns whether the new members have run long enough to become voters. Without this wait, a member that crashes
-   * right after joining would become a voter, and the cluster could lose its majority.
-   */
-  #haveNewcomersLasted(present: ReadonlySet<InstanceId>): boolean {
+  /** Returns whether the new members still run. A proposal that includes a crashed node can never be adopted. */
+  #areNewcomersRunning(present: ReadonlySet<InstanceId>): boolean {
     const members = new Set(this.#agreement.agreed.members).add(this.#instanceId)
     const halfway = this.#changedAt + this.#options.settleMs / 2
     return [...present].every((id) => members.has(id) || this.#table.hasRunSince(id, halfway))
@@ -481,6 +570,15 @@ export class PartitionGuard implements Layer<PartitionMessage> {
         this.#refusals.size > 0 && [...this.#refusals.values()].every((at) => now - at < this.#options.settleMs),
     }
     this.#table.merge({ record: this.#record, ageMs: 0 }, now)
+  }
+
+  /** Lets a node report its first majority, or its vote, before the end of the period. */
+  #updateViewEarly(now: number): void {
+    const { agreed } = this.#agreement
+    const isVoter = agreed.members.includes(this.#instanceId)
+    if (agreed.number === 0 || (this.#hasHadMajority && isVoter === this.#hasVote)) return
+    this.#updatePresent(now)
+    if (this.#agreement.isMajority(instanceIds(this.#present))) this.#updateView(now)
   }
 
   #updateView(now: number): void {
@@ -507,6 +605,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#emitLinkChanges(before.brokenLinks, view.brokenLinks)
     if (view.quorumStatus !== before.quorumStatus || !isSameSet(new Set(missing), new Set(before.missing)))
       this.#emit({ type: 'partition', view })
+    const hadVote = this.#hasVote
+    this.#hasVote = view.quorumStatus === 'majority' && agreed.members.includes(this.#instanceId)
+    if (this.#hasVote !== hadVote) this.#emit({ type: 'vote' })
   }
 
   /**
@@ -560,12 +661,16 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * Sends heartbeat requests to one random peer and to one unresponsive peer. Occasionally also sends a request to a
-   * missing member.
+   * missing member. Members that are about to count as missing are all asked, because their period may be longer.
    */
   #sendRequests(): void {
+    const { periodMs, missingAfterMs } = this.#options
+    const staleAt = this.#env.now() - Math.max(missingAfterMs - 3 * periodMs, 1.5 * periodMs)
+    const stale = this.#present.filter(({ instanceId }) => !this.#table.hasRunSince(instanceId, staleAt))
     const missing = this.#table.missing(this.#env.now())
     const sampled = missing[randomInt(this.#random, missing.length + this.#present.length)]
     const peers = new Set([...this.#sampler.sample(1), this.#links.next(this.#record.links), sampled?.peer])
+    for (const { peer } of stale) peers.add(peer)
     for (const peer of peers) {
       if (peer === undefined || peer === this.#env.self) continue
       const target = this.#present.find((record) => record.peer === peer)

@@ -216,6 +216,15 @@ export class Ownership {
       }))
   }
 
+  /** The names of the members that own keys without a lease, although this node needs one. */
+  get unleased(): string[] {
+    const lease = this.#lease
+    if (lease?.knowsAllHolders !== true) return []
+    return [...this.#peers.values()].flatMap(({ candidate: owner, instance }) =>
+      owner !== undefined && owner.weight > 0 && !lease.hasRequested(instance) ? owner.name : [],
+    )
+  }
+
   /** Whether the ring is closed, and has nothing more to send. */
   get isFinished(): boolean {
     return !this.#isOpen && this.#nextEventAt() === Number.POSITIVE_INFINITY
