@@ -622,7 +622,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 
 /** Methods that have no parameters, are not public, or belong to topics. */
 const OTHER_METHODS = new Set(
-  `constructor close flush members stats protocols findings aggregates stores seeds values keys entries scores silences
+  `constructor close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener closedError
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
