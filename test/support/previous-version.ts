@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { inProject, PROJECT } from './project.ts'
 import { runProgram } from './run-program.ts'
 
-/** Version 0.2.0, which has no tag. */
-const UNTAGGED = 'f58c8783'
+/** Version 0.3.0, which has no tag. */
+const UNTAGGED = '151acab4'
 const BUILD_TIMEOUT_MS = 600_000
 
 /** The reason to give when a test is skipped because {@link buildPreviousVersion} has found no commit. */

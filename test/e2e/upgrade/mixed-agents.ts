@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { TestProcess } from '../../support/child-process.ts'
 import { freePorts } from '../../support/free-ports.ts'
-import { PROJECT } from '../../support/project.ts'
 import { runProgram } from '../../support/run-program.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
@@ -40,10 +39,7 @@ export class Host {
       this.log.push(line),
     )
     this.#running = { program, process: agent }
-    // Version 0.2.0 reports that it is ready before it has the catalog.
-    const paths = ['/v1/hearsay/health/ready', ...(root === PROJECT ? [] : ['/v1/catalog/services'])]
-    const isReady = async (): Promise<boolean> =>
-      (await Promise.all(paths.map((path) => this.call('GET', path)))).every(({ status }) => status === 200)
+    const isReady = async (): Promise<boolean> => (await this.call('GET', '/v1/hearsay/health/ready')).status === 200
     await waitUntil(`${this.name} is ready`, isReady, { seen: () => agent.output.slice(-1000) })
     this.epoch++
   }

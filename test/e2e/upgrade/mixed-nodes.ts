@@ -16,8 +16,8 @@ async function startNode(root: string, name: string, seeds: string[], running: S
     import(pathToFileURL(join(root, 'packages/hearsay/dist/esm', file)).href)
   const { createNode, PnCounter } = (await load('index.js')) as typeof Library
   const { crdt, ring, singleton, store } = (await load('plugins.js')) as typeof Plugins
-  const data = root === PROJECT ? [crdt(), store()] : [] // in version 0.2.0, every node has them
-  const node = await createNode({ name, bind: '127.0.0.1:0', join: seeds, plugins: [...data, ring(), singleton()] })
+  const plugins = [crdt(), store(), ring(), singleton()] as const
+  const node = await createNode({ name, bind: '127.0.0.1:0', join: seeds, plugins })
   node.on('warning', () => {})
   node.singleton('job', async ({ signal }) => {
     running.add(name)
