@@ -7,7 +7,7 @@
  * Time is reduced to the order that the clock assumption guarantees: a voter records a lease until the holder has seen it
  * end, and until the aborted work has stopped (the margin). It forgets the lease as early as that allows.
  * A round of grants is one step: a late grant only makes its holder serve later, and a verdict voids it as a census.
- * Not modeled: changes of the voters, weights, claims and closed rings. The simulations cover those.
+ * voters.pml checks changes of the voters. Not modeled: weights, claims and closed rings. The simulations cover those.
  *
  * Each of these macros plants a fault:
  *   TIMEOUT_IS_CONSENT  a member stops waiting for a live peer that is silent, as in version 0.2.0

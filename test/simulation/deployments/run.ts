@@ -180,7 +180,8 @@ class Run {
     const platform = this.#platform
     const batch = platform.used.slice(0, 1 + randomInt(this.#random, platform.used.length - 1))
     await this.#stopAll(batch)
-    if (this.#layout.platform === 'hosts' && randomInt(this.#random, 2) === 0) for (const slot of batch) platform.cutPower(slot)
+    if (this.#layout.platform === 'hosts' && randomInt(this.#random, 2) === 0)
+      for (const slot of batch) platform.cutPower(slot)
     await this.#wait(pick([...OUTAGES_MS, 6 * MINUTE], this.#random))
     await this.#startAll(batch.map(({ host }) => platform.reserve(host)))
   }
@@ -225,6 +226,7 @@ class Run {
     const platform = this.#platform
     const early = slots.filter((slot) => slot !== late)
     const { listsOnlyReady } = platform
+    const from = platform.net.now
     await Promise.all(early.map((slot) => platform.start(slot)))
     if (listsOnlyReady) {
       // No design lets pods find each other that DNS does not list. They must say so, and the operator then obeys.
@@ -244,6 +246,12 @@ class Run {
     }
     await platform.untilReady()
     platform.listsOnlyReady = listsOnlyReady
+    if (late === undefined && slots.length >= this.#layout.size && this.#layout.dnsLagMs === 0) return
+    // Nodes that wait for others pass their probes, or an orchestrator that starts one at a time would wait forever.
+    const hasMajority = ({ application }: Slot): boolean =>
+      application?.node.partition?.view.quorumStatus === 'majority'
+    await platform.until('has no majority', slots, hasMajority)
+    this.#disturbances.push({ kind: 'minority', from, to: platform.net.now })
   }
 
   /** Runs a fault, and records what it may cost: the requests and the ring keys of its victim. */
@@ -257,7 +265,8 @@ class Run {
     await this.#platform.untilReady()
     const to = Math.max(net.now, from + DETECTION_MS)
     for (const { client } of [...firstVictims, ...applications.slice(known).filter(({ state }) => state === 'ended')])
-      for (const other of applications) this.#disturbances.push({ kind: 'crash', from, to, clients: [client, other.client] })
+      for (const other of applications)
+        this.#disturbances.push({ kind: 'crash', from, to, clients: [client, other.client] })
     if (used.length === 2) this.#disturbances.push({ kind: 'minority', from, to }) // one of two is no majority
   }
 

@@ -6,47 +6,73 @@ import { inProject } from '../../support/project.ts'
 import { runProgram } from '../../support/run-program.ts'
 import type { Check } from '../check.ts'
 
-const MODEL = inProject('test/features/ring/ownership.pml')
 const MAX_SECONDS = 60
-/** Parts of the two assertions, as spin prints them. */
+/** Parts of the assertions, as spin prints them. */
 const OVERLAP = 'work[0]'
 const LOST_STATE = 'stateAt'
+const MISSED_LEASE = 'records'
 
-/** The macros that must each make the model fail, with an assertion that they may violate. */
-const FAULTS: Readonly<Record<string, readonly string[]>> = {
-  TIMEOUT_IS_CONSENT: [OVERLAP, LOST_STATE],
-  NO_CENSUS: [OVERLAP],
-  NO_MARGIN: [OVERLAP],
-  NO_RESET: [OVERLAP],
-  NO_TAKEOVER: [LOST_STATE],
+interface Model {
+  readonly name: string
+  /** The macro that makes the search smaller. */
+  readonly small: string
+  /** The macros that must each make the model fail, with an assertion that they may violate. */
+  readonly faults: Readonly<Record<string, readonly string[]>>
 }
 
-/** Checks every reachable state of a model of handoff and leases with spin, which also needs gcc. */
+const MODELS: readonly Model[] = [
+  {
+    name: 'ownership',
+    small: 'ONE_VERDICT',
+    faults: {
+      TIMEOUT_IS_CONSENT: [OVERLAP, LOST_STATE],
+      NO_CENSUS: [OVERLAP],
+      NO_MARGIN: [OVERLAP],
+      NO_RESET: [OVERLAP],
+      NO_TAKEOVER: [LOST_STATE],
+    },
+  },
+  {
+    name: 'voters',
+    small: 'NO_LEAVE',
+    faults: {
+      NO_INHERITANCE: [MISSED_LEASE],
+      NO_JOINT_QUORUM: [MISSED_LEASE],
+      NO_BINDING: [MISSED_LEASE],
+      NO_CHANGE: ['isHeld'],
+    },
+  },
+]
+
+/** Checks every reachable state of the models of handoff, leases and voting with spin, which also needs gcc. */
 export const check: Check = {
   name: 'ownership-model',
-  title: 'in a model of three members, no order of messages, verdicts and lease expiries lets two serve one key',
+  title: 'in models of a few members, no order of messages, verdicts, votes and lease expiries lets two serve one key',
   async run(size, report, signal) {
     const spin = findPeer('spin')
     if (spin === undefined) return report.skip(missingPeer('spin'))
-    const startedAt = performance.now()
-    const { states, violation } = await verify(spin, size === 'small' ? ['ONE_VERDICT'] : [], signal)
-    report.figure('states', states)
-    report.expect(violation === undefined, `the model violates ${violation}`)
-    for (const [fault, assertions] of Object.entries(FAULTS)) {
-      const found = await verify(spin, [fault, 'ONE_VERDICT'], signal)
-      report.note(`${fault} violates ${found.violation ?? 'nothing'}, after ${found.states} states`)
-      const isFound = assertions.some((assertion) => found.violation?.includes(assertion))
-      report.expect(isFound, `the model does not find the fault ${fault}`)
+    for (const { name, small, faults } of MODELS) {
+      const startedAt = performance.now()
+      const { states, violation } = await verify(spin, name, size === 'small' ? [small] : [], signal)
+      report.figure(`states (${name})`, states)
+      report.expect(violation === undefined, `the model of ${name} violates ${violation}`)
+      for (const [fault, assertions] of Object.entries(faults)) {
+        const found = await verify(spin, name, [fault, small], signal)
+        report.note(`${fault} violates ${found.violation ?? 'nothing'}, after ${found.states} states`)
+        const isFound = assertions.some((assertion) => found.violation?.includes(assertion))
+        report.expect(isFound, `the model does not find the fault ${fault}`)
+      }
+      const seconds = (performance.now() - startedAt) / 1000
+      report.figure(`time (${name})`, seconds, 's')
+      if (size === 'full') report.expect(seconds < MAX_SECONDS, `the searches of ${name} took ${seconds} s`)
     }
-    const seconds = (performance.now() - startedAt) / 1000
-    report.figure('time', seconds, 's')
-    if (size === 'full') report.expect(seconds < MAX_SECONDS, `the searches took ${seconds} s`)
   },
 }
 
 /** Returns the number of states, and the first violated assertion. Throws if a search without one is incomplete. */
 async function verify(
   spin: string,
+  model: string,
   macros: readonly string[],
   signal: AbortSignal,
 ): Promise<{ states: number; violation: string | undefined }> {
@@ -57,7 +83,7 @@ async function verify(
     return stdout
   }
   try {
-    await run(spin, ...macros.map((macro) => `-D${macro}`), '-a', MODEL)
+    await run(spin, ...macros.map((macro) => `-D${macro}`), '-a', inProject(`test/features/ring/${model}.pml`))
     await run('gcc', macros.length > 1 ? '-O0' : '-O2', '-DSAFETY', '-DNOREDUCE', '-w', '-o', 'pan', 'pan.c')
     const output = await run(join(cwd, 'pan'), '-m3000000', '-w23')
     const violation = /assertion violated (.*) \(at depth/.exec(output)?.[1]

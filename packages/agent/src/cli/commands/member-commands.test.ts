@@ -37,7 +37,10 @@ describe('hearsay bootstrap', () => {
   it('makes an agent ready whose seeds are gone', async () => {
     const { node, httpAddress = '' } = await start('stranded', { join: '127.0.0.1:1' })
     const bootstrap = async (): Promise<string> => (await runCli(['bootstrap', '--http', httpAddress])).stdout
-    expect([await bootstrap(), await bootstrap()]).toEqual(['started a cluster\n', 'this agent is already in a cluster\n'])
+    expect([await bootstrap(), await bootstrap()]).toEqual([
+      'started a cluster\n',
+      'this agent is already in a cluster\n',
+    ])
     await node.ready()
   })
 })

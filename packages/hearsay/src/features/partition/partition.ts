@@ -42,7 +42,8 @@ export class Partition {
   readonly #leaseListeners: (() => void)[] = []
   readonly #voteListeners: (() => void)[] = []
   readonly #peers: ProtocolPeers
-  #hasJoined = false
+  /** From when on this node stops expecting that the other nodes start together with it. */
+  #aloneAt = Number.POSITIVE_INFINITY
   #isReady = false
   #sourceView: guard.PartitionView | undefined
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
@@ -74,7 +75,7 @@ export class Partition {
     })
     this.#guard = mounted.layer
     this.#peers = mounted.peers
-    void context.joined.then(() => (this.#hasJoined = true))
+    void context.joined.then(() => (this.#aloneAt = host.now() + options.settleMs))
     this.#guard.setMayBootstrap(false)
     // members of another version may have a majority of their own
     const update = (): void =>
@@ -143,8 +144,8 @@ export class Partition {
 
   /**
    * Whether this node may pass a readiness probe. True once the node has had its vote, so that the cluster can lose
-   * another member. Also true if the first majority needs more nodes, because an orchestrator may start those only when
-   * this node is ready. It never becomes false again. `createProbes()` checks this property.
+   * another member. Also true if the first majority still needs more nodes after `settleMs`, because an orchestrator
+   * may start those only when this node is ready. It never becomes false again. `createProbes()` checks it.
    */
   get isReady(): boolean {
     return (this.#isReady ||= this.awaitsNodes)
@@ -153,7 +154,7 @@ export class Partition {
   /** @internal Whether no majority can form until more nodes have been started or upgraded. */
   get awaitsNodes(): boolean {
     const isMixed = this.#peers.incompatible.length > 0 && this.#guard.view.quorumStatus === 'forming'
-    return this.#hasJoined && (isMixed || this.#guard.awaitsNodes)
+    return this.#context.host.now() >= this.#aloneAt && (isMixed || this.#guard.awaitsNodes)
   }
 
   /** @internal Whether this node is a voter, and reaches a majority. */

@@ -87,6 +87,14 @@ describe('a node that is ready', () => {
     expect(appOf(a).probes.ready().status).toBe(200)
   })
 
+  it('can serve requests if the first nodes start within seconds of each other', async () => {
+    const { net, start, appOf } = votingCluster({ expected: 3 })
+    const first = await start()
+    for (let i = 0; i < 2; i++) net.setTimeout(() => void start(), 3000)
+    await net.until(() => appOf(first).probes.ready().ok, 60_000, 50)
+    expect(await net.settle(appOf(first).accounts.request('key'))).toBe(1)
+  })
+
   it('lets an orchestrator start the first cluster one node at a time', async () => {
     const { net, start, untilReady, appOf } = votingCluster({ expected: 3 })
     for (let i = 0; i < 2; i++) await untilReady([await start()])
