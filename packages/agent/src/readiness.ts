@@ -18,6 +18,8 @@ export class Readiness {
   get notReadyReason(): string | undefined {
     if (this.#node.isClosed) return 'the agent has stopped'
     if (this.#isLeaving) return 'the agent is leaving the cluster'
+    if (this.#node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT'))
+      return "the cluster refuses the agent's key"
     if (!this.#hasJoined) return 'the agent has not joined its cluster yet'
     if (this.#node.partition?.isReady === false) return 'the agent has no vote yet'
     return this.#node.catalog.isReady ? undefined : 'the catalog has not been received yet'

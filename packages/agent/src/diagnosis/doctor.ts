@@ -58,6 +58,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_SEED: 'ready',
   ERR_NAME_CONFLICT: 'ready',
   ERR_NOT_CAUGHT_UP: 'ready',
+  ERR_LOCKED_OUT: 'ready',
   ERR_EXPECTED_TOO_LOW: 'voters',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',

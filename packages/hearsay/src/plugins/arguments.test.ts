@@ -453,7 +453,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       request: [
         CACHE_KEY,
         { valid: 'request', invalid: [() => {}, Symbol('wrong'), HUGE] },
-        options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG, maxHops: number(1, -1, 0.5) }),
+        options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG }),
       ],
       acquire: [CACHE_KEY, WAIT],
       move: [required(text('key')), required(text('owner', 'nobody')), WAIT],

@@ -105,6 +105,7 @@ describe('a counter', () => {
     const counter = counterOf(keeper)
     for (let delayMs = 0; delayMs < 80; delayMs += 4) {
       const [written, read] = [writer.crdt('hits', Counter), reader.crdt('hits', Counter)]
+      await net.advance(1000) // the holder is too far away to lend the id after the update
       written.value.add(1)
       await net.advance(1000)
       void written.close()
@@ -219,6 +220,37 @@ describe('a counter', () => {
     handle.value.add(1)
     await net.settle(handle.flush(), 4000)
     net.cutPower(node)
+    const restarted = await net.restart(node)
+    expect((await net.settle(restarted.crdt('hits', Counter, { durable: '/hits' }))).value.value).toBe(1)
+  })
+
+  it.each(['a paused member', 'a paused holder of a spare id'])(
+    'sends its first update although %s delays it, and loses none in a crash',
+    async (obstacle) => {
+      const net = dataNetwork()
+      const [paused] = (await startKeepers(net, 1)) as [DataNode]
+      const isHolder = obstacle.includes('holder')
+      if (isHolder) await runJobs(net, ['job'], addOne)
+      const [keeper, writer] = [await net.createNode({ join: 'n0' }), await net.createNode({ join: 'n0' })]
+      if (isHolder) await expectTotal(net, [keeper, writer], 1)
+      await net.advance(3000)
+      net.pause(paused)
+      const [kept, written] = [keeper, writer].map((node) => node.crdt(isHolder ? 'hits' : 'new', Counter).value)
+      written?.add(10)
+      await net.advance(100)
+      net.crash(writer)
+      await net.advance(1000)
+      expect(kept?.value).toBe(isHolder ? 11 : 10)
+    },
+  )
+
+  it('saves its first update without a flush, even if no seed responds', async () => {
+    const net = dataNetwork()
+    const node = await net.createNode({ join: '10.9.9.9:7946' })
+    const handle = await net.settle(node.crdt('hits', Counter, { durable: '/hits' }))
+    handle.value.add(1)
+    await net.advance(100)
+    net.crash(node)
     const restarted = await net.restart(node)
     expect((await net.settle(restarted.crdt('hits', Counter, { durable: '/hits' }))).value.value).toBe(1)
   })

@@ -4,6 +4,7 @@ import type { StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
 import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
@@ -44,6 +45,9 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   readonly #context: PluginContext
   readonly #storage: ClosableStorage
   readonly #header: Header
+  readonly #reserve: ReserveFile
+  /** The deltas that are being written. If the storage fails, they go to the reserve file. */
+  readonly #saving = new Set<Uint8Array>()
   readonly #waiting: { readonly writes: number; readonly callback: () => void }[] = []
   #snapshotBytes = 0
   #logBytes = 0
@@ -70,8 +74,10 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
       folder = opened
       const pause = (): Promise<void> => new Promise((resolve) => context.host.defer(resolve))
       await runInTurns(context.host, opened.#load(type), pause)
+      await runInTurns(context.host, opened.#loadUnsaved(type, await opened.#reserve.load()), pause)
       await new Promise<void>((resolve) => opened.whenSaved(resolve))
       if (opened.failure !== undefined) throw opened.failure
+      opened.#reserve.clear()
       return opened
     } catch (error) {
       await storage.close?.()
@@ -96,6 +102,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     this.#context = context
     this.path = path
     this.#storage = storage
+    this.#reserve = new ReserveFile(context.host.files, path)
     this.state = new type.State()
     const stored = readHeader(storage, path)
     const pieces = context.trust && new PieceSet(type, { signatures: context.trust, name })
@@ -129,6 +136,17 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     this.append(snapshot, { encode: () => snapshot })
   }
 
+  /** Merges the deltas that an earlier process could not write to the storage, and writes them. */
+  *#loadUnsaved(type: Crdt<S, unknown>, deltas: readonly Uint8Array[]): Steps {
+    const { pieces, state } = this
+    for (const bytes of deltas) {
+      if (pieces === undefined) state.merge(decodeState(type, bytes))
+      else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => state.merge(delta))
+      this.#logBytes += bytes.length + ROW_COST
+      this.#write([[keyOf(this.#header.next++), withChecksum(bytes)]])
+    }
+  }
+
   get hasFailed(): boolean {
     return this.failure !== undefined
   }
@@ -140,7 +158,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   append(delta: Uint8Array, replica: { encode(): Uint8Array }): void {
     this.#unsaved = this.hasFailed ? replica : undefined
-    if (this.hasFailed) return
+    if (this.hasFailed) return this.#keepInReserve(delta)
     const header = this.#header
     const batch: StorageWrite[] = []
     let bytes = delta
@@ -152,7 +170,12 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
       this.#logBytes = 0
     }
     batch.push([keyOf(header.next++), withChecksum(bytes)])
-    this.#write(batch)
+    this.#write(batch, delta)
+  }
+
+  /** Keeps no delta after a gap, because a signed delta can depend on earlier ones. */
+  #keepInReserve(delta: Uint8Array): void {
+    if (delta.length > 0 && !this.#reserve.hasGap) this.#reserve.append(delta)
   }
 
   whenSaved(callback: () => void): void {
@@ -172,17 +195,20 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     } catch (error) {
       this.#fail(error)
     }
+    await this.#reserve.flush()
     if (this.hasFailed) this.#context.use(diskMonitor()).clear(this.path)
     if (this.#waiting.length === 0) return
     this.failure = new HearsayError('ERR_CLOSED', `value "${this.#header.name}" was closed before it was saved`)
     this.#release(Number.POSITIVE_INFINITY)
   }
 
-  #write(batch: readonly StorageWrite[]): void {
+  #write(batch: readonly StorageWrite[], delta?: Uint8Array): void {
     const writes = ++this.#writes
+    if (delta !== undefined) this.#saving.add(delta)
     try {
       this.#storage.write([...batch, [HEADER_KEY, encodeHeader(this.#header)]], () => {
         this.#savedWrites = writes
+        if (delta !== undefined) this.#saving.delete(delta)
         this.#release(writes)
       })
     } catch (error) {
@@ -199,6 +225,8 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     const code = cause instanceof HearsayError && cause.code === 'ERR_DISK_FULL' ? cause.code : 'ERR_FILE'
     const problem = `the storage of value "${this.#header.name}" failed: ${errorMessage(cause)}`
     this.failure = new HearsayError(code, `${problem}; it accepts no updates until the disk works again`, { cause })
+    for (const delta of this.#saving) this.#keepInReserve(delta)
+    this.#saving.clear()
     this.#context.warn({ code, message: this.failure.message, peer: this.path })
     this.#context.use(diskMonitor()).report(`value "${this.#header.name}"`, this.path, cause, () => this.#recover())
     this.#release(Number.POSITIVE_INFINITY)
@@ -210,9 +238,11 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     await this.#storage.retry?.()
     if (this.failure !== failure || this.#closing !== undefined) return
     this.failure = undefined
-    if (this.#unsaved === undefined) return
-    this.#logBytes = Number.POSITIVE_INFINITY
-    this.append(new Uint8Array(0), this.#unsaved)
+    if (this.#unsaved !== undefined) {
+      this.#logBytes = Number.POSITIVE_INFINITY
+      this.append(new Uint8Array(0), this.#unsaved)
+    }
+    this.whenSaved(() => this.hasFailed || this.#reserve.clear())
   }
 }
 

@@ -8,6 +8,7 @@ import { handleKeyQueries } from './key-query-handlers.ts'
 import { useKey } from './keyring-edits.ts'
 import { hashKey } from './keyring-file.ts'
 import { type KeyringManager, loadKeyring } from './keyring-manager.ts'
+import { diagnoseLockout } from './lockout.ts'
 import { NodeKeys } from './node-keys.ts'
 import { strictKeyRequests } from './strict-key-requests.ts'
 
@@ -49,6 +50,7 @@ export function keys({ keyring: path }: KeysOptions = {}): Plugin<KeysApi> {
       const keyringManager = loadKeyring(context, path)
       const { trust, keyring } = context
       if (keyring !== undefined) diagnoseOldKeys(context, keyring)
+      if (keyring !== undefined) diagnoseLockout(context)
       if (trust === undefined) handleKeyQueries(queries, keyringManager)
       if (trust === undefined && keyringManager !== undefined) followMissedRotation(context, keyringManager)
       const sender =

@@ -2,7 +2,7 @@ import { HearsayError } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { toBase64 } from '../../plugin-api/base64.ts'
-import { fingerprint } from '../../transport/keyring.ts'
+import { fingerprint, hasKey } from '../../transport/keyring.ts'
 import { DEFAULT_KEEP_MS, findGrant } from './authorization.ts'
 import { responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
 import type { KeyOperation } from './key-query-handlers.ts'
@@ -21,10 +21,16 @@ const POLL_INTERVAL_MS = 500
  */
 const RESPONSE_TIMEOUT_MS = 1000
 const RETRY_MS = 10_000
+/** The members that stand by take over one after the other, at this interval, so that usually only the first does. */
+const TAKEOVER_STEP_MS = 2000
+/** A member that stands by also takes over if the old keys are still installed this long after the last deadline. */
+const OVERDUE_MS = 60_000
+/** The most old keys that a node accepts from other members. Each slows down the rejection of a foreign packet. */
+const MAX_OLD_KEYS = 32
 
 /**
  * Removes old keys once every member has the new key. Members that missed the rotation get the new key when they
- * rejoin.
+ * rejoin. One member, the owner, does this. The others stand by with the old keys and a copy of its state.
  */
 export class KeyDeprecation {
   readonly #context: PluginContext
@@ -40,6 +46,10 @@ export class KeyDeprecation {
   #isScheduled = false
   /** Whether polling is paused because a rotation is in progress. */
   #isPaused = false
+  /** The time since which this node has stood by for an owner that is gone or overdue. */
+  #orphanedAt: number | undefined
+  /** Called regularly while this node owns a rotation that waits for members. */
+  onWaiting: (state: Retiring) => void = () => {}
 
   constructor(context: PluginContext, client: KeyQueryClient, keyringManager: KeyringManager) {
     this.#context = context
@@ -70,33 +80,52 @@ export class KeyDeprecation {
     await this.#save({ keys, ...this.#withAwaited(offline, keepMs), ...(authorization && { authorization }) })
   }
 
-  /** The state that another member needs to finish the key rotation. Undefined if no old keys remain. */
+  /** The state that another member needs to finish the rotation. Undefined if no old keys remain, or another owns it. */
   get unfinished(): Retiring | undefined {
-    const keys = this.#oldKeys().map(fingerprint)
-    return this.#state && keys.length > 0 ? { ...this.#state, keys } : undefined
+    const keys = this.oldKeys().map(fingerprint)
+    if (this.#state === undefined || keys.length === 0 || this.#hasLiveOwner()) return undefined
+    return { ...this.#state, keys, owner: undefined }
   }
 
-  /** Takes over a key rotation from a leaving member. Returns false if this node cannot remove the old keys. */
-  async adopt({ keys, awaited, publicKeys, authorization: signed = '' }: Retiring): Promise<boolean> {
-    const { trust } = this.#context
-    const canRemove = (key: string): boolean =>
-      this.#keyringManager.keyring.fingerprints.indexOf(key) > 0 &&
-      (trust === undefined || findGrant(trust, signed, 'remove', key) !== undefined)
+  /**
+   * Takes over a key rotation from a leaving member, or stands by for its `owner`. Returns false if this node cannot
+   * remove the old keys.
+   * @param secrets - The old keys. A node that has joined since the rotation needs them to let the awaited members in.
+   */
+  async adopt(state: Retiring, secrets: readonly Uint8Array[]): Promise<boolean> {
+    const { keys, awaited, publicKeys, authorization: signed = '' } = state
+    const { trust, host } = this.#context
+    const { keyring } = this.#keyringManager
+    const unique = [...new Set(keys)]
+    const grantOf = (key: string) => trust && findGrant(trust, signed, 'remove', key)
+    const isGranted = (key: string): boolean => trust === undefined || grantOf(key) !== undefined
+    const isOffered = (key: string): boolean =>
+      unique.includes(key) && (grantOf(key)?.expiresAt ?? Infinity) > host.wallClock()
     const isAdopted = await this.#exclusively(async () => {
-      const unique = [...new Set(keys)]
-      if (this.#isPaused || unique.length === 0 || !unique.every(canRemove)) return false
+      if (this.#isPaused || unique.length === 0 || !unique.every(isGranted)) return false
+      const offered = secrets.filter((key) => !hasKey(keyring.keys, key) && isOffered(fingerprint(key)))
+      if (keyring.keys.length + offered.length <= 1 + MAX_OLD_KEYS) await this.#keyringManager.addRetired(offered)
+      if (!unique.every((key) => keyring.fingerprints.indexOf(key) > 0)) return false
       const own = this.#state
+      if (state.owner !== undefined && own !== undefined && own.owner === undefined) return true // both are owners
       const authorization = [...new Set(`${signed} ${own?.authorization ?? ''}`.trim().split(' '))].join(' ')
       await this.#save({
         keys: [...new Set([...(own?.keys ?? []), ...unique])],
-        awaited: { ...awaited, ...own?.awaited },
+        awaited: { ...awaited, ...this.#ownAwaited(state) },
         ...(trust && { publicKeys: { ...publicKeys, ...own?.publicKeys } }),
         ...(authorization && { authorization }),
+        owner: state.owner,
       })
       return true
     })
     this.#schedule()
     return isAdopted === true
+  }
+
+  /** Returns the members that this node awaits. A later state of the same rotation replaces a copy of it. */
+  #ownAwaited({ keys }: Retiring): Retiring['awaited'] | undefined {
+    const own = this.#state
+    return own?.owner !== undefined && own.keys.every((key) => keys.includes(key)) ? undefined : own?.awaited
   }
 
   /** Adds members that still need the new key. */
@@ -177,6 +206,7 @@ export class KeyDeprecation {
   async #poll(): Promise<void> {
     const { node, host } = this.#context
     if (this.#state === undefined || this.#isPaused) return
+    if (this.#state.owner !== undefined) return this.#standBy(this.#state)
     const waiting = Object.entries(this.#withAwaited([], 0).awaited).filter(([, until]) => until > host.wallClock())
     const remaining: [string, number][] = []
     for (const [name, until] of waiting) {
@@ -188,6 +218,26 @@ export class KeyDeprecation {
       await this.#save({ ...this.#state, awaited: Object.fromEntries(remaining) })
     }
     if (remaining.length === 0 && this.#isDue('')) await this.#remove()
+    const { unfinished } = this
+    if (unfinished !== undefined && remaining.length > 0) this.onWaiting(unfinished)
+  }
+
+  /** Drops the copy of a finished rotation, and takes over one that its owner has not finished. */
+  async #standBy(state: Retiring): Promise<void> {
+    const { node, host } = this.#context
+    if (this.oldKeys().length === 0) return this.#save(undefined)
+    const isOverdue = Object.values(state.awaited).every((until) => until + OVERDUE_MS < host.wallClock())
+    const live = node.members().filter(isLive)
+    // A node that has just restarted does not know the owner yet.
+    if (live.length === 1 || (this.#hasLiveOwner() && !isOverdue)) return void (this.#orphanedAt = undefined)
+    this.#orphanedAt ??= host.now()
+    const rank = live.filter(({ name }) => name < node.name).length
+    if (host.now() - this.#orphanedAt >= rank * TAKEOVER_STEP_MS) await this.#save({ ...state, owner: undefined })
+  }
+
+  #hasLiveOwner(): boolean {
+    const owner = this.#state?.owner
+    return owner !== undefined && this.#context.node.members().some((each) => each.instance === owner && isLive(each))
   }
 
   /** Returns whether the retry delay for `target` has passed. If so, restarts the delay. */
@@ -243,7 +293,7 @@ export class KeyDeprecation {
 
   /** Removes the old keys, unless a member still encrypts with one of them. */
   async #remove(): Promise<number | undefined> {
-    const old = this.#oldKeys()
+    const old = this.oldKeys()
     if (Object.keys(this.#state?.awaited ?? {}).length > 0) return undefined
     const primary = toBase64(this.#keyringManager.keyring.keys[0] as Uint8Array)
     const listed = await this.#client.send('list')
@@ -261,7 +311,7 @@ export class KeyDeprecation {
   }
 
   /** Returns the deprecated keys that are still in the keyring. Omits a key that has become primary again. */
-  #oldKeys(): readonly Uint8Array[] {
+  oldKeys(): readonly Uint8Array[] {
     const [, ...others] = this.#keyringManager.keyring.keys
     return others.filter((key) => this.#state?.keys.includes(fingerprint(key)))
   }
@@ -270,6 +320,7 @@ export class KeyDeprecation {
     const { path, writer } = this.#keyringManager
     if (path !== undefined) await writeRetiring(writer, path, state)
     this.#state = state
+    this.#orphanedAt = undefined
     if (state === undefined) this.#notBefore.clear()
   }
 }

@@ -17,6 +17,8 @@ const MISSING = Symbol('missing')
 export interface Retiring extends RetiringKeys {
   /** In strict mode, the keys of the awaited members, by name. They show after a restart whether a member is revoked. */
   readonly publicKeys?: Readonly<Record<string, string>>
+  /** The instance id of the member that finishes the rotation, if it is another one. This node then only stands by. */
+  readonly owner?: string | undefined
 }
 
 /**
@@ -94,7 +96,8 @@ export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHisto
 /** Returns whether parsed JSON has the shape of {@link Retiring}. */
 export function isRetiring(value: unknown): value is Retiring {
   if (typeof value !== 'object' || value === null) return false
-  const { keys, awaited, authorization = '', publicKeys = {} } = value as Partial<Retiring>
+  const { keys, awaited, authorization = '', publicKeys = {}, owner = '' } = value as Partial<Retiring>
+  if (typeof owner !== 'string') return false
   if (typeof authorization !== 'string' || typeof publicKeys !== 'object' || publicKeys === null) return false
   if (!Object.values(publicKeys).every((key) => typeof key === 'string')) return false
   const isListed = Array.isArray(keys) && keys.every((key) => typeof key === 'string')

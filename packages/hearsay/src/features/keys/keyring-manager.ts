@@ -85,6 +85,22 @@ export class KeyringManager {
   }
 
   /**
+   * Adds keys that the cluster stopped using before this node joined, unless this node has removed them already.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
+  addRetired(offered: readonly Uint8Array[]): Promise<void> {
+    return this.#enqueue(async () => {
+      const { retired } = this.history
+      const added = offered.filter((key) => !hasKey(this.keyring.keys, key) && !retired.includes(hashKey(key)))
+      if (added.length === 0) return
+      const keys = [...this.keyring.keys, ...added]
+      await this.#write(keys)
+      this.keyring.replace(keys)
+      await this.#writeHistory({ retired: [...retired, ...added.map(hashKey)].slice(-MAX_RETIRED) })
+    })
+  }
+
+  /**
    * Saves `NodeKeys.usage`, so that the value survives a restart. @throws {HearsayError} `ERR_DISK_FULL`,
    * `ERR_NO_SUCH_FILE` or `ERR_FILE`.
    */

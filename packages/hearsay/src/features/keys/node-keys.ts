@@ -116,7 +116,7 @@ export class NodeKeys {
   /** Old keys that this node will remove once every member has the new key, or `undefined` if there are none. */
   get retiring(): RetiringKeys | undefined {
     const state = this.#deprecation?.state
-    if (state === undefined) return undefined
+    if (state === undefined || state.owner !== undefined) return undefined
     const { keys, awaited, authorization } = state
     return { keys, awaited, ...(authorization !== undefined && { authorization }) }
   }

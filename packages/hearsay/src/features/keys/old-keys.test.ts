@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
+import { createProbes, type HearsayNode } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { fingerprint } from '../../transport/keyring.ts'
 
@@ -102,6 +102,47 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
     await untilAllHaveOnly(count === 1 ? k3 : k1)
   })
 
+  it.each(['leave', 'crash'])('lets a minority return after the majority was replaced (%s)', async (how) => {
+    const { net, a, b, c, d, rotate, untilAllHaveOnly } = await start(strict)
+    net.partition([d], [a, b, c])
+    await net.until(() => [a, b, c].every((node) => node.member('d')?.status === 'failed'), 120_000)
+    expect(await rotate(a, K2)).toBe('kept d')
+    let seed = c
+    for (const old of [a, b, c]) {
+      seed = await net.createNode({ name: `new-${old.name}`, key: K2, keyring: '/ring', join: seed.address })
+      net.partition([d], [seed])
+      await net.settle(seed.ready())
+      await net.advance(1000)
+      if (how === 'leave') expect(await net.settle(old.leave())).toEqual({ unconfirmed: [] })
+      else net.crash(old)
+    }
+    await net.advance(15_000)
+    net.heal()
+    await net.settle(d.join(seed.address))
+    await untilAllHaveOnly(k2)
+    await net.until(() => d.members().filter(({ status }) => status === 'alive').length === 4)
+  })
+
+  it('is reported by a minority that has missed its removal, which is not ready', async () => {
+    const { net, a, b, c, d, signed, rotate } = await start(strict)
+    const status = (node: HearsayNode, probes = createProbes(node)) => {
+      return () => [probes.ready().status, node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT')]
+    }
+    const [majority, minority] = [status(b), status(d)]
+    net.partition([d], [a, b, c])
+    await net.until(() => [a, b, c].every((node) => node.member('d')?.status === 'failed'), 120_000)
+    await rotate(a, K2, 5000)
+    await net.advance(20_000)
+    expect(minority()).toEqual([200, false])
+    net.heal()
+    await net.until(() => minority()[0] === 503, 60_000, 500)
+    expect([...minority(), ...majority()]).toEqual([503, true, 200, false])
+    await net.settle(d.keys.install(K2, signed))
+    await net.settle(d.keys.use(K2, signed))
+    await net.until(() => d.members().every(({ status }) => status === 'alive'), 60_000, 500)
+    expect(minority()).toEqual([200, false])
+  })
+
   it('is replaced without a majority once the failed members are removed', async () => {
     const { net, a, c, d, rotate, crash } = await start(strict)
     for (const node of [c, d]) await crash(node)
@@ -165,13 +206,22 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
     expect(unconfirmed).toMatchObject([{ kind: 'keys', name: k1, reason: 'no-peer', isOnDisk: true }])
   })
 
-  it('is a finding if the rotating member has crashed, until it is removed', async () => {
-    const { net, a, b, d, signed, rotate, crash } = await start(strict)
-    const findings = () => b.findings().filter(({ code }) => code === 'ERR_OLD_KEY')
+  it('is removed by another member if the rotating member has crashed', async () => {
+    const { net, a, d, rotate, crash, untilAllHaveOnly } = await start(strict)
     await crash(d)
-    await net.fastForward(10 * HOUR_MS)
     await rotate(a, K2)
+    await net.advance(1000)
     await crash(a)
+    await net.restart(d, { join: 'b' })
+    await untilAllHaveOnly(k2)
+  })
+
+  it('is a finding if it stays installed, until it is removed', async () => {
+    const { net, a, b, signed } = await start(strict)
+    const findings = () => b.findings().filter(({ code }) => code === 'ERR_OLD_KEY')
+    await net.fastForward(10 * HOUR_MS)
+    await net.settle(a.keys.install(K2, signed))
+    await net.settle(a.keys.use(K2, signed))
     await net.fastForward(71 * HOUR_MS)
     expect(findings()).toEqual([])
     await net.fastForward(3 * HOUR_MS)

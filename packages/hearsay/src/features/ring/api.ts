@@ -177,7 +177,7 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
    *   lost its lease while the handler ran.
    * @throws {HearsayError} These codes mean that the handler did not run: `ERR_EMPTY_RING`, `ERR_NO_HANDLER`,
-   *   `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE` and `ERR_BAD_OPTION`. These codes mean that it
+   *   `ERR_BUSY`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE` and `ERR_BAD_OPTION`. These codes mean that it
    *   may have run: `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` and `ERR_CLOSED`.
    */
   request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
@@ -238,8 +238,6 @@ export interface RingRequestOptions extends RequestOptions {
    * `false`.
    */
   readonly idempotent?: boolean
-  /** How many members may redirect the request before it fails with `ERR_TOO_MANY_HOPS`. Default: 16. */
-  readonly maxHops?: number
 }
 
 /** A member that owns keys in a ring. */

@@ -1,4 +1,4 @@
-import { checkOptions, decodeUtf8, HearsayError, integers, WAIT_RULES } from 'hearsay-common'
+import { checkOptions, decodeUtf8, HearsayError, WAIT_RULES } from 'hearsay-common'
 import type { Waiters } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
@@ -40,7 +40,7 @@ export class RingClient {
   async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
     const { node, settings, counters } = this.#ring
     checkKey(key)
-    checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean', maxHops: integers(0) })
+    checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean' })
     const writer = writerFor(settings.name)
     writer.text(key)
     writer.bytes(encode(settings, request, 'request'))
@@ -66,7 +66,7 @@ export class RingClient {
     trace?: TraceContext,
   ): Promise<Uint8Array> {
     const { host, ownership, settings, call } = this.#ring
-    const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, maxHops = 16, signal } = options
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, signal } = options
     const deadline = host.now() + timeoutMs
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
       new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
@@ -77,7 +77,6 @@ export class RingClient {
         ? error
         : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
     const method = this.#ring.isNodeBusy() ? METHODS.nested : METHODS.request
-    let hops = 0
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
@@ -117,7 +116,6 @@ export class RingClient {
           )
         obstacle = `${tried.join(', ')} disagree with this node about the owner`
         if (reply[0] === REPLIES.lent) tried.length = 0
-        else if (++hops > maxHops) throw refusal(fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`))
         member = decodeUtf8(reply, 1)
       }
       const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }

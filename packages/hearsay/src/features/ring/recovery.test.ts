@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { virtualNetwork } from '../../testing/index.ts'
+import { ring } from './index.ts'
 import { type Counter, type CounterOptions, CounterRing, keysOf } from '../../../../../test/support/counter-ring.ts'
 
 describe('ring: handlers that call each other', () => {
@@ -80,4 +82,27 @@ describe('ring: starting and closing', () => {
     const d = await cluster.start('d', {}, { join: a.name })
     expect(await cluster.codeOf(d.ring.ready({ timeoutMs: 2000 }))).toBe('resolved')
   })
+})
+
+// regression: leave-just-after-a-broken-link-fails-ring-requests
+it.each([1, 2, 3])('fails no request if a member leaves just after one of its links has broken (%i)', async (seed) => {
+  const net = virtualNetwork({ seed, plugins: [ring()] })
+  const [first, leaving, ...others] = await net.createCluster(4)
+  if (first === undefined || leaving === undefined) throw new Error('the cluster has no nodes')
+  const [, ...rings] = [leaving, first, ...others].map((node) => {
+    const state = new Map<string, number>()
+    return node.ring('r', { state, handle: (key) => void state.set(key, 1) })
+  })
+  await net.advance(5000)
+  const errors: unknown[] = []
+  let count = 0
+  net.setInterval(() => {
+    for (const each of rings) each.request(`k${count++ % 100}`).catch((error: unknown) => errors.push(error))
+  }, 20)
+  await net.advance(1000 + 137 * seed)
+  net.partition([first], [leaving])
+  await net.advance(300)
+  await net.settle(leaving.leave())
+  await net.advance(6000)
+  expect(errors).toEqual([])
 })

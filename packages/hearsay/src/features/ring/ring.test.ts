@@ -104,7 +104,7 @@ describe('ring: requests', () => {
       expect(await cluster.net.settle(a.ring.request(key, request))).toEqual({ key, request, from: 'a' })
   })
 
-  it('ends a request at the hop limit when two members each think that the other is the owner', async () => {
+  it('ends a request at its deadline when two members each think that the other is the owner', async () => {
     const cluster = new CounterRing()
     const a = await cluster.add('a')
     const b = await cluster.add('b')
@@ -113,8 +113,7 @@ describe('ring: requests', () => {
     const { ownership } = Reflect.get(b.ring, 'context') as { ownership: object }
     Reflect.set(ownership, 'onStatus', () => {})
     a.ring.setWeight(0)
-    expect(await cluster.codeOf(a.ring.request(key), 10_000)).toBe('ERR_TOO_MANY_HOPS')
-    expect(await cluster.codeOf(b.ring.request(key, 0, { maxHops: 1e6, timeoutMs: 2000 }), 2100)).toBe('ERR_TIMEOUT')
+    expect(await cluster.codeOf(b.ring.request(key, 0, { timeoutMs: 20_000 }), 20_100)).toBe('ERR_TIMEOUT')
     expect(await cluster.increment(a, [other])).toEqual([1]) // they agree about this key, though not about the ring
   })
 

@@ -6,12 +6,14 @@ import type { UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
+import type { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import { mayWrite, type Partition, type PartitionApi, type PartitionPolicy } from '../partition/index.ts'
 import type { HandoverResult } from './protocol/handover.ts'
 import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
 import type { StoreEntry, StoreWrite, WriteCallbacks } from './protocol/replica/entry.ts'
+import { type EncodedRecord, hasValue } from './protocol/replica/record.ts'
 import { StoreError } from './protocol/replica/store-error.ts'
 import type { StoreReplica, StoreReplicaSetup } from './protocol/replica/store-replica.ts'
 import type { StoreMultiplexer } from './protocol/store-multiplexer.ts'
@@ -23,6 +25,9 @@ import type { ValidatedStoreOptions } from './validate-options.ts'
 
 /** The default of `WriteAckOptions.timeoutMs`. */
 const REPLICATION_TIMEOUT_MS = 30_000
+
+/** Values may use this share of the reserve file. The rest is kept for deletions. */
+const RESERVE_FOR_VALUES = 0.25
 
 /** The node services that an {@link OpenStore} uses. */
 export interface StoreServices {
@@ -65,6 +70,7 @@ export class OpenStore<T> {
   readonly #options: ValidatedStoreOptions<T>
   readonly #storage: ClosableStorage | undefined
   readonly #adapter: AsyncStorageAdapter | undefined
+  readonly #reserve: ReserveFile | undefined
   readonly #turn: Turn
   /** The `reject` functions of writes that are not yet durable. */
   readonly #unflushed = new Set<(error: HearsayError) => void>()
@@ -83,6 +89,7 @@ export class OpenStore<T> {
     options: ValidatedStoreOptions<T>,
     storage: ClosableStorage | undefined,
     strict: StoreReplicaSetup['strict'],
+    reserve: { readonly file: ReserveFile; readonly records: readonly Uint8Array[] } | undefined,
   ) {
     const { context, multiplexer } = services
     const { host } = context
@@ -94,6 +101,8 @@ export class OpenStore<T> {
       conflicts: encodedPolicies(options.codec, options.conflicts),
       priorities: options.priorities,
       codec: options.codecName,
+      onUnsaved: (record: EncodedRecord) =>
+        reserve?.file.append(record.bytes, hasValue(record) ? RESERVE_FOR_VALUES : 1),
       strict,
     }
     this.name = name
@@ -106,6 +115,9 @@ export class OpenStore<T> {
     this.released = new Promise((resolve) => (this.#resolveReleased = resolve))
     this.multiplexed = context.run(() => multiplexer.open(name, setup, options.settings))
     this.replica = this.multiplexed.replica
+    this.#reserve = reserve?.file
+    if (reserve !== undefined && (reserve.records.length > 0 || reserve.file.hasGap))
+      context.run(() => this.replica.mergeUnsaved(reserve.records, reserve.file.hasGap, () => this.#clearReserve()))
   }
 
   /** Whether the handle is closed. The replica can outlive the handle while it copies its records to a peer. */
@@ -258,6 +270,11 @@ export class OpenStore<T> {
     if (this.#failure !== failure || this.#releasing !== undefined) return
     this.#failure = undefined
     this.context.run(() => this.multiplexed.onStorageRecovery())
+    this.#adapter?.write([], () => this.#clearReserve())
+  }
+
+  #clearReserve(): void {
+    if (this.#failure === undefined) this.#reserve?.clear()
   }
 
   /** Calls `listener` when the handle closes. Returns a function that removes the listener. */
@@ -386,6 +403,7 @@ export class OpenStore<T> {
     this.#adapter?.detach()
     try {
       await this.#storage?.close?.()
+      await this.#reserve?.flush()
     } finally {
       this.#rejectUnflushed(this.#closedError())
     }

@@ -7,6 +7,7 @@ import { nameOf } from '../../plugin-api/context.ts'
 import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { alreadyOpen, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
+import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -48,8 +49,8 @@ export class StoreRegistry {
   /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
-  /** The storage verifications in progress, by store name. Each store is verified while it opens. */
-  readonly #verifying = new Map<string, Waiters>()
+  /** The steps in progress of the stores that are opening, by store name. */
+  readonly #openingSteps = new Map<string, Waiters>()
   /** For each store, the last time that it rejected a record from an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
   #hasJoined = false
@@ -88,7 +89,7 @@ export class StoreRegistry {
     context.hook('start', () => void context.joined.then(() => this.#onJoined()))
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
-      for (const waiters of this.#verifying.values())
+      for (const waiters of this.#openingSteps.values())
         waiters.close(new HearsayError('ERR_CLOSED', 'the node was closed'))
     })
     context.hook('close', async () => void (await Promise.all([...this.#stores.values()].map((s) => s.release()))))
@@ -150,12 +151,21 @@ export class StoreRegistry {
       this.#assertMayOpen(name, options.signal)
       if (storage !== undefined)
         claimStorage(storage, name, folder === undefined ? 'the storage' : `the folder ${folder}`)
-      const { trust, node } = this.#context
+      const { trust, node, host } = this.#context
+      const file = folder === undefined ? undefined : new ReserveFile(host.files, folder)
+      const reserve = file && { file, records: await this.#whileOpening(name, () => file.load(), options.signal) }
       const signatures = trust && new RecordSignatures(trust, name, node.name)
       const mac = trust && storage && new StorageMac(trust, trust.localSecret(`store ${name}`))
       const verified =
         signatures && mac && (await this.#verify(name, verifyStorage(storage, signatures, mac), options.signal))
-      const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, ...verified })
+      const store = new OpenStore(
+        this.#services,
+        name,
+        options,
+        storage,
+        signatures && { signatures, ...verified },
+        reserve,
+      )
       this.#stores.set(name, store)
       void store.released.then(() => this.#forget(store, folder))
       return new ReplicatedStore(store, options.signal)
@@ -175,18 +185,28 @@ export class StoreRegistry {
   /** Verifies a store's storage, and reports the result. */
   async #verify(name: string, steps: ReturnType<typeof verifyStorage>, signal?: AbortSignal): Promise<VerifiedStorage> {
     const context = this.#context
-    const waiters = new Waiters(context.host)
-    const pause = (): Promise<void> => waiters.run(() => new Promise((resolve) => context.host.defer(resolve)), signal)
-    this.#verifying.set(name, waiters)
+    const run = (waiters: Waiters) => {
+      const pause = (): Promise<void> =>
+        waiters.run(() => new Promise((resolve) => context.host.defer(resolve)), signal)
+      return runInTurns(context.host, steps, pause)
+    }
+    const { unverified, adopted, mac } = await this.#whileOpening(name, run, signal)
+    if (adopted > 0) context.warn(adoptedWarning(name, adopted))
+    if (unverified.length > 0) context.warn(unverifiedWarning(name, unverified))
+    return { unverified, mac }
+  }
+
+  /** Runs a step of opening a store. Rejects if the storage has failed or the node has closed meanwhile. */
+  async #whileOpening<R>(name: string, step: (waiters: Waiters) => Promise<R>, signal?: AbortSignal): Promise<R> {
+    const waiters = new Waiters(this.#context.host)
+    this.#openingSteps.set(name, waiters)
     try {
-      const { unverified, adopted, mac } = await runInTurns(context.host, steps, pause)
+      const result = await step(waiters)
       await waiters.wait(() => true) // rejects if the storage has failed since the last pause
       this.#assertMayOpen(name, signal)
-      if (adopted > 0) context.warn(adoptedWarning(name, adopted))
-      if (unverified.length > 0) context.warn(unverifiedWarning(name, unverified))
-      return { unverified, mac }
+      return result
     } finally {
-      this.#verifying.delete(name)
+      this.#openingSteps.delete(name)
     }
   }
 
@@ -226,7 +246,7 @@ export class StoreRegistry {
     const store = this.#stores.get(name)
     store?.fail(error)
     if (store !== undefined) this.#disk.report(store.subject, folder, error, () => store.recover())
-    this.#verifying.get(name)?.close(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
+    this.#openingSteps.get(name)?.close(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
     const advice = 'it accepts no writes until the disk works again'
     this.#context.warn({
       code: 'ERR_FILE',

@@ -193,7 +193,9 @@ describe('forwarding', () => {
     const { headers } = await echoed(entry, { headers: { 'hearsay-timeout-ms': '999999', connection: 'hearsay-hops' } })
     expect(Number(headers['hearsay-timeout-ms'])).toBeLessThanOrEqual(20_000)
     expect(headers['hearsay-hops']).toBe('1')
-    expect(await call(entry, { headers: { 'hearsay-hops': '16' } })).toEqual(failure(508, 'ERR_TOO_MANY_HOPS'))
+    expect(await call(entry, { headers: { 'hearsay-hops': '16', 'hearsay-timeout-ms': '4000' } })).toEqual(
+      failure(508, 'ERR_TOO_MANY_HOPS'),
+    )
   })
 
   it('relays an early response, and discards the rest of the upload', async () => {
@@ -289,9 +291,18 @@ describe('holding the key', () => {
 
 describe('retries and errors', () => {
   it('stops a request that two members pass back and forth', async () => {
-    const [entry, owner] = await pair(echo, { maxHops: 4 })
+    const [entry, owner] = await pair(echo, { maxHops: 4, timeoutMs: 4000 })
     owner.view.ownerPort = entry.port
     expect(await call(entry, { method: 'POST' }, 'body')).toEqual(failure(508, 'ERR_TOO_MANY_HOPS'))
+  })
+
+  it('waits for the members to agree for a time, however few hops are allowed', async () => {
+    const [entry, owner] = await pair(echo, { maxHops: 2 })
+    owner.view.ownerPort = entry.port
+    const response = call(entry, { method: 'POST' }, 'body')
+    await sleep(300)
+    entry.view.ownerPort = 'self'
+    expect(await response).toEqual([200, 'entry'])
   })
 
   it('slows such a request down until the members agree', async () => {

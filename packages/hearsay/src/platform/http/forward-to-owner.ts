@@ -28,7 +28,10 @@ export interface ForwardOptions<Request = IncomingMessage> {
    * its new owner. Default: 30000.
    */
   readonly timeoutMs?: number | undefined
-  /** The maximum number of times that a request is forwarded while members disagree about its owner. Default: 16. */
+  /**
+   * The maximum number of times that a request is forwarded while members disagree about its owner. The hops are spread
+   * over most of `timeoutMs`. Default: 16.
+   */
   readonly maxHops?: number | undefined
   /**
    * Called for each request that fails on this member. The error's `cause` gives the reason. The client does not see
@@ -65,11 +68,6 @@ const IDLE_CONNECTION_MS = 4000
  * the ring takes the key away after 5 s.
  */
 const ABORT_GRACE_MS = 4000
-/**
- * How many times to look for a member's port tag. Retries are needed because a member can appear in the ring before its
- * tags arrive. The attempts take about 2 s in total.
- */
-const MISSING_TAG_ATTEMPTS = 12
 
 const FORWARDS = new OperationChannel('hearsay:forward')
 
@@ -156,22 +154,27 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
   const timer = detached(() => setTimeout(() => controller.abort(), timeoutMs))
   response.once('close', () => response.writableFinished || controller.abort())
   let refusal: HearsayError | undefined
+  // A request that keeps being passed on waits on each member, so that the members have time to agree. Each hop holds a
+  // connection, so their number is limited. The waits grow, so that the hops last for most of the timeout.
+  const passOnAt = performance.now() + timeoutMs / Math.pow(2, Math.max(0, maxHops - hops) + 1)
+  let firstOwner: string | undefined
   try {
     for (let attempt = 0; ; attempt++) {
       const owner = await holdOrLocate(ring, key, { signal, timeoutMs })
       if ('release' in owner) return owner
-      if (hops >= maxHops)
+      firstOwner ??= owner.name
+      const hasWaited = attempt > 0 && performance.now() >= passOnAt
+      if (hops >= maxHops && hasWaited)
         throw new HearsayError('ERR_TOO_MANY_HOPS', `members disagree about the owner after ${maxHops} hops`)
-      // A request that keeps being passed on waits first, so that the members have time to agree.
-      if (!owner.self && (hops < 2 || attempt > 0)) {
+      if (!owner.self && hops < maxHops && (hops < 2 || hasWaited || owner.name !== firstOwner)) {
         const port = portOf(owner, exchange.port)
         try {
-          if (port === undefined) throw missingTag(owner, exchange.port)
+          if (port === undefined) throw missingTag(owner, exchange.port) // the tags may arrive after the member
           const budget = { hops: hops + 1, timeoutMs: remainingMs() }
           return await forward(exchange, owner, { host: owner.host, port, agent, signal, ...budget })
         } catch (error) {
           refusal = error instanceof HearsayError && error.code === 'ERR_UNAVAILABLE' ? error : undefined
-          if (refusal === undefined || (port === undefined && attempt >= MISSING_TAG_ATTEMPTS)) throw error
+          if (refusal === undefined) throw error
         }
       }
       await sleep(Math.min(250, 5 * Math.pow(2, hops + attempt)), undefined, { signal })

@@ -32,7 +32,10 @@ export interface Probes {
 }
 
 /** The methods and properties of a node that health probes and the shutdown handler use. */
-export type ManagedNode = Pick<BaseNode, 'isClosed' | 'ready' | 'seedsTried' | 'members' | 'leave' | 'close'> & {
+export type ManagedNode = Pick<
+  BaseNode,
+  'isClosed' | 'ready' | 'seedsTried' | 'members' | 'findings' | 'leave' | 'close'
+> & {
   once(event: 'close', listener: () => void): unknown
   on(event: 'warning', listener: (warning: NodeWarning) => void): unknown
   listenerCount(event: 'warning'): number
@@ -45,7 +48,8 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 
 /**
  * Creates the handlers for liveness and readiness probes. Both probes ignore partitions and the failures of other
- * members, so that one fault cannot take all replicas out of service.
+ * members, so that one fault cannot take all replicas out of service. A minority that has missed a key rotation, and
+ * cannot rejoin, is not ready.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -72,6 +76,8 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   for (const handle of pending.keys()) awaitReady(handle)
 
   const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
+  const whyLockedOut = (): string | undefined =>
+    node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT') ? "the cluster refuses the node's key" : undefined
   const whyStarting = (): string | undefined => {
     const { partition } = node as Partial<PartitionApi>
     if (partition?.awaitsNodes === true)
@@ -80,7 +86,7 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
     return pending.values().next().value ?? (lacksVote ? 'the node has no vote yet' : undefined)
   }
   const whyUnready = (): string | undefined =>
-    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyStarting())
+    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyLockedOut() ?? whyStarting())
   const answer = (problem: string | undefined) =>
     ({
       status: problem === undefined ? 200 : 503,

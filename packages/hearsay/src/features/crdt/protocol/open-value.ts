@@ -17,7 +17,7 @@ import { OWNER_SEPARATOR } from './types/ownership.ts'
 import { CrdtReplica, type UntypedReplica } from './types/replica.ts'
 import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
-import { WriterIdSearch } from './writer-id-search.ts'
+import { borrowAhead, WriterIdSearch } from './writer-id-search.ts'
 
 /**
  * A closing replica exchanges updates with the replica that replaces it on this node. One `step()` runs at most this
@@ -57,8 +57,8 @@ class Predecessor {
   }
 }
 
-/** The timer kinds of the CRDT replicator. The key of an `antiEntropy` or `step` timer is the id of a CRDT value. */
-export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
+/** The timer kinds of the CRDT replicator. The key of each timer but `flush` is the id of a CRDT value. */
+export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2, draft: 3 } as const
 
 /** The interval between checks for overdue responses during a catch-up, handover or verification. */
 const STEP_INTERVAL_MS = 250
@@ -107,6 +107,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   /** The check that is running after a partition. Undefined once the value is verified. */
   verification: Verification | undefined
   readonly #host: ValueHost
+  readonly #openedAt: number
   readonly #journal: ValueJournal | undefined
   readonly #deltas: DeltaBuffer<S>
   readonly #schedule: AntiEntropySchedule
@@ -125,6 +126,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #predecessors: Predecessor[] = []
   #antiEntropyTimer: TimerId = 0
   #stepTimer: TimerId | undefined
+  #draftTimer: TimerId | undefined
   #isStepping = false
   #reportedUpdates = 0
 
@@ -132,6 +134,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     const { env, ports, node, clock } = host
     const random = (): number => env.random()
     this.#host = host
+    this.#openedAt = env.now()
     this.id = id
     this.#journal = durable?.journal
     this.#deltas = new DeltaBuffer(type)
@@ -230,6 +233,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.#host.flush()
     env.clearTimer(this.#antiEntropyTimer)
     if (this.#stepTimer !== undefined) env.clearTimer(this.#stepTimer)
+    if (this.#draftTimer !== undefined) env.clearTimer(this.#draftTimer)
     this.#host.onClosed(name)
     env.emit({ type: 'value-closed', name, replica: this.replica.replica, failure })
   }
@@ -238,6 +242,10 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     if (kind === VALUE_TIMERS.step) {
       this.#stepTimer = undefined
       return this.step(true)
+    }
+    if (kind === VALUE_TIMERS.draft) {
+      this.#draftTimer = undefined
+      return this.step()
     }
     if (this.#stepTimer === undefined) this.sync.peers.trim()
     const peer = this.#schedule.nextRound() ?? this.#host.ports.members.sample(1)[0]
@@ -274,7 +282,9 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     const { env } = this.#host
     if (isPeriodic) this.#stepPredecessors()
     if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp, isPeriodic)
-    this.#idSearch?.step(env.now(), this.#journal !== undefined)
+    const draftMs = this.#idSearch?.step(env.now(), this.#journal !== undefined) ?? Infinity
+    if (this.#idSearch !== undefined && draftMs < STEP_INTERVAL_MS)
+      this.#draftTimer ??= env.setTimer(draftMs, VALUE_TIMERS.draft, this.id)
     if (this.verification?.step()) this.verification = undefined
     const handover = this.#handover
     this.sync.needsConfirmations = handover !== undefined || this.verification !== undefined
@@ -322,6 +332,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     if (catchUp.step(isPeriodic)) {
       this.#catchUp = undefined
       this.#isAwaited = false
+      if (!this.sync.isSynced && !this.sync.isClosing)
+        borrowAhead(this.sync, this.#host.ports, env.now() - this.#openedAt)
       this.sync.isSynced = true
       if (!this.sync.isClosing) this.#reportGoneNodes()
       return env.emit({ type: 'value-ready', name })

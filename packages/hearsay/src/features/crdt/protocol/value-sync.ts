@@ -142,9 +142,9 @@ export class ValueSync {
     if (this.#beginExchange(peer) && !this.#expectsDelta(peer)) this.#requestDelta(peer, false)
   }
 
-  /** Asks a member to lend a writer id. This replica needs the id for its unsent updates. */
+  /** Asks a member to lend a writer id. The flag `hasDraft` expresses that request. */
   requestWriterId(peer: PeerId): void {
-    this.#sendSummary(peer, false)
+    this.#sendSummary(peer, false, true)
   }
 
   /**
@@ -359,9 +359,9 @@ export class ValueSync {
     this.#send(to, { tag: CRDT_TAGS.status, ...this.#header, request, hasMerged: false, isEqual: false })
   }
 
-  #sendSummary(to: PeerId, isReply: boolean): void {
+  #sendSummary(to: PeerId, isReply: boolean, hasDraft = this.replica.writerIds.hasDraft): void {
     const bytes = this.#summarize()
-    const summary = { hash: this.#summaryHash, request: this.nextSequence(), isReply, bytes }
+    const summary = { hash: this.#summaryHash, request: this.nextSequence(), isReply, hasDraft, bytes }
     this.#send(to, { tag: CRDT_TAGS.summary, ...this.#header, ...summary })
   }
 

@@ -3,10 +3,15 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
- * The maximum total time that updates wait for a reusable writer id. The time is long enough to sync and to borrow an
- * id across a wide-area network.
+ * How long updates wait for a reusable writer id, once a peer or a disk could take them. A crash loses the waiting
+ * updates, so the time allows only for syncing and borrowing an id nearby.
  */
-const DRAFT_TIMEOUT_MS = 3000
+const DRAFT_TIMEOUT_MS = 50
+/**
+ * The same limit for a closing replica, whose caller waits for the outcome. Short jobs can thus borrow an id across a
+ * wide-area network.
+ */
+const CLOSING_TIMEOUT_MS = 3000
 /** How long to wait for a peer. The wait is limited because the peer may have crashed. */
 const PEER_TIMEOUT_MS = 1000
 /**
@@ -14,6 +19,21 @@ const PEER_TIMEOUT_MS = 1000
  * received a spare id in the meantime.
  */
 const MAX_REQUESTS = 4
+
+/**
+ * Borrows a spare writer id before the first update, if the first sync shows that the peers are too far away to lend one
+ * while an update waits.
+ */
+export function borrowAhead(value: ValueSync, { members }: CrdtReplicatorPorts, syncMs: number): void {
+  const { writerIds } = value.replica
+  if (syncMs < DRAFT_TIMEOUT_MS || writerIds.holdsIds || writerIds.hasDraft) return
+  const [lender] = writerIds.lenders().flatMap((replica) => members.peerOf(nodeOf(replica)) ?? [])
+  if (lender !== undefined) value.requestWriterId(lender)
+}
+
+function nodeOf(replica: string): string {
+  return replica.slice(0, replica.lastIndexOf('/'))
+}
 
 /**
  * Finds a writer id for this replica's unsent updates. It tries to borrow a spare id from another replica. If that
@@ -40,12 +60,14 @@ export class WriterIdSearch {
   /**
    * Asks peers for a writer id that this replica can reuse. If the search fails or times out, the replica publishes its
    * unsent updates under a new id.
+   * @returns The time until the search times out.
    */
-  step(now: number, isDurable: boolean): void {
-    const { replica, knowsLenders } = this.#value
+  step(now: number, isDurable: boolean): number {
+    const { replica, knowsLenders, isClosing } = this.#value
     if (isDurable || this.#ports.members.neighbors.length > 0) this.#startedAt ??= now
-    const isOverdue = now - (this.#startedAt ?? now) >= DRAFT_TIMEOUT_MS
-    if (isOverdue || (knowsLenders && !this.#askLenders(now))) replica.writerIds.publish()
+    const leftMs = (this.#startedAt ?? Infinity) + (isClosing ? CLOSING_TIMEOUT_MS : DRAFT_TIMEOUT_MS) - now
+    if (leftMs < 1 || (knowsLenders && !this.#askLenders(now))) replica.writerIds.publish()
+    return leftMs
   }
 
   /** Returns whether an id may still arrive. */
@@ -67,7 +89,7 @@ export class WriterIdSearch {
    */
   #ask(replica: string, now: number, maxCount: number): boolean {
     const value = this.#value
-    const id = this.#ports.members.peerOf(replica.slice(0, replica.lastIndexOf('/')))
+    const id = this.#ports.members.peerOf(nodeOf(replica))
     if (id === undefined) return false
     const asked = this.#asked.get(replica)
     if (asked !== undefined) {

@@ -180,7 +180,7 @@ export class MultiplexedStore {
 
   /** Tells the peers not to wait for this replica any more. */
   onStorageFailure(): void {
-    this.replica.isStorageFailing = true
+    this.replica.setStorageFailing(true)
     this.#setStatus(this.#status | REPLICA_STATUS.failed)
   }
 
@@ -189,7 +189,7 @@ export class MultiplexedStore {
    */
   onStorageRecovery(): void {
     this.#unsavedBytes = 0
-    this.replica.isStorageFailing = false
+    this.replica.setStorageFailing(false)
     this.#setStatus(this.#status & ~REPLICA_STATUS.failed)
     this.catchUp(() => {})
   }

@@ -40,9 +40,12 @@ export class FirstSync {
     if (this.#partialUntilMs === 0) this.#unfinished ??= new Set()
   }
 
-  /** Records that a peer has more records to send. @param isEmpty - Whether this replica has none yet. */
-  onPartial(peer: PeerId, nowMs: number, isEmpty: boolean): void {
-    if (isEmpty) this.#unfinished = undefined
+  /**
+   * Records that a peer has more records to send.
+   * @param lacksOlder - Whether this replica is empty, or has lost records.
+   */
+  onPartial(peer: PeerId, nowMs: number, lacksOlder: boolean): void {
+    if (lacksOlder) this.#unfinished = undefined
     this.#unfinished?.add(peer)
     this.#mark(nowMs, Number.POSITIVE_INFINITY)
   }

@@ -21,7 +21,7 @@ import { priorityRanges } from './range-queue.ts'
 import { RangeServer } from './range-server.ts'
 import { RecordBuilder } from './record-builder.ts'
 import { RecordPusher } from './record-pusher.ts'
-import { decodeReceived, receiveRecords } from './record-receiver.ts'
+import { decodeReceived, type Reception, receiveRecords } from './record-receiver.ts'
 import type { RecordSignatures } from './record-signatures.ts'
 import { type Change, RecordTable, type VerifiedStorage } from './record-table.ts'
 import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
@@ -63,6 +63,8 @@ export interface StoreReplicaSetup {
   readonly priorities?: Readonly<Record<string, number>>
   /** The replicas in other regions. Default: none. */
   readonly regions?: RemoteRegions
+  /** Called with each record from a peer that the storage has failed to save. */
+  readonly onUnsaved?: ((record: EncodedRecord) => void) | undefined
   /** Enables strict mode. If the replica has storage, the caller must verify the storage first. */
   readonly strict?: ({ readonly signatures: RecordSignatures } & Partial<VerifiedStorage>) | undefined
 }
@@ -80,10 +82,10 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly backups: ReplicaBackups
   /** Signs and verifies records. Present only in strict mode. */
   readonly signatures: RecordSignatures | undefined
-  /**
-   * Whether the storage is failing. The replica still serves its records in this state, but they might not be durable.
-   */
-  isStorageFailing = false
+  #isStorageFailing = false
+  /** The records from peers that are being saved. */
+  readonly #saving = new Set<readonly EncodedRecord[]>()
+  readonly #onUnsaved: StoreReplicaSetup['onUnsaved']
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
   readonly #policies: ConflictPolicies
@@ -130,6 +132,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     const priorityOf = new PrefixMap(priorities)
     this.#env = env
     this.#wallMs = wallMs
+    this.#onUnsaved = setup.onUnsaved
     this.#records = records
     this.#bandwidth = bandwidth
     this.#view = view
@@ -159,7 +162,7 @@ export class StoreReplica implements Layer<StoreMessage> {
       defer: setup.defer ?? ((action) => this.#deferByTimer(action)),
     })
     const maxPageRecords = strict ? MAX_SIGNED_PAGE_RECORDS : MAX_ITEMS.records
-    const afterPushes = (send: () => void): void => (this.isStorageFailing ? send() : this.#afterPushes(send))
+    const afterPushes = (send: () => void): void => (this.#isStorageFailing ? send() : this.#afterPushes(send))
     this.#server = new RangeServer(env, {
       records,
       bandwidth,
@@ -352,6 +355,22 @@ export class StoreReplica implements Layer<StoreMessage> {
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
     this.#afterPushes(() => this.#pulls.request(peer, callback))
+  }
+
+  /** While the storage is failing, the replica still serves its records, but they might not be durable. */
+  setStorageFailing(isFailing: boolean): void {
+    this.#isStorageFailing = isFailing
+    if (isFailing) for (const records of this.#saving) for (const record of records) this.#onUnsaved?.(record)
+    this.#saving.clear()
+  }
+
+  /**
+   * Merges the records that an earlier process passed to `onUnsaved`. If it could not keep them all, the replica is
+   * incomplete until it has synced.
+   */
+  mergeUnsaved(records: readonly Uint8Array[], hasGap: boolean, onDurable: () => void): void {
+    if (hasGap) this.#records.firstSync.onPartial(this.#env.self, this.#wallMs(), true)
+    this.#commit(this.#receive(records, this.#wallMs()).changes, onDurable)
   }
 
   /** Records that the first catch-up has ended. */
@@ -573,24 +592,25 @@ export class StoreReplica implements Layer<StoreMessage> {
     }
   }
 
+  #receive(records: readonly Uint8Array[], nowMs: number): Reception {
+    const { signatures, options } = this
+    const verify = signatures && ((record: EncodedRecord) => signatures.verify(record, nowMs + options.maxClockSkewMs))
+    return receiveRecords(this.#records, records, { nowMs, maxKeys: options.maxKeys }, verify)
+  }
+
   /** Merges a peer's records, and tells the peer which of them are obsolete. */
   #merge(from: PeerId, records: readonly Uint8Array[]): Merged {
-    const limits = { nowMs: this.#wallMs(), maxKeys: this.options.maxKeys }
-    const { signatures, options } = this
-    const verify =
-      signatures && ((record: EncodedRecord) => signatures.verify(record, limits.nowMs + options.maxClockSkewMs))
-    const { received, changes, obsolete, firstExpiryMs, rejected } = receiveRecords(
-      this.#records,
-      records,
-      limits,
-      verify,
-    )
+    const nowMs = this.#wallMs()
+    const { received, changes, obsolete, firstExpiryMs, rejected } = this.#receive(records, nowMs)
     for (const rejection of rejected) this.#emit({ type: 'store-rejected', from, ...rejection })
     if (obsolete.length > 0)
       this.#bandwidth.send(from, { tag: STORE_TAGS.obsolete, keys: obsolete.map(({ key, id }) => ({ key, id })) })
-    this.#commit(changes)
-    const hasExpiredEarly = firstExpiryMs < limits.nowMs - this.options.maxClockSkewMs
-    return { received, changed: recordsOf(changes), isComplete: rejected.length === 0, hasExpiredEarly }
+    const changed = recordsOf(changes)
+    if (this.#isStorageFailing) for (const record of changed) this.#onUnsaved?.(record)
+    else this.#saving.add(changed)
+    this.#commit(changes, () => this.#saving.delete(changed))
+    const hasExpiredEarly = firstExpiryMs < nowMs - this.options.maxClockSkewMs
+    return { received, changed, isComplete: rejected.length === 0, hasExpiredEarly }
   }
 
   #onPush(from: PeerId, { requestId, forwarding, records }: RecordPush): void {
