@@ -32,13 +32,12 @@ export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, s
     scope.post('/v1/hearsay/store/restore', (request, reply) => restore(stores, request, reply))
     done()
   })
-  http.post('/v1/hearsay/store/accept-data-loss', async (request): Promise<DataLossResponse> => {
+  http.post('/v1/hearsay/store/accept-data-loss', (request): Promise<DataLossResponse> => {
     const { store = stores.defaultName } = validate(dataLossBody, request.body)
     const info = node.stores().find(({ name }) => name === store) // the agent's internal stores can be incomplete too
     if (info === undefined)
       throw new RequestError(404, 'ERR_NO_SUCH_STORE', `store "${store}" is not open on the agent`)
-    await node.acceptDataLoss(store)
-    return { schema: SCHEMA, keys: info.size }
+    return node.acceptDataLoss(store).then(() => ({ schema: SCHEMA, keys: info.size }))
   })
   http.get('/v1/hearsay/store/quarantine', (request, reply) => {
     const { store, prefix, key: keys } = validate(quarantineQuery, request.query)

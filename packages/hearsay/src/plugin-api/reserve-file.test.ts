@@ -80,7 +80,7 @@ describe.each([false, true])('a replica whose disk is full (strict: %s)', (stric
 
   it('remembers the removals of a CRDT after a restart', async () => {
     const { net, a, b, restartAlone } = await start()
-    const open = (node: DataNode) => net.settle(node.crdt('set', OrSet<string>, DURABLE))
+    const open = (node: DataNode) => net.settle(node.crdt('set', OrSet, DURABLE))
     const [source, replica] = [await open(a), await open(b)]
     for (const item of ['first', 'second', 'kept']) source.value.add(item)
     await net.until(() => [...replica.value.values()].length === 3)

@@ -125,10 +125,10 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
 
   it('is reported by a minority that has missed its removal, which is not ready', async () => {
     const { net, a, b, c, d, signed, rotate } = await start(strict)
-    const status = (node: HearsayNode, probes = createProbes(node)) => {
+    const healthOf = (node: HearsayNode, probes = createProbes(node)) => {
       return () => [probes.ready().status, node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT')]
     }
-    const [majority, minority] = [status(b), status(d)]
+    const [majority, minority] = [healthOf(b), healthOf(d)]
     net.partition([d], [a, b, c])
     await net.until(() => [a, b, c].every((node) => node.member('d')?.status === 'failed'), 120_000)
     await rotate(a, K2, 5000)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { virtualNetwork } from '../../testing/index.ts'
-import { ring } from './index.ts'
+import { ring as ringPlugin } from './index.ts'
 import { type Counter, type CounterOptions, CounterRing, keysOf } from '../../../../../test/support/counter-ring.ts'
 
 describe('ring: handlers that call each other', () => {
@@ -86,7 +86,7 @@ describe('ring: starting and closing', () => {
 
 // regression: leave-just-after-a-broken-link-fails-ring-requests
 it.each([1, 2, 3])('fails no request if a member leaves just after one of its links has broken (%i)', async (seed) => {
-  const net = virtualNetwork({ seed, plugins: [ring()] })
+  const net = virtualNetwork({ seed, plugins: [ringPlugin()] })
   const [first, leaving, ...others] = await net.createCluster(4)
   if (first === undefined || leaving === undefined) throw new Error('the cluster has no nodes')
   const [, ...rings] = [leaving, first, ...others].map((node) => {
