@@ -20,6 +20,7 @@ type Request = Entry & { readonly type: 'requesting' }
 const MAY_HAVE_RUN: Readonly<Record<string, boolean>> = {
   ERR_EMPTY_RING: false,
   ERR_BUSY: false,
+  ERR_TOO_MANY_HOPS: false,
   ERR_MEMBER_LOST: true,
   ERR_TIMEOUT: true,
   ERR_NO_QUORUM: true,
