@@ -134,17 +134,15 @@ export class Seeds implements RejoinTarget {
     // A node may start a cluster without its seeds only after it has tried every member that might still run the old one.
     const triesAll = !readiness.isReady && former.hasMajority
     const addresses = former.isEmpty ? new Set<string>() : this.#liveAddresses()
-    const watched: WatchedSeed[] = []
     const [outcomes] = await Promise.all([
-      Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join, watched))),
+      this.#joinSources(join),
       joinFormer(triesAll ? former.missing(addresses) : former.next(addresses, !this.#isSearching())),
     ])
     if (this.sources.length === 0 && !triesAll && readiness.distance > 0)
       await joinFormer(former.missing(this.#liveAddresses()))
     if (this.#isClosed) return
     this.#hasTriedFormer ||= triesAll
-    this.watcher.update(watched)
-    this.report(this.#refresh(outcomes.flat()))
+    this.report(this.#refresh(outcomes))
   }
 
   /** Passes the outcomes of a join attempt to the node's {@link Readiness}. */
@@ -224,6 +222,13 @@ export class Seeds implements RejoinTarget {
 
   jitter(): number {
     return this.#host.random() / 0x100000000
+  }
+
+  async #joinSources(join: JoinPeer): Promise<SeedOutcome[]> {
+    const watched: WatchedSeed[] = []
+    const outcomes = await Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join, watched)))
+    this.watcher.update(watched)
+    return outcomes.flat()
   }
 
   /** @param watched - Receives the hosts that the source has returned. */

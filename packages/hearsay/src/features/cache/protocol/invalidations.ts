@@ -249,7 +249,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     this.#applied.set(version, true)
     if (items.length > 0) this.#env.emit({ type: 'invalidated', items })
     if (finalEpoch === undefined && stopped === undefined) return
-    const hasKnownView = finalView !== undefined && this.#view.revisionOf(finalView) !== undefined
+    const hasKnownView = finalView !== undefined && this.#view.covers(finalView)
     if (stopped !== undefined) this.#onStopped(({ instance }) => instance === stopped)
     else if (hasKnownView) this.#release(({ instance }) => instance === publisher)
     else for (const one of this.#failed) if (one.instance === publisher) one.isStopped = one.hasLeft = true
