@@ -1,14 +1,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { createNode } from 'hearsay'
 import { afterAll, describe, expect, it } from 'vitest'
-import { blocksOf } from '../docs/blocks.ts'
+import { FRAMEWORKS_PAGE, NEST_TSCONFIG, PACKAGES, recipeFiles } from '../docs/recipes.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { onExit } from '../support/on-exit.ts'
-import { inProject } from '../support/project.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import type { Report } from '../verify/check.ts'
 import { pack, Project } from './consumer/npm-project.ts'
@@ -23,36 +22,19 @@ interface Framework {
   readonly dev: readonly string[]
 }
 
-const GUIDE = 'docs/how-to/frameworks.md'
-const TYPESCRIPT = ['typescript@5.9.3', '@types/node@20.19.43']
-const NEST_OPTIONS = { experimentalDecorators: true, emitDecoratorMetadata: true, skipLibCheck: true, strict: true }
 const FRAMEWORKS: readonly Framework[] = [
   {
     name: 'Next.js',
-    packages: ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', '@types/react@19.3.4', ...TYPESCRIPT],
+    packages: PACKAGES.next,
     dev: ['node_modules/next/dist/bin/next', 'dev', '--hostname', '127.0.0.1'],
   },
   {
     name: 'NestJS',
-    packages: [
-      '@nestjs/cli@11.0.24',
-      '@nestjs/common@11.2.14',
-      '@nestjs/core@11.2.14',
-      '@nestjs/platform-express@11.2.14',
-      'reflect-metadata@0.2.2',
-      'rxjs@7.8.2',
-      ...TYPESCRIPT,
-    ],
-    files: {
-      'tsconfig.json': { compilerOptions: { ...NEST_OPTIONS, module: 'nodenext', target: 'es2023', outDir: 'dist' } },
-    },
+    packages: ['@nestjs/cli@11.0.24', ...PACKAGES.nest],
+    files: { 'tsconfig.json': NEST_TSCONFIG },
     dev: ['node_modules/@nestjs/cli/bin/nest.js', 'start', '--watch', '--no-shell'],
   },
-  {
-    name: 'Hono',
-    packages: ['hono@4.13.28', '@hono/node-server@1.19.20'],
-    dev: ['--watch-path=server.mjs', 'server.mjs'],
-  },
+  { name: 'Hono', packages: PACKAGES.hono, dev: ['--watch-path=server.mjs', 'server.mjs'] },
 ]
 
 const root = mkdtempSync(join(tmpdir(), 'hearsay-frameworks-'))
@@ -65,13 +47,8 @@ afterAll(() => rmSync(root, { recursive: true, force: true }))
 /** Returns the project, and the guide's files in it. */
 async function createProject({ name, packages, files = {} }: Framework): Promise<[Project, Map<string, string>]> {
   const project = new Project(join(root, name.toLowerCase()), process.execPath, report, signal)
-  const sections = readFileSync(inProject(GUIDE), 'utf8').split('\n## ')
-  const blocks = blocksOf(GUIDE, sections.find((section) => section.startsWith(name)) ?? '')
-  const sources = new Map(blocks.map(({ code }) => [/^\/\/ (\S+)/.exec(code)?.[1] ?? '', code]))
-  for (const [file, code] of sources) {
-    mkdirSync(dirname(join(project.folder, file)), { recursive: true })
-    project.write(file, code)
-  }
+  const sources = recipeFiles(FRAMEWORKS_PAGE, name)
+  for (const [file, code] of sources) project.write(file, code)
   for (const [file, json] of Object.entries(files)) project.write(file, JSON.stringify(json))
   await project.install(
     ...(await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))),

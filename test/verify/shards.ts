@@ -38,7 +38,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   ),
   release: shard(
     2,
-    'dashboard-heap consumer platforms runbooks package site quick-starts plugins playground dashboard sweep',
+    'dashboard-heap consumer platforms recipes runbooks package site quick-starts plugins playground dashboard sweep',
   ),
   load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start'),
   planner: shard(1, 'plan'),

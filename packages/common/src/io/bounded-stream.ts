@@ -38,6 +38,11 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
     return this.#queue.length
   }
 
+  /** Whether the consumer is waiting for an item. */
+  get isAwaited(): boolean {
+    return this.#waiting.length > 0
+  }
+
   push(item: T): void {
     if (this.#isEnded) return
     const consumer = this.#waiting.shift()

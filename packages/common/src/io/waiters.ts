@@ -2,6 +2,7 @@ import { HearsayError } from '../error-classes.ts'
 import { checkOptions, choices, SIGNAL, TIMEOUT, type Rules } from '../options.ts'
 
 const READY_TIMEOUT_MS = 60_000
+const INTERRUPTED_READY = Symbol.for('hearsay.interruptedReady')
 
 /** The options of every call that waits. */
 export interface WaitOptions {
@@ -214,9 +215,18 @@ export async function awaitReady(
     do if (await waiters.race(start, { signal, timeoutMs })) return
     while (options.timeoutMs === undefined && check.isProgressing?.() === true)
     throw new HearsayError('ERR_TIMEOUT', `${subject} was not ready within ${timeoutMs} ms: ${check.describeWait()}`)
+  } catch (error) {
+    if (!(error instanceof HearsayError) || error.code !== 'ERR_CLOSED') throw error
+    // A copy, because other operations may have failed with the same object.
+    throw Object.defineProperty(new HearsayError(error.code, error.message), INTERRUPTED_READY, {})
   } finally {
     ended.abort(null) // a reason spares the stack trace of the default one
   }
+}
+
+/** Returns whether an error comes from a `ready()` whose node or handle was closed during the wait. */
+export function isInterruptedReady(error: unknown): boolean {
+  return typeof error === 'object' && error !== null && INTERRUPTED_READY in error
 }
 
 /**

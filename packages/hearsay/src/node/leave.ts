@@ -1,5 +1,6 @@
 import type { Scheduler } from 'hearsay-common/io'
 import type { Logger } from './api.ts'
+import { RunningWork } from './running-work.ts'
 
 /** Options for `node.leave()`, and for `close()` on any handle. */
 export interface LeaveOptions {
@@ -56,6 +57,9 @@ export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
 export interface Lifecycle {
   /** Whether a shutdown or a leave has begun. */
   isStopping: boolean
+  /** False from just before a shutdown's handover. A topic's listener that started later could not use the node. */
+  acceptsMessages: boolean
+  readonly work: RunningWork
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
   timers?: Scheduler | undefined
@@ -74,8 +78,11 @@ export interface Lifecycle {
  */
 export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')
-  if (!(key in node))
-    Object.defineProperty(node, key, { value: { isStopping: false, beforeServers: new Map(), withServers: new Map() } })
+  if (!(key in node)) {
+    const steps = { beforeServers: new Map(), withServers: new Map() }
+    const value: Lifecycle = { isStopping: false, acceptsMessages: true, work: new RunningWork(), ...steps }
+    Object.defineProperty(node, key, { value })
+  }
   return Reflect.get(node, key) as Lifecycle
 }
 

@@ -331,6 +331,13 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     return this.#closing
   }
 
+  /** Makes a shutdown wait for asynchronous listeners. */
+  protected wrapListener(event: unknown, listener: (...args: unknown[]) => unknown): typeof listener {
+    const { work } = lifecycleOf(this)
+    const description = `a "${String(event)}" listener of the node`
+    return (...args) => work.track(description, listener.apply(this, args))
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave()
   }

@@ -11,7 +11,13 @@ import {
   Waiters,
   type WaitOptions,
 } from 'hearsay-common/io'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../node/leave.ts'
+import {
+  DEFAULT_LEAVE_TIMEOUT_MS,
+  type LeaveOptions,
+  type LeaveResult,
+  lifecycleOf,
+  type UnconfirmedState,
+} from '../node/leave.ts'
 import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
 import { NOT_JOINED } from './ready.ts'
@@ -170,6 +176,15 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   /** Called before a listener is added. A subclass can override it to start work only when something listens. */
   protected onListener(_event: string | symbol): void {}
 
+  /** @internal Makes a shutdown wait for asynchronous listeners. */
+  protected wrapListener(event: unknown, listener: (...args: never[]) => unknown): typeof listener {
+    return (...args) => {
+      const result = listener.apply(this, args)
+      if (result === undefined) return undefined
+      return lifecycleOf(this.#context.node).work.track(`a "${String(event)}" listener of ${this.#subject}`, result)
+    }
+  }
+
   /** Emits an event. An exception in a listener does not reach the caller. */
   protected dispatch<K extends keyof Events & string>(event: K, ...args: Events[K]): void {
     safely(() => (this as EventEmitter).emit(event, ...args))
@@ -265,7 +280,14 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
 
   #track(result: Result): Result {
     if (!(result instanceof Promise)) return result
-    const onSettled = (): void => void this.#running--
+    const description = `the handler for "${this.name}"`
+    const end = this.name.startsWith('hearsay.')
+      ? undefined
+      : lifecycleOf(this.#context.node).work.begin({ description })
+    const onSettled = (): void => {
+      this.#running--
+      end?.()
+    }
     this.#running++
     result.then(onSettled, onSettled)
     return result

@@ -1,6 +1,7 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { bindContext, safely } from 'hearsay-common/io'
+import { bindContext, type Interceptor, interceptListeners, safely } from 'hearsay-common/io'
 import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
+import type { RunningWork } from '../../node/running-work.ts'
 import type { Channel, Receiver } from './channel.ts'
 import type { Command, Frame } from './messages.ts'
 import { EncodedEvent, type Namespace, type Packet, PacketCodec, type Socket } from './packet-codec.ts'
@@ -15,15 +16,25 @@ export class HearsayAdapter extends Adapter implements Receiver {
   readonly #channel: Channel
   readonly #codec: PacketCodec
   readonly #timeoutMs: number
+  readonly #track: Interceptor
   #isAwaitingAcks = false
 
-  constructor(nsp: Namespace, channel: Channel, timeoutMs: number) {
+  constructor(nsp: Namespace, channel: Channel, timeoutMs: number, work: RunningWork) {
     super(nsp)
+    this.#track = (event, _args, call) => work.track(`a "${event}" listener of socket.io`, call())
     this.#channel = channel
     this.#timeoutMs = timeoutMs
     this.#codec = new PacketCodec(nsp)
     Reflect.set(this, 'encoder', this.#codec) // so that the base class does not encode an event again
     channel.add(nsp.name, this, nsp.adapter)
+    interceptListeners(nsp, this.#track)
+  }
+
+  /** A new socket joins its own room before `connection` is emitted. From then on, a shutdown waits for its listeners. */
+  override addAll(id: string, rooms: Set<string>): Promise<void> | void {
+    const socket = this.nsp.sockets.get(id)
+    if (socket !== undefined) interceptListeners(socket, this.#track)
+    return super.addAll(id, rooms)
   }
 
   override close(): void {

@@ -73,7 +73,7 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
       const message = 'the hearsay adapter does not support connectionStateRecovery: remove that option'
       throw new HearsayError('ERR_UNSUPPORTED', message)
     }
-    const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout)
+    const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout, lifecycleOf(node).work)
     channel.reporter = { onGap, onError }
     lifecycleOf(node).withServers.set(channel, () => adapter.nsp.server.close())
     return adapter

@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'events'
 import { HearsayError } from 'hearsay-common'
 import { type Frame, MAX_MESSAGE_BYTES, serialize } from './messages.ts'
 
@@ -14,7 +15,7 @@ export interface Packet {
 }
 
 /** The parts of socket.io's `Socket` that the adapter uses. */
-export interface Socket {
+export interface Socket extends EventEmitter {
   readonly id: string
   readonly handshake: { readonly sessionStore?: unknown }
   readonly rooms: ReadonlySet<string>
@@ -23,7 +24,7 @@ export interface Socket {
 }
 
 /** The parts of socket.io's `Namespace` that the adapter uses. */
-export interface Namespace {
+export interface Namespace extends EventEmitter {
   readonly name: string
   readonly adapter?: unknown
   readonly sockets: ReadonlyMap<string, Socket>

@@ -57,6 +57,8 @@ export class RpcServer {
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
+  /** The handlers that have not returned, including those whose caller has gone. */
+  #unfinished = 0
 
   /** @param onOverload - Called for each request that is dropped without a response. */
   constructor(
@@ -129,7 +131,7 @@ export class RpcServer {
   leave(signal: AbortSignal): Promise<void> | undefined {
     this.#isLeaving = true
     signal.addEventListener('abort', () => this.#onIdle?.())
-    return this.#callers.size === 0 || signal.aborted ? undefined : new Promise((resolve) => (this.#onIdle = resolve))
+    return this.#unfinished === 0 || signal.aborted ? undefined : new Promise((resolve) => (this.#onIdle = resolve))
   }
 
   close(): void {
@@ -138,11 +140,13 @@ export class RpcServer {
 
   async #run(peer: PeerId, { id, payload }: RpcRequest, handler: BytesHandler, running: RunningRequest): Promise<void> {
     let response: RpcMessage
+    this.#unfinished++
     try {
       response = { tag: RPC_TAGS.response, id, payload: checkedPayload(await handler(payload, running), 'response') }
     } catch (error) {
       response = { tag: RPC_TAGS.failure, id, ...describeError(error), isFromHandler: true }
     }
+    if (--this.#unfinished === 0) this.#onIdle?.()
     if (this.#callers.get(peer)?.requests.get(id) !== running) return // it was aborted
     this.#outbox.send(peer, response)
     this.#onResponse(peer, running.method)
@@ -169,7 +173,6 @@ export class RpcServer {
     else caller.methods.delete(running.method)
     caller.bytes -= running.bytes
     if (caller.requests.size === 0) this.#callers.delete(peer)
-    if (this.#callers.size === 0) this.#onIdle?.()
     return running
   }
 }

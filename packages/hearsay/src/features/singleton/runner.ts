@@ -33,6 +33,12 @@ export function overlapOf(name: string): UnconfirmedState {
   return { kind: 'singleton', name, reason: 'timeout', isOnDisk: false, message }
 }
 
+/** Returns whether an error is only the task's reaction to its aborted signal. */
+function isAbort(error: unknown, signal: AbortSignal): boolean {
+  const { name, code, cause } = (error ?? {}) as Partial<HearsayError>
+  return error === signal.reason || cause === signal.reason || name === 'AbortError' || code === 'ERR_ABORTED'
+}
+
 /** Runs a task while this node is the winner of an election. */
 export class SingletonRunner extends Handle<SingletonEvents> implements Singleton {
   readonly #context: Context
@@ -159,6 +165,9 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
         if (!signal.aborted) {
           run.failure = { what: 'failed', detail: errorMessage(cause), cause }
           this.#abort(new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause }))
+        } else if (!isAbort(cause, signal)) {
+          const message = `the task of singleton "${this.name}" failed while it was stopping: ${errorMessage(cause)}`
+          this.#context.warn({ code: 'ERR_SINGLETON_FAILED', message, cause })
         }
       }
       run.isSettled = true

@@ -9,6 +9,8 @@ export interface SubscriberHost {
   now(): number
   /** Schedules `action`. Returns a function that cancels it. */
   schedule(delayMs: number, action: () => void): () => void
+  /** Called when a `for await` loop starts. Returns the function to call when the loop ends. */
+  onLoop(isIdle: () => boolean): () => void
   /** Called when a message is dropped because the subscriber is too slow. */
   onMissed(message: Message): void
   /** Pauses a publisher until `release` is called for `subscriber`. */
@@ -22,10 +24,32 @@ export interface SubscriberHost {
  */
 export class TopicSubscriber extends BoundedStream<Message> {
   protected readonly host: SubscriberHost
+  #endLoop: (() => void) | undefined
 
   constructor(options: BoundedStreamOptions, host: SubscriberHost, onEnd: (subscriber: TopicSubscriber) => void) {
     super(options, (ended) => onEnd(ended as TopicSubscriber))
     this.host = host
+  }
+
+  /** A loop is busy unless it waits for a message. A shutdown waits for busy loops. */
+  override [Symbol.asyncIterator](): this {
+    this.#endLoop ??= this.host.onLoop(() => this.isAwaited)
+    return this
+  }
+
+  override next(): Promise<IteratorResult<Message>> {
+    if (this.isEnded && this.length === 0) this.#endLoop?.()
+    return super.next()
+  }
+
+  override return(): Promise<IteratorResult<Message>> {
+    this.#endLoop?.()
+    return super.return()
+  }
+
+  override end(): void {
+    if (this.isAwaited) this.#endLoop?.()
+    super.end()
   }
 
   protected override onDropped(oldest: Message): void {

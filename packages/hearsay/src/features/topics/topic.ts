@@ -10,6 +10,7 @@ import {
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import type { Host } from '../../host/host.ts'
 import type { BaseNode } from '../../node/base-node.ts'
+import { type Lifecycle, lifecycleOf } from '../../node/leave.ts'
 import { type Codec, decodeText, type Encodable, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -127,6 +128,7 @@ class Message<T> implements TopicMessage<T> {
  */
 export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements AsyncIterable<TopicMessage<T>> {
   readonly #node: BaseNode
+  readonly #lifecycle: Lifecycle
   readonly #host: TopicHost
   readonly #options: TopicOptions<T>
   readonly #codec: Codec<T>
@@ -140,6 +142,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     const codec = resolveCodec(options.codec) as Codec<T>
     super(context, 'topic', name, options.signal)
     this.#node = context.node
+    this.#lifecycle = lifecycleOf(context.node)
     this.#host = host
     this.#options = options.validate === undefined ? { ...options } : bindCallbacks(options)
     this.#codec = codec
@@ -214,7 +217,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
 
   /** Returns {@link messages} with its default options. */
   [Symbol.asyncIterator](): AsyncIterableIterator<TopicMessage<T>> {
-    return this.messages()
+    return this.messages()[Symbol.asyncIterator]()
   }
 
   /**
@@ -250,7 +253,8 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   /**
    * @internal Adds tracing to `message` listeners. The broadcast topic is skipped, because its listener is internal.
    */
-  protected wrapListener(event: unknown, listener: MessageListener): MessageListener {
+  protected override wrapListener(event: unknown, original: MessageListener): MessageListener {
+    const listener = super.wrapListener(event, original) as MessageListener
     if (event !== 'message' || this.name === '') return listener
     return (message) => (MESSAGES.hasSubscribers ? this.#callTraced(listener, message) : listener.call(this, message))
   }
@@ -304,6 +308,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     const [host, { name }] = [this.#host, this]
     const subscriberHost: SubscriberHost = {
       now: () => host.clock.now(),
+      onLoop: (isIdle) => this.#lifecycle.work.begin({ description: `a loop over topic "${name}"`, isIdle }),
       schedule: (delayMs, action) => host.clock.schedule(delayMs, action),
       onMissed: ({ from, sequence }) => {
         host.onMissed(name)
@@ -319,6 +324,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   #deliver(raw: RawMessage): void {
+    if (!this.#lifecycle.acceptsMessages) return
     if (this.isClosed || (raw.hops === 0 && this.#options.includeOwn === false)) return
     let message: Message<T>
     try {

@@ -1,20 +1,31 @@
 /** hearsay/fastify: ties a node's lifecycle to a Fastify application. */
 import type { FastifyInstance } from 'fastify'
 import { checkValue } from 'hearsay-common'
-import { DEFAULT_LEAVE_TIMEOUT_MS, lifecycleOf } from '../../node/leave.ts'
 import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from './probes.ts'
-import { closeClients, divertPeers, type ShutdownOptions, watchSignals } from './shutdown.ts'
+import { Shutdown, type ShutdownOptions } from './shutdown.ts'
 
 /** Options for {@link fastifyHearsay}: a node, and the options of `createProbes()` and `handleShutdown()`. */
 export interface FastifyHearsayOptions extends ProbeOptions, Omit<ShutdownOptions, 'server'> {
   readonly node: ManagedNode
-  /** Whether to shut down on SIGTERM and SIGINT. Turn it off if something else calls `app.close()`. Default: `true`. */
+  /**
+   * Whether to shut down and exit on SIGTERM, SIGINT and the other causes of `handleShutdown()`. Turn it off if
+   * something else calls `app.close()`. Default: `true`.
+   */
   readonly signals?: boolean | undefined
 }
 
+/** The method that Fastify gets from its plugin loader, avvio. */
+interface Closable {
+  onClose(hook: () => Promise<void>): unknown
+}
+
 /**
- * A Fastify plugin that answers `GET /livez` and `GET /readyz`, shuts down on SIGTERM and SIGINT, and leaves the cluster on
- * `app.close()`. Register it before other plugins, so that their `onClose` hooks can still use the node.
+ * A Fastify plugin that answers `GET /livez` and `GET /readyz`, and runs the steps of `handleShutdown()` on a signal or
+ * on `app.close()`. In any order of registration, `preClose` hooks run while the node still works, and `onClose` hooks
+ * run after it has left.
+ *
+ * If the application has listened, `app.close()` rejects with `ERR_OUTCOME_UNKNOWN` where `handleShutdown()` would exit
+ * with 1.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -23,41 +34,45 @@ export interface FastifyHearsayOptions extends ProbeOptions, Omit<ShutdownOption
  * await app.listen({ port: 8080 })
  */
 export async function fastifyHearsay(app: FastifyInstance, options: FastifyHearsayOptions): Promise<void> {
-  const { node, waitFor, signals = true, ...shutdown } = options
+  const { node, waitFor, signals = true, ...rest } = options
   checkNode('the option "node" of fastifyHearsay', node)
   checkValue('signals', signals, 'boolean')
   const { live, ready } = createProbes(node, { waitFor })
   app.get('/livez', { logLevel: 'silent' }, async () => live())
   app.get('/readyz', { logLevel: 'silent' }, async () => ready())
 
-  let isSignaled = false
-  const beforeLeave = async (): Promise<void> => {
-    isSignaled = true
-    try {
-      await shutdown.beforeLeave?.()
-    } finally {
-      await app.close()
-    }
-  }
-  if (signals) {
-    const { servers } = watchSignals(node, { ...shutdown, server: app.server, beforeLeave })
-    // Fastify opens a server for each address of `localhost`, and exposes only the first.
-    app.addHook('onRequest', ({ raw }, reply, done) => {
-      servers.adopt(raw, reply.raw)
-      done()
-    })
-  }
-  app.addHook('preClose', async () => {
-    if (isSignaled) return
-    lifecycleOf(node).isStopping = true
-    await divertPeers(node, DEFAULT_LEAVE_TIMEOUT_MS / 2)
-    closeClients(node).catch((err: unknown) => app.log.error({ err }, 'closing socket.io failed'))
+  const shutdown = new Shutdown(node, { ...rest, server: app.server })
+  // Fastify opens a server for each address of `localhost`, and exposes only the first.
+  app.addHook('onRequest', ({ raw }, reply, done) => {
+    shutdown.servers.adopt(raw, reply.raw)
+    done()
   })
+
+  let isStopRequested = false
+  let hasListened = false
+  let onPreClosed = (): void => {}
+  const preClosed = new Promise<void>((resolve) => (onPreClosed = resolve))
+  const leave = (): Promise<void> => (onPreClosed(), shutdown.leave())
+  // The `onClose` hook that was added last runs first. Just before `onReady`, Fastify adds the one that answers requests
+  // with 503, runs the `preClose` hooks and closes the server. Unlike `addHook()`, `onClose()` works after the start.
+  const closeNext = (hook: () => Promise<void>): void => void (app as unknown as Closable).onClose(hook)
+  app.addHook('onReady', async () => closeNext(() => shutdown.drain()))
+  app.addHook('preClose', async () => closeNext(leave))
+  app.addHook('onListen', async () => void (hasListened = true))
   app.addHook('onClose', async () => {
-    if (isSignaled) return
-    await shutdown.beforeLeave?.()
-    await node.leave()
-    await shutdown.afterLeave?.()
+    await leave() // in case another `preClose` hook has failed, which skips the one above
+    if (isStopRequested) return
+    await shutdown.finish()
+    if (hasListened) shutdown.problems.assertNone() // the lone node of a test with `inject()` always loses its state
+  })
+  if (!signals) return
+  shutdown.onStopRequest(async () => {
+    isStopRequested = true
+    const closing = app.close().catch((error: unknown) => shutdown.problems.report('app.close() failed', error))
+    await shutdown.run('the preClose hooks', 'beforeLeave', () => Promise.race([preClosed, closing]))
+    await shutdown.leave()
+    await shutdown.run('app.close()', 'framework', () => closing)
+    await shutdown.finish()
   })
 }
 

@@ -142,16 +142,17 @@ describe('handleShutdown()', () => {
 })
 
 describe('fastifyHearsay', () => {
-  it('answers probes, and on close leaves after the later plugins and removes its signal handlers', async () => {
+  it('answers probes, and on close leaves between the preClose and onClose hooks, and removes its signal handlers', async () => {
     const [net, app, listeners] = [virtualNetwork(), fastify(), process.listenerCount('SIGINT')]
     const node = await net.createNode()
     const closedInHook: boolean[] = []
     await app.register(fastifyHearsay, { node })
     app.addHook('onClose', async () => void closedInHook.push(node.isClosed))
+    app.addHook('preClose', async () => void closedInHook.push(node.isClosed))
     expect(await app.inject('/readyz')).toMatchObject({ statusCode: 200, body: 'ok\n' })
     expect(process.listenerCount('SIGINT')).toBe(listeners + 1)
     await net.settle(app.close())
-    expect([closedInHook, node.isClosed, process.listenerCount('SIGINT')]).toEqual([[false], true, listeners])
+    expect([closedInHook, node.isClosed, process.listenerCount('SIGINT')]).toEqual([[false, true], true, listeners])
   })
 })
 

@@ -1,7 +1,11 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Http2ServerRequest, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { type Interceptor, interceptListeners } from 'hearsay-common/io'
+import type { RunningWork } from '../../node/running-work.ts'
+import { Exchange, type Input, type Output } from './exchange.ts'
 
 /** How long to wait for a busy client to send its next request, or to answer a WebSocket's closing handshake. */
 const CLIENT_GRACE_MS = 250
@@ -12,82 +16,116 @@ const POLL_MS = 10
  */
 const MAX_QUEUED = 1024
 const REQUEST_CHANNEL = 'http.server.request.start'
-
-interface Exchange {
-  readonly server: Server
-  readonly request: IncomingMessage
-  readonly response: ServerResponse
-}
+/** Reports that the promise of a route handler has settled. Fastify's request listener does not return that promise. */
+const FASTIFY_CHANNEL = 'tracing:fastify.request.handler:asyncEnd'
+const REQUEST_EVENTS = ['request', 'checkContinue', 'checkExpectation', 'stream']
 
 /**
  * Closes HTTP servers without failing any request. A plain `server.close()` resets keep-alive connections even if a
- * request is in transit. `server.close()` also waits forever for WebSockets and for clients that keep sending.
+ * request is in transit, and does not wait for a handler whose client has gone. It also waits forever for WebSockets,
+ * for HTTP/2 sessions and for clients that keep sending.
  */
 export class ServerDrain {
-  readonly #servers: Set<Server>
+  /** Maps each server to the function that stops intercepting its requests. */
+  readonly #servers = new Map<Server, () => void>()
   readonly #sockets = new Set<Socket>()
-  readonly #responses = new Set<ServerResponse>()
+  readonly #sessions = new Set<Http2Session>()
+  readonly #exchanges = new Set<Exchange>()
+  readonly #byOutput = new WeakMap<Output, Exchange>()
   #isDraining = false
+  #isClosing = false
 
   /**
-   * @param servers - The servers to drain. Default: every HTTP server in the process. With the default, a server is
+   * @param servers - The servers to drain. Default: every HTTP/1 server in the process. With the default, a server is
    *   discovered when it receives its first request.
    */
   constructor(servers: readonly Server[] | undefined) {
-    this.#servers = new Set(servers)
-    if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onExchange)
-    for (const server of this.#servers) this.#watch(server)
+    if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onDiscovered)
+    subscribe(FASTIFY_CHANNEL, this.#onHandled)
+    for (const server of servers ?? []) this.#watch(server)
   }
 
   /** Starts tracking the server that received a request, unless it is already tracked. */
   adopt(request: IncomingMessage, response: ServerResponse): void {
     const server = Reflect.get(request.socket, 'server') as Server | undefined
     if (server === undefined || this.#servers.has(server)) return
-    this.#servers.add(this.#watch(server))
+    this.#watch(server)
     this.#onRequest(request, response)
   }
 
   /** Asks clients to close their connections after the next response, and gives busy connections time to do so. */
   async endKeepAlive(signal: AbortSignal): Promise<void> {
     this.#isDraining = true
-    this.#responses.forEach(closeAfter)
+    this.#outputs().forEach(closeAfter)
     await this.#waitForSockets(signal)
-    await this.#emptyAcceptQueues(signal)
+    if ([...this.#servers.keys()].some(({ listening }) => listening)) await this.#emptyAcceptQueues(signal)
   }
 
   /**
-   * Stops listening, and waits for the running requests. Returns the requests that had not finished when the signal was
-   * aborted.
+   * Stops listening, sends GOAWAY on HTTP/2 sessions, and waits for the running requests. Returns the requests that had
+   * not finished when `signal` was aborted.
+   *
+   * @param subscriptionsEnd - Ends the wait for event streams that answer a GET request. They may be endless, and their
+   *   clients reconnect.
    */
-  async close(signal: AbortSignal): Promise<IncomingMessage[]> {
-    const running = (): ServerResponse[] => [...this.#responses].filter((response) => !isEventStream(response))
-    for (const server of this.#servers) {
+  async close(signal: AbortSignal, subscriptionsEnd: AbortSignal = signal): Promise<string[]> {
+    const isIdle = (): boolean => [...this.#exchanges].every((one) => subscriptionsEnd.aborted && isSubscription(one))
+    this.#isClosing = true
+    for (const server of this.#servers.keys()) {
       this.#protectDownloads(server)
       if (server.listening) server.close()
       else server.once('listening', () => server.close())
     }
+    for (const session of this.#sessions) session.close()
     do {
-      while (running().length > 0 && !signal.aborted) await sleep(POLL_MS)
+      await until(isIdle, signal)
       await this.#waitForSockets(signal) // a connection that has just opened may still send a request
-    } while (running().length > 0 && !signal.aborted)
-    return running().map(({ req }) => req)
+    } while (!isIdle() && !signal.aborted)
+    return [...this.#exchanges]
+      .filter((one) => (one.output === undefined ? !one.isHarmless : !isSubscription(one)))
+      .map(({ description }) => description)
   }
 
-  /** Waits briefly, and then cuts the remaining connections: WebSockets, event streams and unfinished requests. */
-  async destroy(signal: AbortSignal): Promise<void> {
+  /**
+   * Waits briefly, and then cuts the remaining connections: WebSockets, event streams and unfinished requests. The
+   * `close` listeners of their requests and responses are added to `work`.
+   */
+  async destroy(signal: AbortSignal, work: RunningWork): Promise<void> {
     await this.#waitForSockets(signal)
-    for (const socket of this.#sockets) socket.destroy()
+    if (this.#sockets.size + this.#sessions.size === 0) return
+    const track: Interceptor = (_event, _args, call) => work.track('a "close" listener of a request', call())
+    for (const output of this.#outputs())
+      for (const emitter of new Set([output, (output as Partial<ServerResponse>).req ?? output]))
+        interceptListeners(emitter, track, ['close'])
+    for (const connection of [...this.#sessions, ...this.#sockets]) connection.destroy()
     await sleep(POLL_MS) // so that their `close` listeners can still use the node
+    await until(() => [...this.#exchanges].every(({ pending }) => pending === 0), signal)
   }
 
   /** Stops watching the servers. */
   dispose(): void {
-    unsubscribe(REQUEST_CHANNEL, this.#onExchange)
-    for (const server of this.#servers) server.off('connection', this.#onSocket).off('request', this.#onRequest)
+    unsubscribe(REQUEST_CHANNEL, this.#onDiscovered)
+    unsubscribe(FASTIFY_CHANNEL, this.#onHandled)
+    for (const [server, stopIntercepting] of this.#servers) {
+      server.off('connection', this.#onSocket).off('session', this.#onSession)
+      stopIntercepting()
+    }
   }
 
-  #watch(server: Server): Server {
-    return server.on('connection', this.#onSocket).prependListener('request', this.#onRequest)
+  #watch(server: Server): void {
+    if (this.#servers.has(server)) return
+    const intercept: Interceptor = (event, args, call) => {
+      if (event !== 'stream') return this.#onRequest(...(args as [IncomingMessage, ServerResponse])).call(call)
+      // With a `request` listener, Node.js turns each HTTP/2 stream into a request.
+      if (server.listenerCount('request') > 0) return call()
+      return this.#onStream(...(args as [ServerHttp2Stream, IncomingHttpHeaders])).call(call)
+    }
+    this.#servers.set(server, interceptListeners(server, intercept, REQUEST_EVENTS))
+    server.on('connection', this.#onSocket).on('session', this.#onSession)
+  }
+
+  #outputs(): Output[] {
+    return [...this.#exchanges].flatMap(({ output }) => output ?? [])
   }
 
   /**
@@ -97,7 +135,7 @@ export class ServerDrain {
   #protectDownloads(server: Server & { closeIdleConnections?: () => void }): void {
     const closeIdle = server.closeIdleConnections?.bind(server)
     if (closeIdle === undefined) return
-    server.closeIdleConnections = () => [...this.#responses].some(({ writableEnded }) => writableEnded) || closeIdle()
+    server.closeIdleConnections = () => this.#outputs().some(({ writableEnded }) => writableEnded) || closeIdle()
   }
 
   async #waitForSockets(signal: AbortSignal): Promise<void> {
@@ -112,45 +150,72 @@ export class ServerDrain {
   async #emptyAcceptQueues(signal: AbortSignal): Promise<void> {
     let accepted = 0
     const count = (): void => void accepted++
-    for (const server of this.#servers) server.on('connection', count)
+    for (const server of this.#servers.keys()) server.on('connection', count)
     await nextTurn() // from here on, each turn polls the sockets
     for (let turn = 0; turn < MAX_QUEUED && !signal.aborted; turn++) {
       const before = accepted
       await nextTurn()
       if (accepted === before) break
     }
-    for (const server of this.#servers) server.off('connection', count)
+    for (const server of this.#servers.keys()) server.off('connection', count)
   }
 
-  readonly #onExchange = (message: unknown): void => {
-    const { server, request, response } = message as Exchange
-    this.#servers.add(server)
-    this.#onRequest(request, response)
+  #onRequest(request: IncomingMessage, response: ServerResponse): Exchange {
+    if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
+    else this.#onSession((request as unknown as Http2ServerRequest).stream.session)
+    if (this.#isDraining) closeAfter(response)
+    // An HTTP/2 request counts as complete only once its body has been read.
+    const { method, url } = request
+    return this.#exchangeOf(request.httpVersionMajor === 1 ? request : { method, url }, response)
   }
+
+  #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
+    this.#onSession(stream.session)
+    return this.#exchangeOf({ method: headers[':method'], url: headers[':path'] }, stream)
+  }
+
+  #exchangeOf(input: Input, output: Output): Exchange {
+    const exchange = this.#byOutput.get(output) ?? new Exchange(input, output, this.#exchanges)
+    this.#byOutput.set(output, exchange)
+    return exchange
+  }
+
+  readonly #onDiscovered = (message: unknown): void => this.#watch((message as { server: Server }).server)
+
+  readonly #onHandled = (message: unknown): void =>
+    this.#byOutput.get((message as { reply: { raw: Output } }).reply.raw)?.onHandled()
 
   readonly #onSocket = (socket: Socket): void => {
     if (!this.#sockets.has(socket)) this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)))
   }
 
-  readonly #onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-    if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
-    if (this.#isDraining) closeAfter(response)
-    const track = (): void => void this.#responses.add(response.once('close', () => this.#responses.delete(response)))
-    if (response.socket === null)
-      response.once('socket', track) // pipelined: until then, it gets no `close` event
-    else track()
+  readonly #onSession = (session: Http2Session | undefined): void => {
+    if (session === undefined || this.#sessions.has(session)) return
+    this.#sessions.add(session.once('close', () => this.#sessions.delete(session)))
+    // Its TLS handshake has ended after the server closed, so its first requests are in transit.
+    if (this.#isClosing) setTimeout(() => session.close(), CLIENT_GRACE_MS).unref()
   }
 }
 
-/**
- * Returns whether a response is a server-sent event stream. `getHeader()` misses headers set by `writeHead()`, so this
- * function also searches the serialized headers.
- */
-function isEventStream(response: ServerResponse): boolean {
-  const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(response.getHeader('content-type'))}`
-  return response.req.headers.accept === 'text/event-stream' || /^content-type: text\/event-stream/im.test(headers)
+/** Resolves when a condition holds, or when the signal has aborted. */
+export async function until(condition: () => boolean, signal: AbortSignal): Promise<void> {
+  while (!condition() && !signal.aborted) await sleep(POLL_MS)
 }
 
-function closeAfter(response: ServerResponse): void {
-  if (!response.headersSent && response.req.httpVersionMajor === 1) response.setHeader('connection', 'close')
+/**
+ * Returns whether an open response is a server-sent event stream that its client can request again. `getHeader()`
+ * misses headers set by `writeHead()`, so this function also searches the serialized headers.
+ */
+function isSubscription({ output, isHarmless }: Exchange): boolean {
+  if (output === undefined || !isHarmless) return false
+  const response = output as Partial<ServerResponse & ServerHttp2Stream>
+  const type = response.getHeader?.('content-type') ?? response.sentHeaders?.['content-type']
+  const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(type)}`
+  return response.req?.headers.accept === 'text/event-stream' || /^content-type: text\/event-stream/im.test(headers)
+}
+
+function closeAfter(output: Output): void {
+  const response = output as ServerResponse
+  if (!response.headersSent && (output as Partial<ServerResponse>).req?.httpVersionMajor === 1)
+    response.setHeader('connection', 'close')
 }

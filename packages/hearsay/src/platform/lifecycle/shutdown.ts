@@ -1,19 +1,17 @@
 import type { Server } from 'node:net'
-import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inspect } from 'node:util'
-import { badOption, checkOptions, DELAY, isError, numbers, plural, withMethods } from 'hearsay-common'
-import { errorCode } from 'hearsay-common/node'
-import type { Logger } from '../../node/api.ts'
-import { lifecycleOf } from '../../node/leave.ts'
+import { badOption, checkOptions, DELAY, type NodeWarning, numbers, plural, withMethods } from 'hearsay-common'
+import { type Lifecycle, lifecycleOf } from '../../node/leave.ts'
 import { checkNode, type ManagedNode } from './probes.ts'
-import { ServerDrain } from './server-drain.ts'
+import { MAX_REPORTS, Problems, tryLog } from './problems.ts'
+import { ServerDrain, until } from './server-drain.ts'
+import { onStopRequest } from './stop-requests.ts'
 
 /** Options for {@link handleShutdown}. */
 export interface ShutdownOptions {
   /**
-   * The HTTP servers to drain. A socket.io server that uses this node's adapter is also closed. Default: every
-   * `node:http` and `node:https` server that has received a request in this process.
+   * The `node:http`, `node:https` and `node:http2` servers to drain. A socket.io server that uses this node's adapter is
+   * also closed. Default: every `node:http` and `node:https` server that has received a request in this process.
    */
   readonly server?: Server | readonly Server[] | undefined
   /**
@@ -29,46 +27,49 @@ export interface ShutdownOptions {
   /** Called after the last HTTP request, while the node still works. Stop timers, queue consumers and other servers here. */
   readonly beforeLeave?: (() => unknown) | undefined
   /**
-   * The last step of the shutdown. It runs even if an earlier step failed. Flush telemetry and close database pools
-   * here.
+   * The last step of the shutdown, after all handlers and singletons have ended. It runs even if an earlier step failed.
+   * Close database pools and flush telemetry here.
    */
   readonly afterLeave?: (() => unknown) | undefined
 }
 
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const
 /**
  * The deadline of each shutdown step, as a fraction of `timeoutMs`. Separate deadlines keep a hanging step from using
  * up all the time.
  */
-const DEADLINES = { servers: 0.5, beforeLeave: 0.6, handover: 0.85, leave: 0.9, afterLeave: 1 } as const
+const DEADLINES = {
+  servers: 0.5,
+  beforeLeave: 0.6,
+  handover: 0.85,
+  leave: 0.9,
+  listeners: 0.93,
+  framework: 0.97,
+  afterLeave: 1,
+} as const
 const DEFAULT_TIMEOUT_MS = 25_000
 const PM2_KILL_TIMEOUT_MS = 1600
-/**
- * A second signal within this time is ignored. One Ctrl-C can arrive twice: from the terminal, and from a parent
- * process such as npm.
- */
-const DUPLICATE_SIGNAL_MS = 1000
 const JOIN_WAIT_MS = 2000
-/**
- * The maximum number of errors reported during a shutdown. It prevents an endless loop if reporting an error causes
- * another error.
- */
-const MAX_REPORTS = 100
+/** How long an event stream that answers a GET request may take to end by itself. */
+const SUBSCRIPTION_GRACE_MS = 5000
+/** The warnings by which a node reports an exception that it has caught. */
+const ERROR_WARNINGS = new Set(['ERR_CALLBACK', 'ERR_INTERNAL', 'ERR_PLUGIN_HOOK', 'ERR_SINGLETON_FAILED'])
 
-/** The number of shutdowns in progress, one per node. The process exits when the last shutdown finishes. */
-let running = 0
+type Step = keyof typeof DEADLINES
 
 /**
- * Shuts the process down gracefully on SIGTERM and SIGINT: makes the readiness probe fail, drains the HTTP servers,
- * hands the node's state over, leaves the cluster and exits. Call it before you await `node.ready()`, and before the
- * servers listen.
+ * Shuts the process down gracefully on SIGTERM and SIGINT: makes the readiness probe fail, waits for running requests
+ * and listeners, hands the node's state over, leaves the cluster, calls `afterLeave` and exits. Call it before you await
+ * `node.ready()`, and before the servers listen.
  *
- * The exit code is normally 0. It is 1 if a step failed, a request was cut off, or the node could not hand over state
- * that is not on disk. The reason goes to the node's logger, or else to standard error. A second signal makes the
- * process exit immediately, unless the two signals are within one second of each other.
+ * The shutdown also starts when a `node:cluster` worker is disconnected from its primary, and on an uncaught exception
+ * or unhandled rejection for which the application has no listener.
  *
- * @returns A function that removes the signal handlers. The handlers are also removed automatically once the node has
- *   left.
+ * The exit code is normally 0. It is 1 after an uncaught exception, or if a step failed, work was cut off, or the node
+ * could not hand over state that is not on disk. The reason goes to the node's logger, or else to standard error. A
+ * second signal makes the process exit immediately, unless the two signals are within one second of each other, or the
+ * process is a worker.
+ *
+ * @returns A function that removes the handlers. The handlers are also removed automatically once the node has left.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
  * import { createServer } from 'node:http'
@@ -76,34 +77,166 @@ let running = 0
  * handleShutdown(node, { server })
  */
 export function handleShutdown(node: ManagedNode, options: ShutdownOptions = {}): () => void {
-  return watchSignals(node, options).dispose
+  checkNode('handleShutdown()', node)
+  const shutdown = new Shutdown(node, options)
+  return shutdown.onStopRequest(() => shutdown.finish())
 }
 
-/** Implements {@link handleShutdown}. */
-export function watchSignals(
-  node: ManagedNode,
-  options: ShutdownOptions,
-): { servers: ServerDrain; dispose: () => void } {
-  checkNode('handleShutdown()', node)
-  const timeoutMs = checkShutdownOptions(options)
-  const servers = new ServerDrain(options.server && [options.server].flat())
-  let signaledAt: number | undefined
-  const onSignal = (signal: (typeof SIGNALS)[number]): void => {
-    if (signaledAt === undefined) {
-      signaledAt = performance.now()
-      running++
-      void shutDown(node, servers, { ...options, timeoutMs }, signal).then(() => --running === 0 && process.exit())
-    } else if (performance.now() - signaledAt >= DUPLICATE_SIGNAL_MS) process.exit(128 + constants.signals[signal])
+/**
+ * The shutdown sequence. Its three stages are {@link drain}, {@link leave} and {@link finish}. Each stage first
+ * completes the one before it, runs only once, and never rejects. A framework can run its own hooks between them.
+ */
+export class Shutdown {
+  readonly servers: ServerDrain
+  readonly problems: Problems
+  readonly #node: ManagedNode
+  readonly #lifecycle: Lifecycle
+  readonly #options: ShutdownOptions
+  readonly #timeoutMs: number
+  /** The messages of the warnings that the application has seen. */
+  readonly #warned = new Set<string>()
+  readonly #stages: { drain?: Promise<void>; leave?: Promise<void>; finish?: Promise<void> } = {}
+  #startedAt = 0
+  #cutting: Promise<void> | undefined
+  #hasLeft = false
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(node: ManagedNode, options: ShutdownOptions) {
+    this.#timeoutMs = checkShutdownOptions(options)
+    this.#node = node
+    this.#options = options
+    this.#lifecycle = lifecycleOf(node)
+    this.problems = new Problems(this.#lifecycle.logger)
+    this.servers = new ServerDrain(options.server && [options.server].flat())
   }
-  const dispose = (): void => {
-    if (signaledAt !== undefined) return
-    for (const signal of SIGNALS) process.off(signal, onSignal)
-    servers.dispose()
+
+  /**
+   * When the process must stop: drains, calls `complete`, and exits. Returns a function that removes the handlers, which
+   * is also called when the node has left by other means.
+   */
+  onStopRequest(complete: () => Promise<void>): () => void {
+    const removeHandlers = onStopRequest({
+      problems: this.problems,
+      isSafe: () => this.#hasLeft,
+      stop: (cause) => this.drain(cause).then(complete),
+    })
+    const dispose = (): void => {
+      removeHandlers()
+      if (this.#stages.drain === undefined) this.servers.dispose()
+    }
+    // If the node has closed by itself, the servers still have to drain.
+    this.#node.once('close', () => this.#lifecycle.isStopping && dispose())
+    return dispose
   }
-  for (const signal of SIGNALS) process.on(signal, onSignal)
-  // If the node has closed by itself, the servers still have to drain.
-  node.once('close', () => lifecycleOf(node).isStopping && dispose())
-  return { servers, dispose }
+
+  /** Stops accepting requests, waits for the running ones, and calls `beforeLeave`. */
+  drain(cause = 'close'): Promise<void> {
+    return (this.#stages.drain ??= this.#drain(cause))
+  }
+
+  /** Waits for the running listeners, hands the state over, and closes the node. */
+  leave(): Promise<void> {
+    return (this.#stages.leave ??= this.drain().then(() => this.#leave()))
+  }
+
+  /** Calls `afterLeave`. */
+  finish(): Promise<void> {
+    return (this.#stages.finish ??= this.leave().then(() =>
+      this.run('afterLeave', 'afterLeave', this.#options.afterLeave),
+    ))
+  }
+
+  /** Runs a step, and reports a problem if it fails or misses its deadline. */
+  async run(name: string, step: Step, action: (() => unknown) | undefined): Promise<void> {
+    if (!(await this.#attempt(name, step, action)))
+      this.problems.report(`${name} did not finish in time: raise timeoutMs`)
+  }
+
+  async #drain(cause: string): Promise<void> {
+    const { servers, problems } = this
+    const { beforeServers, withServers, work, logger } = this.#lifecycle
+    const { delayMs = 0, beforeLeave } = this.#options
+    const timeoutMs = this.#timeoutMs
+    this.#startedAt = performance.now()
+    this.#lifecycle.isStopping = true
+    tryLog(logger, 'info', { cause, timeoutMs }, 'shutting down')
+    this.#node.on('warning', (warning) => this.#onWarning(warning))
+
+    const drainEnd = this.#deadline('servers')
+    const diversionEnd = AbortSignal.timeout(Math.ceil(timeoutMs / 4))
+    const divertPeers = (): unknown => Promise.all([...beforeServers.values()].map((step) => step(diversionEnd)))
+    await Promise.all([this.#attempt('draining the rings', 'servers', divertPeers), delayMs > 0 && sleep(delayMs)])
+    await servers.endKeepAlive(drainEnd)
+    const subscriptionsEnd = AbortSignal.timeout(Math.ceil(Math.min(SUBSCRIPTION_GRACE_MS, timeoutMs / 5)))
+    const closing = servers.close(drainEnd, subscriptionsEnd)
+    // Long-polling requests would keep the server from closing. `io.close()` also waits for all other connections.
+    void this.#attempt('closing socket.io', 'servers', () => Promise.all([...withServers.values()].map((end) => end())))
+    const unfinished = await closing
+    if (unfinished[0] !== undefined) {
+      const advice = 'raise timeoutMs, and end each response even if its client has gone'
+      problems.report(
+        `${plural(unfinished.length, 'request')} did not finish in time, such as ${unfinished[0]}: ${advice}`,
+      )
+    }
+    this.#cutting = servers.destroy(drainEnd, work) // `beforeLeave` may wait for those connections
+    await this.run('beforeLeave', 'beforeLeave', beforeLeave)
+  }
+
+  async #leave(): Promise<void> {
+    const node = this.#node
+    const { work } = this.#lifecycle
+    await this.#cutting
+    this.servers.dispose()
+    // A seed may have admitted the node already, and must be known to be notified of the leave.
+    if (!node.isClosed && node.members().length === 1)
+      await Promise.race([
+        node.seedsTried,
+        sleep(Math.min(JOIN_WAIT_MS, this.#remainingMs('beforeLeave')), 0, { ref: false }),
+      ])
+
+    // Peers keep causing calls until the node has left, so wait only for the calls that are running now.
+    this.#lifecycle.acceptsMessages = false
+    let running = work.busy()
+    await until(() => (running = work.busy(running)).length === 0, this.#deadline('beforeLeave'))
+    const leaving = node.leave({ timeoutMs: this.#remainingMs('handover') })
+    await this.#attempt('leaving', 'leave', () => leaving) // only the gossip of the leave can be late, and its first round is out
+    await this.run('closing the node', 'afterLeave', async () => {
+      await node.close()
+      const lost = (await leaving).unconfirmed.filter(({ isOnDisk }) => !isOnDisk)
+      for (const { message } of lost) if (!this.#warned.has(message)) this.problems.report(message)
+      const names = lost.filter(({ message }) => this.#warned.has(message)).map(({ kind, name }) => `${kind} "${name}"`)
+      if (names.length > 0)
+        this.problems.report(`${names.slice(0, MAX_REPORTS).join(', ')} may be lost: see the ERR_UNCONFIRMED warnings`)
+    })
+
+    await until(() => work.busy().length === 0, this.#deadline('listeners'))
+    for (const description of new Set(work.busy().map((task) => task.description)))
+      this.problems.report(`${description} did not finish in time: raise timeoutMs`)
+    this.#hasLeft = true
+  }
+
+  #onWarning({ code, message, cause }: NodeWarning): void {
+    if (ERROR_WARNINGS.has(code)) this.problems.report(message, cause)
+    if (this.#lifecycle.logger !== undefined || this.#node.listenerCount('warning') > 1) this.#warned.add(message)
+  }
+
+  /** Runs a step, and resolves with whether it ended before its deadline. */
+  #attempt(name: string, step: Step, action: (() => unknown) | undefined): Promise<boolean> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, this.#remainingMs(step), false)
+      void (async () => action?.())()
+        .catch((error: unknown) => this.problems.report(`${name} failed`, error))
+        .finally(() => (clearTimeout(timer), resolve(true)))
+    })
+  }
+
+  #deadline(step: Step): AbortSignal {
+    return AbortSignal.timeout(this.#remainingMs(step))
+  }
+
+  #remainingMs(step: Step): number {
+    return Math.max(1, Math.ceil(this.#startedAt + DEADLINES[step] * this.#timeoutMs - performance.now()))
+  }
 }
 
 /** Validates the shutdown options, and returns the timeout. */
@@ -127,92 +260,4 @@ function checkShutdownOptions(options: ShutdownOptions): number {
 function defaultTimeoutMs(): number {
   const { pm_id: id, kill_timeout: own, PM2_KILL_TIMEOUT: global } = process.env
   return id === undefined ? DEFAULT_TIMEOUT_MS : 0.9 * (Number(own) || Number(global) || PM2_KILL_TIMEOUT_MS)
-}
-
-/** Runs the shutdown, and never rejects. Sets `process.exitCode` if anything fails. */
-async function shutDown(
-  node: ManagedNode,
-  servers: ServerDrain,
-  { delayMs = 0, timeoutMs, beforeLeave, afterLeave }: ShutdownOptions & { readonly timeoutMs: number },
-  signal: string,
-): Promise<void> {
-  const lifecycle = lifecycleOf(node)
-  const { logger } = lifecycle
-  const startedAt = performance.now()
-  const remainingMs = (step: keyof typeof DEADLINES): number =>
-    Math.max(1, Math.ceil(startedAt + DEADLINES[step] * timeoutMs - performance.now()))
-  let reports = 0
-  const fail = (problem: string, err?: unknown): void => {
-    process.exitCode = 1
-    if (++reports > MAX_REPORTS) return
-    if (!tryLog(logger, 'error', isError(err) ? { err } : {}, `shutdown: ${problem}`))
-      process.stderr.write(`hearsay: shutdown: ${problem}${err === undefined ? '' : `: ${inspect(err)}`}\n`)
-  }
-  /** Runs a shutdown step, and resolves with whether it ended before its deadline. */
-  const attempt = (
-    name: string,
-    step: keyof typeof DEADLINES,
-    action: (() => unknown) | undefined,
-  ): Promise<boolean> => {
-    const work = (async () => action?.())().catch((error: unknown) => fail(`${name} failed`, error))
-    return Promise.race([work.then(() => true), sleep(remainingMs(step), false)])
-  }
-  const run: (...args: Parameters<typeof attempt>) => Promise<void> = async (name, ...rest) => {
-    if (!(await attempt(name, ...rest))) fail(`${name} did not finish in time: raise timeoutMs`)
-  }
-  // A crash would lose the state. ERR_CLOSED is expected, as from a pending `await node.ready()`.
-  process.on('uncaughtException', (error) => errorCode(error) === 'ERR_CLOSED' || fail('uncaught exception', error))
-  lifecycle.isStopping = true
-  tryLog(logger, 'info', { signal, timeoutMs }, 'shutting down')
-
-  const drainEnd = AbortSignal.timeout(remainingMs('servers'))
-  await Promise.all([attempt('draining the rings', 'servers', () => divertPeers(node, timeoutMs / 4)), sleep(delayMs)])
-  await servers.endKeepAlive(drainEnd)
-  const closing = servers.close(drainEnd)
-  void attempt('closing socket.io', 'servers', () => closeClients(node)) // it also waits for all other connections
-  const unfinished = await closing
-  if (unfinished[0] !== undefined) {
-    const example = `${unfinished[0].method} ${unfinished[0].url?.replace(/\?.*/, '').slice(0, 200)}`
-    fail(`${plural(unfinished.length, 'request')} did not finish in time, such as ${example}: raise timeoutMs`)
-  }
-  await Promise.all([run('beforeLeave', 'beforeLeave', beforeLeave), servers.destroy(drainEnd)])
-
-  // A seed may have admitted the node already, and must be known to be notified of the leave.
-  if (!node.isClosed && node.members().length === 1)
-    await Promise.race([node.seedsTried, sleep(Math.min(JOIN_WAIT_MS, remainingMs('beforeLeave')))])
-  const warned = new Set<string>()
-  if (logger !== undefined || node.listenerCount('warning') > 0)
-    node.on('warning', ({ message }) => warned.add(message))
-  const leaving = node.leave({ timeoutMs: remainingMs('handover') })
-  await attempt('leaving', 'leave', () => leaving) // only the gossip of the leave can be late, and its first round is out
-  await run('closing the node', 'afterLeave', async () => {
-    await node.close()
-    const lost = (await leaving).unconfirmed.filter(({ isOnDisk }) => !isOnDisk)
-    for (const { message } of lost) if (!warned.has(message)) fail(message)
-    const names = lost.filter(({ message }) => warned.has(message)).map(({ kind, name }) => `${kind} "${name}"`)
-    if (names.length > 0)
-      fail(`${names.slice(0, MAX_REPORTS).join(', ')} may be lost: see the ERR_UNCONFIRMED warnings`)
-  })
-  await run('afterLeave', 'afterLeave', afterLeave)
-}
-
-/** Logs a line, and returns whether that succeeded. Catches errors, because a closed logger can throw. */
-function tryLog(logger: Logger | undefined, level: keyof Logger, fields: object, message: string): boolean {
-  try {
-    logger?.[level](fields, message)
-    return logger !== undefined
-  } catch {
-    return false
-  }
-}
-
-/** Hands this node's ring keys over to other members, so that they stop forwarding HTTP requests to this node. */
-export async function divertPeers(node: ManagedNode, timeoutMs: number): Promise<void> {
-  const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
-  await Promise.all([...lifecycleOf(node).beforeServers.values()].map((step) => step(signal)))
-}
-
-/** Disconnects socket.io clients. Their long-polling requests would otherwise keep the server from closing. */
-export async function closeClients(node: ManagedNode): Promise<void> {
-  await Promise.all([...lifecycleOf(node).withServers.values()].map((step) => step()))
 }

@@ -1,0 +1,90 @@
+import cluster from 'node:cluster'
+import { constants } from 'node:os'
+import { isInterruptedReady } from 'hearsay-common/io'
+
+const SIGNALS = ['SIGTERM', 'SIGINT'] as const
+/**
+ * A second signal within this time is ignored. One Ctrl-C can arrive twice: from the terminal, and from a parent
+ * process such as npm.
+ */
+const DUPLICATE_SIGNAL_MS = 1000
+/** Marks the `uncaughtException` listeners of all loaded copies of this module. */
+const OWN_LISTENER = Symbol.for('hearsay.listener')
+
+/** A part of the process that must stop before the process exits. */
+export interface Stoppable {
+  /** Stops gracefully, and never rejects. */
+  stop(cause: string): Promise<void>
+  /** Called before the process exits on a second signal. */
+  abort?(): void
+  /** Whether the process can exit without losing state. */
+  isSafe(): boolean
+  readonly problems: {
+    readonly count: number
+    report(problem: string, error?: unknown): void
+  }
+}
+
+/** The number of shutdowns in progress. The process exits when the last shutdown finishes. */
+let running = 0
+
+/**
+ * Stops `target` and exits when the process is asked to stop, or would otherwise crash. The exit code is 1 if `target`
+ * has reported a problem.
+ *
+ * @returns A function that removes the handlers. It has no effect once the shutdown has begun.
+ */
+export function onStopRequest(target: Stoppable): () => void {
+  const { problems } = target
+  let isStopping = false
+  let signaledAt: number | undefined
+
+  // A `ready()` that the shutdown has interrupted has lost nothing.
+  const onError = (error: unknown): unknown => isInterruptedReady(error) || problems.report('uncaught exception', error)
+  const onExit = (code: number): void => {
+    if (code !== 0) return
+    if (!target.isSafe()) problems.report('other code called process.exit() before the handover had finished')
+    if (problems.count > 0) process.exitCode = 1
+  }
+  const stop = (cause: string): void => {
+    if (isStopping) return
+    isStopping = true
+    running++
+    process.on('uncaughtException', Object.assign(onError, { [OWN_LISTENER]: true })) // a crash would lose the state
+    process.on('unhandledRejection', onError).prependListener('exit', onExit)
+    void target.stop(cause).then(() => {
+      if (problems.count > 0) process.exitCode = 1
+      return setImmediate(() => --running === 0 && process.exit()) // after the last rejections have been reported
+    })
+  }
+
+  const onSignal = (signal: (typeof SIGNALS)[number]): void => {
+    signaledAt ??= performance.now()
+    stop(signal)
+    // A worker can get one signal both directly and, at any later time, through its primary.
+    if (cluster.isWorker || performance.now() - signaledAt < DUPLICATE_SIGNAL_MS) return
+    target.abort?.()
+    process.exit(128 + constants.signals[signal])
+  }
+  // The monitor runs before the `uncaughtException` listeners, so the listener that `stop()` adds gets this error too.
+  // Unlike such a listener, a monitor does not make other libraries believe that the application handles the error.
+  const onCrash = (): void => {
+    const isHandled = process.listeners('uncaughtException').some((listener) => !(OWN_LISTENER in listener))
+    if (!isHandled || process.env['pm_id'] !== undefined) stop('uncaught exception') // PM2 adds listeners of its own
+  }
+  const onDisconnect = (): void => {
+    if (cluster.worker !== undefined) cluster.worker.exitedAfterDisconnect = true // or Node.js would exit at once
+    stop('disconnect')
+  }
+  const onMessage = (message: unknown): unknown => message === 'shutdown' && stop('message from PM2')
+
+  for (const signal of SIGNALS) process.on(signal, onSignal)
+  process.on('uncaughtExceptionMonitor', onCrash)
+  if (cluster.isWorker) process.prependListener('disconnect', onDisconnect)
+  if (process.env['shutdown_with_message'] === 'true') process.on('message', onMessage)
+  return () => {
+    if (isStopping) return
+    for (const signal of SIGNALS) process.off(signal, onSignal)
+    process.off('uncaughtExceptionMonitor', onCrash).off('disconnect', onDisconnect).off('message', onMessage)
+  }
+}
