@@ -52,7 +52,7 @@ async function serve(): Promise<void> {
   node.handle('work', () => work('call'))
   node.topic('listener').on('message', () => work('listener'))
   void (async () => {
-    for await (const _message of node.topic('loop')) await work('loop')
+    for await (const { topic } of node.topic('loop')) await work(topic)
   })()
   const echoes = node.topic('echoes')
   node.topic('ticks').on('message', async () => void (await sleep(5), await echoes.publish('')))
@@ -85,10 +85,10 @@ async function serve(): Promise<void> {
     await app.listen({ host: '127.0.0.1', port: 0 })
     server = app.server
   } else {
-    if (mode === 'express') server = createServer(express().use(answer))
+    if (mode === 'express') server = createServer(express().use((request, response) => answer(request, response)))
     else if (mode === 'HTTP/2') server = createHttp2Server(answer as never)
     else if (mode === 'HTTP/2 streams')
-      server = createHttp2Server().on('stream', async (stream) => void (await work('request'), stream.end('last')))
+      server = createHttp2Server().on('stream', (stream) => work('request').then(() => stream.end('last')))
     else server = createServer(answer)
     handleShutdown(node, { ...options, server: mode === 'discovered' ? undefined : server })
     await once(server.listen(0, '127.0.0.1'), 'listening')

@@ -22,6 +22,8 @@ import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
 import { NOT_JOINED } from './ready.ts'
 
+type Listener = (...args: unknown[]) => unknown
+
 /** The events that every handle emits. */
 export interface HandleEvents {
   /** A warning that concerns this handle. The node emits the same warning. */
@@ -177,7 +179,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   protected onListener(_event: string | symbol): void {}
 
   /** @internal Makes a shutdown wait for asynchronous listeners. */
-  protected wrapListener(event: unknown, listener: (...args: never[]) => unknown): typeof listener {
+  protected wrapListener(event: unknown, listener: Listener): Listener {
     return (...args) => {
       const result = listener.apply(this, args)
       if (result === undefined) return undefined

@@ -79,7 +79,7 @@ const BLOCK_TIMEOUT_MS = 30_000
 const PUBLISHES = new OperationChannel('hearsay:publish')
 const MESSAGES = new OperationChannel('hearsay:message')
 
-type MessageListener = (this: unknown, message: TopicMessage<unknown>) => unknown
+type Listener = (...args: unknown[]) => unknown
 
 /** A received message. It is a class so that `text` can be a getter that decodes the payload on demand. */
 class Message<T> implements TopicMessage<T> {
@@ -253,15 +253,16 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   /**
    * @internal Adds tracing to `message` listeners. The broadcast topic is skipped, because its listener is internal.
    */
-  protected override wrapListener(event: unknown, original: MessageListener): MessageListener {
-    const listener = super.wrapListener(event, original) as MessageListener
+  protected override wrapListener(event: unknown, original: Listener): Listener {
+    const listener = super.wrapListener(event, original)
     if (event !== 'message' || this.name === '') return listener
-    return (message) => (MESSAGES.hasSubscribers ? this.#callTraced(listener, message) : listener.call(this, message))
+    return (message) =>
+      MESSAGES.hasSubscribers ? this.#callTraced(listener, message as TopicMessage<unknown>) : listener(message)
   }
 
   // The next three are separate methods, because their closures would cost every message an allocation.
 
-  #callTraced(listener: MessageListener, message: TopicMessage<unknown>): unknown {
+  #callTraced(listener: Listener, message: TopicMessage<unknown>): unknown {
     const { topic, id, from, payload, traceContext } = message
     const operation = { node: this.#node, topic, id, from, bytes: payload.length, traceContext }
     return MESSAGES.trace(operation, () => listener.call(this, message))
