@@ -25,8 +25,8 @@ async function startServer(name: string, join: string): Promise<() => Promise<vo
   const member = await createNode({ name, join, bind: '127.0.0.1:0', tags: { 'grpc.orders': String(port) } })
   await member.ready()
   return async () => {
-    await member.leave() // first, so that clients stop calling
-    await promisify(server.tryShutdown.bind(server))()
+    await promisify(server.tryShutdown.bind(server))() // first, so that running calls can still use the node
+    await member.leave()
   }
 }
 

@@ -17,7 +17,7 @@ const app = createApp(node, shop, logger)
 
 collectDefaultMetrics()
 app.get('/metrics', () => register.metrics())
-// Adds /livez and /readyz, and shuts down on SIGTERM and SIGINT.
+// Adds /livez and /readyz, and shuts down on SIGTERM and SIGINT. `onClose` hooks run after the node has left.
 await app.register(fastifyHearsay, { node, delayMs: config.shutdownDelayMs, afterLeave: () => sdk.shutdown() })
 
 // PM2 and Docker Compose send requests to any process that listens, so listen only when the state has arrived.

@@ -36,7 +36,8 @@ const HOOKS = `
   if (PAUSE_AT === 'loading') register('data:text/javascript,' + encodeURIComponent(hook))
   if (PAUSE_AT === 'configuring') pauseAfter(fs, 'readFileSync', 'hearsay.json', 1)
   if (PAUSE_AT === 'starting') pauseAfter(fs.promises, 'readFile', '.services', 1)
-  if (PAUSE_AT === 'reloading') pauseAfter(fs, 'readFileSync', 'hearsay.json', 2)`
+  if (PAUSE_AT === 'reloading') pauseAfter(fs, 'readFileSync', 'hearsay.json', 2)
+  process.on('SIGALRM', () => void Promise.reject(new Error('a bug')))`
 writeFileSync(join(root, 'hooks.mjs'), HOOKS)
 
 const MOMENTS = ['loading', 'configuring', 'starting', 'running', 'reloading', 'leaving'] as const
@@ -112,6 +113,14 @@ describe.concurrent.each(MOMENTS)('an agent that is %s', (moment) => {
     if (moment !== 'leaving')
       await waitUntil('it is no live member', () => (observer.member('host')?.status ?? 'left') === 'left')
   })
+})
+
+it('an agent leaves after an uncaught exception, and exits with 1', async (context) => {
+  const { agent, observer, exit } = await reach(context, 'running')
+  agent.signal('SIGALRM')
+  expect(await exit()).toBe(1)
+  expect(agent.output).toMatch(/a bug.*leaving the cluster/s)
+  await waitUntil('it has left', () => observer.member('host')?.status === 'left')
 })
 
 // regression: powered-off-host-stays-listed

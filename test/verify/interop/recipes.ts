@@ -97,7 +97,8 @@ export const check: Check = {
       await using postgres = await PostgresServer.start()
       const project = new Project(join(root, 'project'), process.execPath, report, signal)
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
-      await project.install(...tarballs, ...new Set(lanes.flat().flatMap(({ packages }) => packages)))
+      const all = new Set(lanes.flat().flatMap(({ packages }) => packages))
+      await project.install('--no-engine-strict', ...tarballs, ...all) // a dependency of Fastify asks for Node.js 22
       const runLane = async (recipes: readonly Recipe[]): Promise<void> => {
         for (const recipe of recipes) {
           report.progress(recipe.name)

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { HearsayError } from 'hearsay'
 import { DEFAULTS } from 'hearsay/admin'
 import { readDns } from '../../config/read-dns.ts'
@@ -20,6 +21,8 @@ import { STOP_SIGNALS } from '../termination-signals.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
 
 const JOIN_WAIT_MS = 5000
+/** Prevents an endless loop if logging an uncaught exception causes another. */
+const MAX_LOGGED_ERRORS = 100
 
 /** Runs an agent until it is stopped. @throws {CliError} */
 export async function runAgent(file: string | undefined, collected: CollectedFlags): Promise<void> {
@@ -44,6 +47,7 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   logger.info({ member: node.name }, 'agent stopped')
   if (signals.isLeaving && hasLostData(await agent.leave()))
     throw new CliError(EXIT.partial, 'the agent left with data that no peer confirmed: see the log')
+  if (signals.errors > 0) throw new CliError(EXIT.failed, 'the agent had an uncaught exception: see the log')
 }
 
 async function configure(
@@ -98,7 +102,8 @@ function stopWithParent(agent: Agent): void {
 
 /**
  * Installs signal handlers: on the first signal the agent leaves the cluster gracefully, and on the second it exits
- * immediately. The handlers also work while the agent is still starting.
+ * immediately. The handlers also work while the agent is still starting. An uncaught exception acts like SIGTERM, but
+ * never interrupts a leave.
  *
  * After SIGTERM, the agent's services stay in the catalog, because the agent might just be restarting. If the host is
  * shutting down, however, the services are removed.
@@ -107,10 +112,10 @@ function leaveOnSignals(
   starting: Promise<Agent>,
   { leaveTimeoutMs = DEFAULTS.leaveTimeoutMs }: AgentOptions,
   logger: AdjustableLogger,
-): { readonly isLeaving: boolean } {
-  const state = { isLeaving: false }
-  const onSignal = (signal: NodeJS.Signals): void => {
-    if (state.isLeaving) process.exit(EXIT.interrupted)
+): { readonly isLeaving: boolean; readonly errors: number } {
+  const state = { isLeaving: false, errors: 0 }
+  const leave = (signal: NodeJS.Signals | undefined): void => {
+    if (state.isLeaving) return
     state.isLeaving = true
     logger.info({ signal }, 'leaving the cluster')
     notifySystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
@@ -118,7 +123,7 @@ function leaveOnSignals(
       logger.error({}, 'the leave is stuck, exiting')
       process.exit(EXIT.failed)
     }, maxLeaveMs(leaveTimeoutMs)).unref()
-    void Promise.all([starting, signal !== 'SIGTERM' || isHostStopping()]).then(
+    void Promise.all([starting, (signal ?? 'SIGTERM') !== 'SIGTERM' || isHostStopping()]).then(
       async ([agent, isStop]) => {
         // A seed may have admitted the agent already, and must be known to be notified of the leave.
         if (agent.node.members().length === 1) await Promise.race([agent.node.seedsTried, sleep(JOIN_WAIT_MS)])
@@ -127,7 +132,14 @@ function leaveOnSignals(
       () => {}, // reported by runAgent()
     )
   }
+  let signals = 0
+  const onSignal = (signal: NodeJS.Signals): void => (++signals > 1 ? process.exit(EXIT.interrupted) : leave(signal))
   for (const signal of STOP_SIGNALS) process.on(signal, onSignal)
+  process.on('uncaughtException', (error) => {
+    if (++state.errors <= MAX_LOGGED_ERRORS) logger.error({ reason: inspect(error) }, 'uncaught exception')
+    process.exitCode = EXIT.failed
+    leave(undefined)
+  })
   return state
 }
 
