@@ -6,7 +6,6 @@ import {
   type Entry,
   type ShardingChecker,
   type ShardingHistory,
-  timesOf,
   where,
 } from './history.ts'
 
@@ -35,19 +34,12 @@ function staleFills(history: ShardingHistory): Iterable<string> {
   })
 }
 
-/** For a node that invalidates before it has joined, the bound counts from its join. */
 function overdueReads(history: ShardingHistory): Iterable<string> {
-  const joins = timesOf(history, 'joined')
   return staleReads(history, (read, { client, calledAt }) => {
-    const since = Math.max(calledAt, joins.get(client) ?? Number.POSITIVE_INFINITY)
-    if (read.calledAt - since <= MAX_STALE_MS) return false
+    if (read.calledAt - calledAt <= MAX_STALE_MS) return false
     const isTooLong = (each: Disturbance): boolean =>
       concerns(each, client, read.client) && Math.min(each.to, read.calledAt) - each.from > FAILED_TIMEOUT_MS
-    const isOutside = (each: Disturbance): boolean => concerns(each, client) || concerns(each, read.client)
-    return (
-      !disturbancesIn(history, ['absence'], calledAt, read.calledAt).some(isTooLong) &&
-      !disturbancesIn(history, ['separate cluster'], read.calledAt - MAX_STALE_MS, read.calledAt).some(isOutside)
-    )
+    return !disturbancesIn(history, ['absence'], calledAt, read.calledAt).some(isTooLong)
   })
 }
 

@@ -125,7 +125,6 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
     const { code, at, client } = outcome
     // A handler passes its signal on, and the request of that handler is judged itself.
     if (code === 'ERR_ABORTED' && request.parent !== undefined) continue
-    if (code === 'ERR_EMPTY_RING' && !hadOwner(history, request.at, at)) continue
     const isHeldUp = (each: Request): boolean => hadFault(history, starts, each, outcome)
     const isExplained =
       code === 'ERR_CLOSED'
@@ -155,14 +154,7 @@ function hadFault(
     new Set(names).size > 1 ||
     !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
-  const kinds = [
-    'absence',
-    'pause',
-    'crash',
-    'heavy loss',
-    'minority',
-    ...(rejection.code === 'ERR_MEMBER_LOST' ? (['reset'] as const) : []),
-  ] as const
+  const kinds = ['absence', 'pause', 'crash', 'heavy loss', 'minority'] as const
   const needsOthers = ({ kind }: Disturbance): boolean =>
     isMoving || (kind === 'heavy loss' && history.isExclusive === true)
   return disturbancesIn(history, kinds, at, rejection.at).some(
@@ -224,11 +216,9 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
 /** Returns whether some client was a member throughout a time span, and had not begun to leave. */
 function hadOwner(history: ShardingHistory, start: number, end: number): boolean {
   const [leaves, kills] = [timesOf(history, 'leaving'), timesOf(history, 'killed')]
-  const isApart = (client: number): boolean =>
-    disturbancesIn(history, ['separate cluster'], start, end).some((each) => concerns(each, client))
   return [...timesOf(history, 'joined')].some(
     ([client, joinedAt]) =>
-      joinedAt < start && !isApart(client) && [leaves, kills].every((times) => (times.get(client) ?? end + 1) > end),
+      joinedAt < start && [leaves, kills].every((times) => (times.get(client) ?? end + 1) > end),
   )
 }
 

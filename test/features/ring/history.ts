@@ -77,9 +77,8 @@ export interface Disturbance {
    * - `'heavy loss'` and `'delay'`: their messages were slow, or very slow.
    * - `'reset'`: their connections were reset.
    * - `'minority'`: the client could reach no more than half of the members.
-   * - `'separate cluster'`: the client had met no member of the cluster.
    */
-  readonly kind: 'absence' | 'pause' | 'crash' | 'heavy loss' | 'delay' | 'reset' | 'minority' | 'separate cluster'
+  readonly kind: 'absence' | 'pause' | 'crash' | 'heavy loss' | 'delay' | 'reset' | 'minority'
   /** Default: any. */
   readonly clients?: readonly number[]
   readonly from: number

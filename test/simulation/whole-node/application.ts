@@ -62,7 +62,6 @@ export class Application {
       warnings: [],
       diskFaults: [],
       drainedAt: net.now,
-      admittedAt: history.live.length === 0 && history.rounds.length === 0 ? net.now : undefined,
       startedAt: net.now,
       predecessor,
       memberEvents: [],
@@ -73,7 +72,7 @@ export class Application {
       holdings: new Map(),
       mayQuarantine: false,
       load: history.processes.length + 1,
-      isSynced: false,
+      syncedAt: undefined,
       version: 0,
       settledAt: undefined,
       end: undefined,
@@ -178,8 +177,8 @@ export class Application {
     this.#history.timeline.update()
     const readyPeers = this.#history.live.filter((peer) => {
       const member = node.member(peer.name)
-      const isSeed = !process.isSynced && process.seeds.includes(peer)
-      return peer.isSynced && (isSeed || (member?.instance === peer.instance && member.status === 'alive'))
+      const isSeed = process.syncedAt === undefined && process.seeds.includes(peer)
+      return peer.syncedAt !== undefined && (isSeed || (member?.instance === peer.instance && member.status === 'alive'))
     })
     return this.#track('leave', async () => {
       this.catalog.beforeLeave()
@@ -227,9 +226,6 @@ export class Application {
     process.memberEvents.push(event)
     this.#onIncarnation(event.member)
     this.#history.timeline.onMemberEvent(process, event)
-    const { instance } = event.member
-    if (this.#history.processes.some((other) => other.instance === instance && other.admittedAt !== undefined))
-      process.admittedAt ??= event.at
   }
 
   #publisher(name: string): ReturnType<DataNode['topic']> {

@@ -251,11 +251,13 @@ function undelivered({ published }: History, subscription: Subscription): Publis
   )
 }
 
-/** The documented exception is a publisher that is gone before any surviving member has heard from it on the topic. */
+/** The documented exception is a publisher that is gone without a clean leave, before any surviving member has heard from it on the topic. */
 function* silentLosses(history: History): Iterable<string> {
   const live = history.subscriptions.filter(({ process }) => process.end === undefined)
   const isKnown = ({ process, topic }: Published): boolean =>
     process.end === undefined ||
+    (process.leave?.unconfirmed.length === 0 &&
+      history.timeline.around(process, process.startedAt, process.leave.at).length === 0) ||
     live.some((other) => other.topic === topic && other.received.some(({ message }) => message?.process === process))
   for (const subscription of live) {
     const reported = gaps(subscription)
@@ -303,9 +305,12 @@ function hasCause(history: History, { process, topic, overflow }: Subscription, 
   return [...new Set(messages.map((message) => message.process))].some((publisher) => {
     const { end, leave } = publisher
     if (end !== undefined && end.at <= gap.at) {
-      const isMissed =
-        process.startedAt >= end.at || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0
-      if (end.how !== 'leave' || isMissed) return true
+      const until = leave?.at ?? gap.at
+      const outages =
+        process.startedAt < end.at
+          ? timeline.between(process, publisher, end.at, until)
+          : timeline.around(publisher, end.at, until)
+      if (end.how !== 'leave' || outages.length > 0) return true
     }
     const causes = timeline.between(process, publisher, 0, gap.at)
     return causes.some(({ from }) => {

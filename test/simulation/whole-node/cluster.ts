@@ -297,7 +297,7 @@ export class Cluster {
   }
 
   #onEnd(): void {
-    if (!this.history.live.some(({ isSynced }) => isSynced)) this.history.lostAllAt = this.net.now
+    if (!this.history.live.some(({ syncedAt }) => syncedAt !== undefined)) this.history.lostAllAt = this.net.now
   }
 
   /** Notes the processes that reach no more than half of the members. Those that started in this round may not vote yet. */

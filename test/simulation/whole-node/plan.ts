@@ -200,6 +200,31 @@ const SHARDING_FAULTS: readonly (readonly FaultKind[])[] = [
 /** The faults that shrink a cluster below `expected`, which then cannot form again after a loss. */
 const SHRINKING: readonly FaultKind[] = ['mass scale-down', 'lost disks']
 
+/** What an operator or an application does on purpose. */
+const OPERATIONS: readonly FaultKind[] = [
+  'deploys',
+  'short jobs',
+  'rolling replacement',
+  'graceful leave',
+  'late joiner',
+  'late subscriber',
+  'quiet publishers',
+  'slow subscriber',
+  'limits',
+]
+/** The kinds that can consist of more than one fault. */
+const MULTIPLE: readonly FaultKind[] = [...CHANGES_IN_PARTITIONS, ...SHRINKING, ...SCENARIOS, 'paused holders']
+
+/** Returns whether nothing goes wrong in a round. Such a round has no excuses. */
+export function isGraceful(faults: readonly Fault[]): boolean {
+  return faults.every(({ kind }) => OPERATIONS.includes(kind))
+}
+
+/** Returns whether a round has a fault together with another fault or operation. Only then may it need an operator. */
+export function mayNeedOperator(faults: readonly Fault[]): boolean {
+  return !isGraceful(faults) && (faults.length > 1 || faults.some(({ kind }) => MULTIPLE.includes(kind)))
+}
+
 /** Returns a random item. */
 export function pick<T>(items: readonly T[], random: () => number): T {
   return items[randomInt(random, items.length)] as T
@@ -311,7 +336,7 @@ export function withFault(plan: Plan, kind: FaultKind, afterMs: number, duration
 
 /** A quarter of these runs has only graceful faults, after which all stock must be sellable. */
 function statePlanOf(seed: number, random: () => number): Plan {
-  const isGraceful = randomInt(random, 4) === 0
+  const isGentle = randomInt(random, 4) === 0
   const nodes = pick([2, 3, 3, 3, 4, 4, 5, 7], random)
   return {
     seed,
@@ -321,7 +346,7 @@ function statePlanOf(seed: number, random: () => number): Plan {
     hasGauges: randomInt(random, 5) === 0,
     regions: pick([1, 1, 2, 3], random),
     faults: (nodes > 4 ? [0] : nodes > 3 ? [0, 1] : [0, 1, 2]).flatMap((round) =>
-      stateRoundOf(round, isGraceful, random),
+      stateRoundOf(round, isGentle, random),
     ),
   }
 }
@@ -350,15 +375,15 @@ function shardingPlanOf(seed: number, random: () => number): Plan {
   }
 }
 
-function stateRoundOf(round: number, isGraceful: boolean, random: () => number): Fault[] {
+function stateRoundOf(round: number, isGentle: boolean, random: () => number): Fault[] {
   const fault = (kind: FaultKind, durations: readonly number[]): Fault => faultOf(kind, round, durations, random)
-  if (randomInt(random, isGraceful ? 4 : 3) === 0) {
-    const kinds = isGraceful ? (['limits', 'long isolation'] as const) : [...SCENARIOS, 'long downtime' as const]
+  if (randomInt(random, isGentle ? 4 : 3) === 0) {
+    const kinds = isGentle ? (['limits', 'long isolation'] as const) : [...SCENARIOS, 'long downtime' as const]
     const kind = pick([...kinds, 'wrong clock' as const], random)
     return [fault(kind, kind === 'limits' ? [0] : SCENARIO_MS)]
   }
   return Array.from({ length: pick([1, 2, 2, 3], random) }, () => {
-    const kinds = isGraceful || randomInt(random, 3) === 0 ? GRACEFUL_FAULTS : ROUGH_FAULTS
+    const kinds = isGentle || randomInt(random, 3) === 0 ? GRACEFUL_FAULTS : ROUGH_FAULTS
     return fault(pick(kinds, random), SHORT_MS.slice(0, 5))
   })
 }

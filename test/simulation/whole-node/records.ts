@@ -160,7 +160,7 @@ export interface Process extends Holder {
   readonly machine: number
   /** The processes in its seed file. */
   seeds: readonly Process[]
-  /** Those at its start. Without any, it may have formed a cluster of its own. */
+  /** Those at its start. */
   readonly firstSeeds: readonly Process[]
   readonly warnings: Warning[]
   readonly diskFaults: DiskFault[]
@@ -178,12 +178,10 @@ export interface Process extends Holder {
   readonly watched: { readonly name: string; readonly instances: readonly ServiceInstance[]; readonly at: number }[]
   /** The value of its gauge. */
   readonly load: number
-  /** Whether `ready()` has resolved for all its stores and CRDTs. */
-  isSynced: boolean
+  /** When `ready()` had resolved for all its stores and CRDTs. */
+  syncedAt: number | undefined
   /** Its `version` tag, which only increases. */
   version: number
-  /** When it first met a member of the cluster, as opposed to other newcomers. */
-  admittedAt: number | undefined
   /** When the cluster first recovered from a round with this process in it. */
   settledAt: number | undefined
   /** For a graceful leave, `at` is when `leave()` was called. */

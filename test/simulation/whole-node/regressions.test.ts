@@ -3,6 +3,7 @@ import { planOf } from './plan.ts'
 import { runPlan } from './run.ts'
 
 it.for([
+  [33, 'a cache joins while all other members leave'],
   [61, 'two connections move to tunnels through each other after a heal'],
   [137, 'a new member at the address of one that has just left gets its messages promptly'],
   [149, 'a node joins a seed that suspects a healthy member'],

@@ -7,7 +7,7 @@ import { CHECKERS } from './checkers.ts'
 import { Cluster, type Sabotage, startCluster } from './cluster.ts'
 import { INJECTORS } from './faults.ts'
 import { BROADCASTS, type Checker, type History, type Round } from './history.ts'
-import { DAY, type Fault, MINUTE, pick, type Plan, randomStream, SECOND, uses } from './plan.ts'
+import { DAY, type Fault, isGraceful, mayNeedOperator, MINUTE, pick, type Plan, randomStream, SECOND, uses } from './plan.ts'
 import { formatTunables } from './tunables.ts'
 
 /** A broken guarantee. */
@@ -89,6 +89,8 @@ class Run {
   readonly #recoveryMs: Record<string, number> = {}
   #activeFaults = 0
   #silences = 0
+  /** Whether the harness may update the seeds and follow a finding's advice after this round. */
+  #hasOperator = false
   /** A fault's request to fast-forward. Only the code that advances time can do that. */
   #skip: { readonly ms: number; readonly onDone: () => void } | undefined
 
@@ -174,6 +176,8 @@ class Run {
       recoveredAt: undefined,
     }
     this.#history.rounds.push(round)
+    this.#history.timeline.isGraceful = isGraceful(faults) && this.#plan.tunables === undefined
+    this.#hasOperator = mayNeedOperator(faults)
     this.#silences = 0
     const random = randomStream(this.#plan.seed, `workload ${index}`)
     const fullMs = Math.max(0, ...faults.map((fault) => (fault.isFastForwarded ? 0 : fault.durationMs)))
@@ -181,7 +185,7 @@ class Run {
     const stopWorkload = this.#startWorkload(Math.max(ACTION_MS, fullMs / MAX_ACTIONS), random)
     await this.#injectAll(faults)
     round.healedAt = net.now
-    this.cluster.updateSeeds()
+    if (this.#hasOperator) this.cluster.updateSeeds()
     if (this.#silences === 0 && uses(this.#plan, 'messages')) {
       for (const publisher of sampleItems(this.cluster.running, 4, random)) {
         void publisher.publish(pick([...TOPICS, BROADCASTS], random))
@@ -198,10 +202,7 @@ class Run {
     if (hadBadDisk || (uses(this.#plan, 'sharding') && faults.length > 0)) await this.#playCalm(random)
     await this.#emptyQuarantines(random)
     this.#history.ledger.settle(net.now)
-    for (const process of this.#history.live) {
-      process.settledAt ??= net.now
-      process.admittedAt ??= net.now
-    }
+    for (const process of this.#history.live) process.settledAt ??= net.now
   }
 
   /** Runs the workload on the recovered cluster, where no fault excuses anything. */
@@ -292,7 +293,7 @@ class Run {
     const waiting = new Set(CHECKERS.filter(({ withinMs }) => withinMs !== undefined))
     for (let isRecovered = false; !isRecovered; ) {
       await net.advance(INSPECTION_MS)
-      if (net.now - healedAt > OPERATOR_MS) this.cluster.followAdvice()
+      if (this.#hasOperator && net.now - healedAt > OPERATOR_MS) this.cluster.followAdvice()
       for (const application of this.cluster.live) application.inspect()
       isRecovered = true
       for (const checker of waiting) {

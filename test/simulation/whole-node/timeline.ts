@@ -68,6 +68,8 @@ export class Timeline {
   readonly causes: Cause[] = []
   /** The failure verdicts that no fault explains. */
   readonly falseVerdicts: string[] = []
+  /** While this is set, the harness does only graceful things, so no cause begins. */
+  isGraceful = false
   readonly #now: () => number
   readonly #isIntact: (a: Process, b: Process) => boolean
   readonly #statuses = new Map<Process, Status>()
@@ -247,6 +249,7 @@ export class Timeline {
   #add(kind: CauseKind, a: Process, b: Process, isInstant: boolean): Cause {
     const from = this.#now()
     const cause = { kind, a, b, from, healedAt: isInstant ? from : NEVER, to: NEVER }
+    if (this.isGraceful) return cause
     const causes = this.#status(a).causes.get(b) ?? []
     causes.push(cause)
     this.#status(a).causes.set(b, causes)

@@ -47,7 +47,7 @@ export class ShardingApplication {
       record: (observation) => this.record(observation),
     })
     if (uses(this.#history.plan, 'some state')) return
-    const onReady = (): void => void (this.#process.isSynced = true)
+    const onReady = (): void => void (this.#process.syncedAt = this.#net.now)
     this.#workload.ring.ready().then(onReady, () => {})
   }
 

@@ -1,6 +1,5 @@
 import { SHARDING_CHECKERS } from '../../../features/ring/checkers.ts'
 import type { Disturbance, ShardingHistory } from '../../../features/ring/history.ts'
-import { entriesOf } from '../../../support/history-file.ts'
 import type { Checker, History } from '../history.ts'
 import { MINUTE, SECOND } from '../plan.ts'
 import type { Cause } from '../timeline.ts'
@@ -34,10 +33,6 @@ function shardingHistory(history: History): ShardingHistory {
     }),
     ...minorities.map(({ process, from, to = history.roundAt(from).recoveredAt ?? never }) => {
       return { kind: 'minority' as const, from, to, clients: [processes.indexOf(process)] }
-    }),
-    ...entriesOf(sharding, 'joined').flatMap(({ client, at: from }) => {
-      const to = processes[client]?.admittedAt ?? never
-      return to > from ? [{ kind: 'separate cluster' as const, from, to, clients: [client] }] : []
     }),
   ]
   const snapshots = live.flatMap(({ view }) => view?.sharding ?? [])

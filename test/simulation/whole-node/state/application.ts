@@ -10,7 +10,7 @@ import type { Fetch, History, Payload, Process, StateView, Track } from '../hist
 import { pick, type Plan, randomStream, SECOND, uses } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'
 import { hadDiskFault, isDiskError } from './disk-faults.ts'
-import { type Contents, DURABLE, isDurable, type Reading } from './ledger.ts'
+import { type Contents, DURABLE, isDurable, type Reading, type Write } from './ledger.ts'
 import type { Operation, Replica } from './replica.ts'
 import { openStore } from './stores.ts'
 import type { DataNetwork, DataNode } from '../../../support/data-node.ts'
@@ -25,6 +25,8 @@ const TYPES_ON_DISK = 2
 const PAYLOAD_BYTES = [30, 1000, 65_536, 140_000]
 /** The documented errors of `ready()` when the other replicas cannot be reached. */
 const READY_ERRORS = ['ERR_NOT_CAUGHT_UP', 'ERR_UNAVAILABLE', 'ERR_TIMEOUT']
+/** A generous bound on the time in which a write reaches the other replicas, if nothing is wrong. */
+const REPLICATION_MS = SECOND
 const FETCH_TIMEOUT_MS = 20 * SECOND
 
 type Escrow = Pick<ReplicatedValue<Stock | BoundedCounter>, 'name' | 'value' | 'ready'>
@@ -81,7 +83,7 @@ export class StateApplication {
     this.#track('ready', async () => {
       const replicas = this.#replicas.map((replica) => this.#untilReady(replica, () => this.#onReady(replica)))
       await Promise.all([...replicas, ...this.#escrows.map((escrow) => this.#untilReady(escrow, () => {}))])
-      this.#process.isSynced = true
+      this.#process.syncedAt = this.#net.now
     })
   }
 
@@ -101,18 +103,25 @@ export class StateApplication {
     onReady()
   }
 
-  /** A replica that is ready has the writes of earlier rounds, if it or a member that it has met knows a holder of them. */
+  /**
+   * A replica that is ready has the writes that a ready replica had before it started, if it or a member that it has met
+   * knows that replica. Only a fault that is in the way of a write excuses its absence.
+   */
   #onReady(replica: Replica): void {
     const process = this.#process
     if (this.#node.isClosed) return
-    const { ledger, live, timeline } = this.#history
+    const { ledger, live, processes, timeline } = this.#history
     const known = [process, ...live.filter((other) => timeline.haveMet(process, other))]
-    if (known.some(({ firstSeeds, settledAt }) => firstSeeds.length === 0 && settledAt === undefined)) return
-    const source = live.find(
-      (other) => other.settledAt !== undefined && known.some((via) => timeline.haveMet(via, other)),
-    )
-    const since = this.#history.roundAt(process.startedAt).startedAt
-    if (source !== undefined) ledger.observeReady(process, replica.name, replica.read(), source, since, this.#net.now)
+    const round = this.#history.roundAt(process.startedAt)
+    const faults = [...timeline.causes, ...processes.flatMap(({ diskFaults }) => diskFaults)]
+    const calmUntil = Math.min(process.startedAt, ...faults.flatMap(({ from, to }) => (to > round.startedAt ? from : [])))
+    const reading = replica.read()
+    for (const source of live.filter((other) => known.some((via) => timeline.haveMet(via, other)))) {
+      const isOwed = (write: Write, heldSince: number): boolean =>
+        (source.settledAt !== undefined && write.at < round.startedAt) ||
+        Math.max(write.at, heldSince, source.syncedAt ?? Number.POSITIVE_INFINITY) + REPLICATION_MS < calmUntil
+      ledger.observeReady(process, replica.name, reading, source, isOwed, this.#net.now)
+    }
   }
 
   /** Does one random thing. */

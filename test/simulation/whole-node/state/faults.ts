@@ -146,7 +146,7 @@ async function deploy(cluster: Cluster, random: () => number): Promise<void> {
 /** Gives up after a time, because another fault may keep the node from joining. */
 async function untilSynced({ net }: Cluster, { process }: Application): Promise<void> {
   const deadline = net.now + SYNC_MS
-  while (!process.isSynced && net.now < deadline) await net.sleep(SECOND / 10)
+  while (process.syncedAt === undefined && net.now < deadline) await net.sleep(SECOND / 10)
 }
 
 /** Ends nodes, which sometimes have writes that they could not share. */

@@ -158,11 +158,11 @@ export class Ledger {
     object: string,
     { contents, quarantined }: Reading,
     source: Holder,
-    since: number,
+    isOwed: (write: Write, heldSince: number) => boolean,
     at: number,
   ): void {
-    for (const write of source.holdings.keys()) {
-      if (write.object !== object || write.value === undefined || write.at >= since) continue
+    for (const [write, heldSince] of source.holdings) {
+      if (write.object !== object || write.value === undefined || !isOwed(write, heldSince)) continue
       if (write.mayExpireAt <= at || (this.hadSkew && write.ttlMs !== undefined)) continue
       const isShown = [contents, quarantined].some((each) => each?.get(write.key)?.includes(write.value ?? ''))
       if (!isShown && !this.writesTo(object, write.key).some((other) => mayReplace(other, write)))
