@@ -238,12 +238,13 @@ export class Partition {
 }
 
 /** Warns of each finding that lasts, once. */
-function logLasting({ host, warn }: PluginContext<PartitionEvent>, findings: () => readonly Finding[]): void {
+function logLasting(context: PluginContext<PartitionEvent>, findings: () => readonly Finding[]): void {
+  const { host } = context
   const check = (previous: ReadonlyMap<string, number>): void => {
     const counts = new Map<string, number>()
     for (const { code, message, advice } of findings()) {
       counts.set(code, (previous.get(code) ?? 0) + 1)
-      if (counts.get(code) === 2) warn({ code, message: `${message}; ${advice}` })
+      if (counts.get(code) === 2) context.warn({ code, message: `${message}; ${advice}` })
     }
     host.schedule(LOG_CHECK_MS, () => check(counts))
   }
