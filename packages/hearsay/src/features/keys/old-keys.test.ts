@@ -102,26 +102,30 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
     await untilAllHaveOnly(count === 1 ? k3 : k1)
   })
 
-  it.each(['leave', 'crash'])('lets a minority return after the majority was replaced (%s)', async (how) => {
-    const { net, a, b, c, d, rotate, untilAllHaveOnly } = await start(strict)
-    net.partition([d], [a, b, c])
-    await net.until(() => [a, b, c].every((node) => node.member('d')?.status === 'failed'), 120_000)
-    expect(await rotate(a, K2)).toBe('kept d')
-    let seed = c
-    for (const old of [a, b, c]) {
-      seed = await net.createNode({ name: `new-${old.name}`, key: K2, keyring: '/ring', join: seed.address })
-      net.partition([d], [seed])
-      await net.settle(seed.ready())
-      await net.advance(1000)
-      if (how === 'leave') expect(await net.settle(old.leave())).toEqual({ unconfirmed: [] })
-      else net.crash(old)
-    }
-    await net.advance(15_000)
-    net.heal()
-    await net.settle(d.join(seed.address))
-    await untilAllHaveOnly(k2)
-    await net.until(() => d.members().filter(({ status }) => status === 'alive').length === 4)
-  })
+  // In strict mode, simulating many unreachable members takes a minute of CPU time.
+  it.each(strict ? ['leave'] : ['leave', 'crash'])(
+    'lets a minority return after the majority was replaced (%s)',
+    async (how) => {
+      const { net, a, b, c, d, rotate, untilAllHaveOnly } = await start(strict)
+      net.partition([d], [a, b, c])
+      await net.until(() => [a, b, c].every((node) => node.member('d')?.status === 'failed'), 120_000)
+      expect(await rotate(a, K2)).toBe('kept d')
+      let seed = c
+      for (const old of [a, b, c]) {
+        seed = await net.createNode({ name: `new-${old.name}`, key: K2, keyring: '/ring', join: seed.address })
+        net.partition([d], [seed])
+        await net.settle(seed.ready())
+        await net.advance(1000)
+        if (how === 'leave') expect(await net.settle(old.leave())).toEqual({ unconfirmed: [] })
+        else net.crash(old)
+      }
+      await net.advance(15_000)
+      net.heal()
+      await net.settle(d.join(seed.address))
+      await untilAllHaveOnly(k2)
+      await net.until(() => d.members().filter(({ status }) => status === 'alive').length === 4)
+    },
+  )
 
   it('is reported by a minority that has missed its removal, which is not ready', async () => {
     const { net, a, b, c, d, signed, rotate } = await start(strict)
