@@ -85,7 +85,7 @@ describe('store.backup()', () => {
     expect([result, steps, a.disk.list()]).toEqual([
       { keys: 2499, tombstones: 2, bytes: backup.length },
       3,
-      ['/backup'],
+      durable === undefined ? ['/backup'] : ['/backup', '/s/reserve'],
     ])
 
     const b = await cluster.start()
@@ -102,7 +102,7 @@ describe('store.backup()', () => {
     await cluster.write(a, many(2500, 'value'))
     const attempt = async (error: unknown, options = {}): Promise<void> => {
       await expect(cluster.net.settle(a.store.backup('/backup', options))).rejects.toEqual(error)
-      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup'], previous])
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup', '/s/reserve'], previous])
     }
     const free = a.disk.fill(60_000)
     await attempt(withCode('ERR_DISK_FULL'))
@@ -158,7 +158,7 @@ describe('store.backup()', () => {
     for (const existing of [good, good.subarray(0, 100)]) {
       a.disk.writeFile('/backup', existing)
       await expect(cluster.backUp(a)).rejects.toEqual(withCode('ERR_EMPTY_BACKUP'))
-      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup'], existing])
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup', '/s/reserve'], existing])
     }
     a.disk.writeFile('/placeholder', new Uint8Array(0))
     for (const [path, force] of [
