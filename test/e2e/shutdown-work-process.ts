@@ -94,7 +94,9 @@ async function serve(): Promise<void> {
     await once(server.listen(0, '127.0.0.1'), 'listening')
   }
   if (mode === 'socket.io') {
-    new SocketServer(server as never, { adapter: createAdapter(node) }).on('connection', (socket) => {
+    const io = new SocketServer(server as never, { adapter: createAdapter(node) })
+    if (fault === 'late write') node.on('close', () => void io.emit('late'))
+    io.on('connection', (socket) => {
       socket.on('save', () => work('event')).once('disconnect', () => work('disconnect'))
     })
   }
@@ -104,7 +106,7 @@ async function serve(): Promise<void> {
     void Promise.reject(new Error('a bug'))
   })
   if (fault === 'exit') process.on('SIGTERM', () => process.exit(0))
-  if (fault === 'late write') node.on('close', () => void done.set('late', ''))
+  if (fault === 'late write' && mode === 'http') node.on('close', () => void done.set('late', ''))
   if (fault === 'handled') process.on('unhandledRejection', () => console.log('handled'))
   await Promise.all([counts.ready(), done.ready()])
   console.log('port', (server.address() as AddressInfo).port)

@@ -174,8 +174,8 @@ describe.concurrent('the exit code is 1', () => {
     await expectExit(0)
   })
 
-  it('if a write finds the node closed', async (context) => {
-    const { service, expectExit } = await start('http', context, 'late write')
+  it.for(['http', 'socket.io'])('if a write finds the node closed: %s', async (mode, context) => {
+    const { service, expectExit } = await start(mode, context, 'late write')
     service.signal('SIGTERM')
     await expectExit(1)
     expect(service.output).toContain('ERR_CLOSED')

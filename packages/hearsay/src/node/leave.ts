@@ -60,6 +60,8 @@ export interface Lifecycle {
   /** False from just before a shutdown's handover. A topic's listener that started later could not use the node. */
   acceptsMessages: boolean
   readonly work: RunningWork
+  /** Set during a shutdown. Reports an error that no caller gets, and makes the exit code 1. */
+  reportProblem?: (problem: string, error: unknown) => void
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
   timers?: Scheduler | undefined

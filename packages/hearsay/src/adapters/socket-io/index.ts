@@ -29,7 +29,8 @@ export interface AdapterOptions {
   readonly onGap?: ((gap: TopicGap) => void) | undefined
   /**
    * Receives the errors that socket.io cannot pass to a caller. For example, emitting an event after the node has
-   * closed causes `ERR_CLOSED`. By default, each error is emitted as a process warning.
+   * closed causes `ERR_CLOSED`. By default, each error is emitted as a process warning, or during a shutdown makes
+   * the exit code 1.
    */
   readonly onError?: ((error: Error) => void) | undefined
 }
@@ -62,7 +63,12 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
     onGap: 'function',
     onError: 'function',
   })
-  const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = warnOfError } = bindCallbacks(options)
+  const reportError = (error: Error): void => {
+    const { reportProblem } = lifecycleOf(node)
+    if (reportProblem === undefined) warnOfError(error)
+    else reportProblem('an operation of socket.io did not reach all servers', error)
+  }
+  const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = reportError } = bindCallbacks(options)
   const byKey = channels.get(node) ?? new Map<string, Channel>()
   const channel = byKey.get(key) ?? new Channel(node, key, { onGap, onError })
   channels.set(node, byKey.set(key, channel))

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, request, type ServerResponse } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
+import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
 import { ServerDrain } from './server-drain.ts'
@@ -20,4 +21,23 @@ it('answers the connections that wait in the accept queue when the server closes
   await drain.endKeepAlive(signal)
   expect(await drain.close(signal)).toEqual([])
   expect((await Promise.all(responses)).filter((response) => !response.endsWith('done'))).toEqual([])
+})
+
+it.for<[string, string, (response: ServerResponse) => unknown, string[]]>([
+  ['never ends its response', 'POST', () => {}, ['POST /orders']],
+  ['never ends its response', 'GET', () => {}, []],
+  ['ends its response', 'POST', (response) => void response.on('close', () => response.end()), []],
+  ['pipes a stream', 'POST', (response) => void new PassThrough().pipe(response), []],
+  ['returns without a response', 'POST', (response) => once(response, 'close'), []],
+  ['never returns', 'POST', () => new Promise(() => {}), ['POST /orders']],
+])('reports a handler whose client has gone only if it may lose work: %s, %s', async ([, method, handle, expected]) => {
+  const server = createServer((_request, response) => handle(response))
+  const drain = new ServerDrain([server])
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const sent = request({ host: '127.0.0.1', port, method, path: '/orders?secret' }).on('error', () => {})
+  const [, response] = await once((sent.end(), server), 'request')
+  await once((sent.destroy(), response), 'close')
+  expect(await drain.close(AbortSignal.timeout(50))).toEqual(expected)
+  drain.dispose()
 })

@@ -159,6 +159,7 @@ export class Shutdown {
     const timeoutMs = this.#timeoutMs
     this.#startedAt = performance.now()
     this.#lifecycle.isStopping = true
+    this.#lifecycle.reportProblem = (problem, error) => problems.report(problem, error)
     tryLog(logger, 'info', { cause, timeoutMs }, 'shutting down')
     this.#node.on('warning', (warning) => this.#onWarning(warning))
 

@@ -1,0 +1,17 @@
+import { EventEmitter } from 'node:events'
+import { expect, it } from 'vitest'
+import { interceptListeners } from './intercept-listeners.ts'
+
+it('sees the results of earlier and later listeners, and keeps once(), off() and listeners() working', () => {
+  const [first, second, third] = [() => 1, () => 2, () => 3]
+  const emitter = new EventEmitter().once('a', first).on('b', third)
+  const results: unknown[] = []
+  const stop = interceptListeners(emitter, (_event, _args, call) => results.push(call()), ['a'])
+  emitter.on('a', second).prependOnceListener('a', third)
+  expect(emitter.listeners('a')).toEqual([third, first, second])
+  for (const event of ['a', 'b', 'a']) emitter.emit(event)
+  stop()
+  emitter.emit('a')
+  expect(results).toEqual([3, 1, 2, 2])
+  expect(emitter.off('a', second).listenerCount('a')).toBe(0)
+})
