@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorCode } from 'hearsay-common/node'
 import { TestProcess } from '../../support/child-process.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
@@ -17,8 +16,6 @@ export interface Service {
   /** The arguments of `node`. */
   readonly args: readonly string[]
   readonly env: Readonly<Record<string, string>>
-  /** Whether it keeps serving until the load balancer has noticed its shutdown. */
-  readonly hasDelay: boolean
 }
 
 /** One machine. Its process keeps its addresses when it is replaced. */
@@ -35,7 +32,7 @@ export class Deployment implements AsyncDisposable {
   readonly hosts: readonly Host[]
   readonly key: string = randomBytes(32).toString('base64')
   readonly #service: Service
-  readonly #agent = new Agent({ keepAlive: true, scheduling: 'fifo' })
+  readonly #agent = new Agent({ keepAlive: true, timeout: 3000 }) // below the servers' keep-alive timeout
   #isOver = false
   #turn = 0
 
@@ -82,25 +79,13 @@ export class Deployment implements AsyncDisposable {
       .end()
   }
 
-  /**
-   * Sends a POST request to the next ready host. Unless the service has a delay, a request that cannot have arrived goes
-   * to another host, as with nginx.
-   */
-  async post(path: string, attempts: number = this.hosts.length): Promise<string> {
+  /** Sends a POST request to the next ready host, and never retries it. */
+  async post(path: string): Promise<string> {
     const ready = this.hosts.filter(({ isReady }) => isReady)
     const host = ready[this.#turn++ % ready.length]
     if (host === undefined) throw new Error('no host is ready')
     const sent = request({ host: '127.0.0.1', port: host.port, path, method: 'POST', agent: this.#agent }).end()
-    let response: IncomingMessage
-    try {
-      ;[response] = (await once(sent, 'response')) as [IncomingMessage]
-    } catch (error) {
-      // If the request did arrive on a connection that seemed idle, its visit is counted twice, which the check notices.
-      const isUnsent = errorCode(error) === 'ECONNREFUSED' || (errorCode(error) === 'ECONNRESET' && sent.reusedSocket)
-      if (!isUnsent || this.#service.hasDelay || attempts === 1) throw error
-      if (errorCode(error) === 'ECONNREFUSED') host.isReady = false
-      return this.post(path, attempts - 1)
-    }
+    const [response] = (await once(sent, 'response')) as [IncomingMessage]
     const body = await text(response)
     if ((response.statusCode ?? 0) >= 300) throw new Error(`${response.statusCode} ${body.slice(0, 200)}`)
     return body

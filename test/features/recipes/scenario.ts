@@ -8,11 +8,11 @@ import type { Deployment, Host } from './deployment.ts'
 const CLIENTS = 4
 const PAGES_PER_CLIENT = 8
 
-/** Each insert takes 20 ms, so that a signal finds handlers in the middle of a query. */
+/** Each insert takes 20 ms, so that handlers are in a query during a handover. An abandoned one outlasts the delay. */
 export const SCHEMA = `
   CREATE TABLE visits (page text);
   CREATE FUNCTION slow() RETURNS trigger AS $$
-    BEGIN PERFORM pg_sleep(CASE WHEN NEW.page LIKE '%abandoned%' THEN 1 ELSE 0.02 END); RETURN NEW; END
+    BEGIN PERFORM pg_sleep(CASE WHEN NEW.page LIKE '%abandoned%' THEN 3.5 ELSE 0.02 END); RETURN NEW; END
   $$ LANGUAGE plpgsql;
   CREATE TRIGGER slow BEFORE INSERT ON visits FOR EACH ROW EXECUTE FUNCTION slow()`
 

@@ -134,9 +134,8 @@ async function run(recipe: Recipe, project: Project, { host }: PostgresServer, s
   await admin.query(`CREATE DATABASE ${id}`).finally(() => admin.end())
   const db = new Client({ host, user: 'postgres', database: id })
   await db.connect()
-  const env = { ...recipe.env, PGHOST: host, PGUSER: 'postgres', PGDATABASE: id }
-  const hasDelay = [...files.values()].some((code) => code.includes('delayMs:'))
-  const service = { folder: join(project.folder, id), args, env, hasDelay }
+  const env = { ...recipe.env, PGHOST: host, PGUSER: 'postgres', PGDATABASE: id, SHUTDOWN_DELAY_MS: '2500' }
+  const service = { folder: join(project.folder, id), args, env }
   await using deployment = new Deployment(service, await freePorts(HOSTS[size]))
   const scenario = new Scenario(deployment, db, state)
   try {
