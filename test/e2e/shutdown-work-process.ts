@@ -80,7 +80,7 @@ async function serve(): Promise<void> {
     app.all('/unanswered', () => work('request'))
     await app.register(fastifyHearsay, { node, timeoutMs: 120_000, signals: mode !== 'fastify closed by hand' })
     app.addHook('onClose', closePool)
-    app.addHook('preClose', async () => void (await done.set('preClose', '')))
+    app.addHook('preClose', () => done.set('preClose', ''))
     if (mode === 'fastify closed by hand') process.on('SIGTERM', () => void app.close().then(() => process.exit(0)))
     await app.listen({ host: '127.0.0.1', port: 0 })
     server = app.server

@@ -217,8 +217,7 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
 function hadOwner(history: ShardingHistory, start: number, end: number): boolean {
   const [leaves, kills] = [timesOf(history, 'leaving'), timesOf(history, 'killed')]
   return [...timesOf(history, 'joined')].some(
-    ([client, joinedAt]) =>
-      joinedAt < start && [leaves, kills].every((times) => (times.get(client) ?? end + 1) > end),
+    ([client, joinedAt]) => joinedAt < start && [leaves, kills].every((times) => (times.get(client) ?? end + 1) > end),
   )
 }
 

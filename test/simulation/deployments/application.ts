@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { createProbes, type HearsayNode, type Probes } from '../../../packages/hearsay/src/index.ts'
-import { type ReplicatedStore, store } from '../../../packages/hearsay/src/plugins/index.ts'
+import { createProbes, type HearsayNode, type Probes, type ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
+import { store } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { Entry, Observation } from '../../features/ring/history.ts'
 import { ShardingWorkload, shardingPlugins } from '../../features/ring/workload.ts'
@@ -45,7 +45,12 @@ export class Application {
   readonly #requests = new Set<Promise<unknown>>()
   #writes = 0
 
-  static async open(net: VirtualNetwork, layout: Layout, history: History, node: ApplicationNode): Promise<Application> {
+  static async open(
+    net: VirtualNetwork,
+    layout: Layout,
+    history: History,
+    node: ApplicationNode,
+  ): Promise<Application> {
     const flags = await node.store('flags', layout.isDurable ? { durable: '/flags' } : {})
     return new Application(net, layout, history, node, flags)
   }
@@ -73,14 +78,12 @@ export class Application {
     })
     this.#probes = createProbes(node, { waitFor: [flags, ...this.sharding.handles] })
     const before = net.now - CONCURRENT_MS
-    flags.ready({ timeoutMs: Infinity }).then(
-      () => {
-        this.isStoreReady = true
-        const missing = this.missingWrites(before)
-        if (missing.length > 0) this.#violation(`ready() resolved without ${missing.length} acknowledged writes`)
-      },
-      () => {},
-    )
+    const onReady = (): void => {
+      this.isStoreReady = true
+      const missing = this.missingWrites(before)
+      if (missing.length > 0) this.#violation(`ready() resolved without ${missing.length} acknowledged writes`)
+    }
+    flags.ready({ timeoutMs: Infinity }).then(onReady, () => {})
   }
 
   /** Whether `/readyz` answers 200. */
@@ -100,7 +103,9 @@ export class Application {
 
   /** Returns the keys that were acknowledged before a time, and that this replica lacks. */
   missingWrites(before: number): string[] {
-    return [...this.#history.writes].flatMap(([key, at]) => (at < before && this.#flags.get(key) === undefined ? key : []))
+    return [...this.#history.writes].flatMap(([key, at]) =>
+      at < before && this.#flags.get(key) === undefined ? key : [],
+    )
   }
 
   /** Serves some requests. A deployment that must survive crashes waits for a second copy of each write. */

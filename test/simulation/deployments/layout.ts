@@ -48,7 +48,9 @@ export function layoutOf(seed: number): Layout {
   const size = Math.max(minSize, pick([1, 2, 3, 3, 3, 4, 5], random))
   const hasDisk = platform !== 'deployment'
   const isGraceful = randomInt(random, 2) === 0
-  const steps = Array.from({ length: 4 }, () => pick(isGraceful || randomInt(random, 3) === 0 ? OPERATIONS : FAULTS, random))
+  const steps = Array.from({ length: 4 }, () =>
+    pick(isGraceful || randomInt(random, 3) === 0 ? OPERATIONS : FAULTS, random),
+  )
   steps.splice(randomInt(random, steps.length), 0, 'deploy')
   return {
     seed,

@@ -81,14 +81,23 @@ export class Orchestrator {
     const { platform, seeds } = this.#layout
     const hosts = seeds === 'first port' ? ['host-0'] : ['host-0', 'host-1']
     const load = (name: string): number => this.used.filter((slot) => slot.host === name).length
-    const workerHost = host ?? (hosts.toSorted((a, b) => load(a) - load(b))[0] as string)
+    const workerHost = host ?? hosts.reduce((a, b) => (load(b) < load(a) ? b : a))
     const candidates = this.slots.filter((slot) => platform !== 'workers' || slot.host === workerHost)
     let slot = platform === 'deployment' ? undefined : candidates.find(({ isUsed }) => !isUsed)
     if (slot === undefined) {
       const index = candidates.length
-      const place = platform === 'workers' ? { host: workerHost, port: PORT + index } : { host: `host-${index}`, port: PORT }
+      const place =
+        platform === 'workers' ? { host: workerHost, port: PORT + index } : { host: `host-${index}`, port: PORT }
       const name = place.port === PORT ? place.host : `${place.host}-${place.port}`
-      slot = { ...place, name, machine: undefined, disk: this.emptyDisk(), isUsed: true, application: undefined, isReady: false }
+      slot = {
+        ...place,
+        name,
+        machine: undefined,
+        disk: this.emptyDisk(),
+        isUsed: true,
+        application: undefined,
+        isReady: false,
+      }
       this.slots.push(slot)
     }
     slot.isUsed = true
@@ -197,7 +206,9 @@ export class Orchestrator {
     const ports = seeds === 'first port' ? {} : { portCount: MAX_SLOTS }
     const hosts = join.map((seed) => parseAddress(seed, PORT))
     const own =
-      platform === 'workers' ? replicaOptions({ ...shared, ...ports }, PORT, `${slot.host}:${slot.port}`, hosts) : shared
+      platform === 'workers'
+        ? replicaOptions({ ...shared, ...ports }, PORT, `${slot.host}:${slot.port}`, hosts)
+        : shared
     return {
       name: slot.name,
       join: own.join ?? [],

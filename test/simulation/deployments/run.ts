@@ -246,7 +246,7 @@ class Run {
     }
     await platform.untilReady()
     platform.listsOnlyReady = listsOnlyReady
-    if (late === undefined && slots.length >= this.#layout.size && this.#layout.dnsLagMs === 0) return
+    if (late === undefined && slots.length >= this.#layout.size) return
     // Nodes that wait for others pass their probes, or an orchestrator that starts one at a time would wait forever.
     const hasMajority = ({ application }: Slot): boolean =>
       application?.node.partition?.view.quorumStatus === 'majority'

@@ -178,7 +178,9 @@ export class Application {
     const readyPeers = this.#history.live.filter((peer) => {
       const member = node.member(peer.name)
       const isSeed = process.syncedAt === undefined && process.seeds.includes(peer)
-      return peer.syncedAt !== undefined && (isSeed || (member?.instance === peer.instance && member.status === 'alive'))
+      return (
+        peer.syncedAt !== undefined && (isSeed || (member?.instance === peer.instance && member.status === 'alive'))
+      )
     })
     return this.#track('leave', async () => {
       this.catalog.beforeLeave()

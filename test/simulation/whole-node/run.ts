@@ -7,7 +7,18 @@ import { CHECKERS } from './checkers.ts'
 import { Cluster, type Sabotage, startCluster } from './cluster.ts'
 import { INJECTORS } from './faults.ts'
 import { BROADCASTS, type Checker, type History, type Round } from './history.ts'
-import { DAY, type Fault, isGraceful, mayNeedOperator, MINUTE, pick, type Plan, randomStream, SECOND, uses } from './plan.ts'
+import {
+  DAY,
+  type Fault,
+  isGraceful,
+  mayNeedOperator,
+  MINUTE,
+  pick,
+  type Plan,
+  randomStream,
+  SECOND,
+  uses,
+} from './plan.ts'
 import { formatTunables } from './tunables.ts'
 
 /** A broken guarantee. */

@@ -8,9 +8,11 @@ const GROUPS = {
   'Run agents:': ['up', 'agent', 'config', 'validate', 'token', 'log-level'],
   'Manage the cluster:': [
     'members',
+    'bootstrap',
     'join',
     'leave',
     'remove',
+    'forget-missing',
     'quarantine',
     'tags',
     'keys',

@@ -200,7 +200,9 @@ describe('a cold start without one machine', () => {
     const warnings: string[] = []
     other.on('warning', ({ message }) => warnings.push(message))
     expect(await countReady(net, [seed, other], 120_000)).toBe(0)
-    expect(seed.findings()).toMatchObject([{ code: 'ERR_NO_SEED', advice: expect.stringContaining('hearsay bootstrap') }])
+    expect(seed.findings()).toMatchObject([
+      { code: 'ERR_NO_SEED', advice: expect.stringContaining('hearsay bootstrap') },
+    ])
     expect(warnings.join()).toContain('node.bootstrap()')
     expect([other.bootstrap(), other.bootstrap()]).toEqual([true, false])
     expect(await countReady(net, [seed, other], 1000)).toBe(2)

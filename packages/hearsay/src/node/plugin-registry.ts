@@ -88,7 +88,10 @@ export class PluginRegistry {
    * `timeoutMs`.
    * @param preparation - Work that precedes the hooks. It gets at most a fifth of `timeoutMs`.
    */
-  async leave({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions, preparation?: Promise<void>): Promise<UnconfirmedState[]> {
+  async leave(
+    { timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions,
+    preparation?: Promise<void>,
+  ): Promise<UnconfirmedState[]> {
     const { host, warn } = this.#shared
     const abort = (): void => this.#draining.abort()
     const cancelTimeout = host.schedule(timeoutMs, abort)

@@ -284,7 +284,10 @@ export class Readiness {
       return this.#pollSeeds()
     }
     this.#mayStartSince ??= this.#outcomes.length === 0 ? this.#startedAt : host.now()
-    const startAt = Math.max(this.#mayStartSince + graceMs, this.#waitsForMachine ? this.#startedAt + LOST_MACHINE_MS : 0)
+    const startAt = Math.max(
+      this.#mayStartSince + graceMs,
+      this.#waitsForMachine ? this.#startedAt + LOST_MACHINE_MS : 0,
+    )
     if (startAt - host.now() < 1) this.resolve()
     else this.#cancelStarting = host.schedule(startAt - host.now(), () => this.#decide())
   }

@@ -116,7 +116,9 @@ export class SeedWatcher {
     const silent = seeds.filter(({ answeredAt }) => answeredAt <= this.#lostAt + LEAVING_MS)
     if (silent.length === 0) return []
     const { book, self } = this.#context.host.network
-    const others = [...this.#context.membership.members()].filter(({ state, peer }) => state === 'alive' && peer !== self)
+    const others = [...this.#context.membership.members()].filter(
+      ({ state, peer }) => state === 'alive' && peer !== self,
+    )
     const alive = new Set(others.map(({ peer }) => book.describe(peer)))
     return silent.filter(({ addresses }) => !addresses.some((address) => alive.has(address)))
   }

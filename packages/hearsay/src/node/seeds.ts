@@ -226,7 +226,9 @@ export class Seeds implements RejoinTarget {
 
   async #joinSources(join: JoinPeer): Promise<SeedOutcome[]> {
     const watched: WatchedSeed[] = []
-    const outcomes = await Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join, watched)))
+    const outcomes = await Promise.all(
+      this.sources.map((source, index) => this.#joinSource(source, index, join, watched)),
+    )
     this.watcher.update(watched)
     return outcomes.flat()
   }

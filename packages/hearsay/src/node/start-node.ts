@@ -194,7 +194,15 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     const readiness = new Readiness({ host, name, graceMs, liveCount: () => swim.liveCount, syncWith, warn })
     swim.exchangeWaiting(readiness)
     this.#readiness = readiness
-    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, graceMs, syncWith, warn })
+    this.#seeds = new Seeds(settings.join, {
+      host,
+      membership: swim,
+      joiner: this.#joiner,
+      readiness,
+      graceMs,
+      syncWith,
+      warn,
+    })
     this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
     this.#swim.on('joined', ({ peer }) => {

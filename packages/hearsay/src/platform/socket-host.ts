@@ -30,7 +30,12 @@ export class SocketHost implements NodeHost {
   readonly #afterCallback: (() => void)[] = []
   #isClosed = false
 
-  private constructor(sockets: SocketNetwork, driver: TimerDriver, filter: PacketFilter | undefined, isAddressNew: boolean) {
+  private constructor(
+    sockets: SocketNetwork,
+    driver: TimerDriver,
+    filter: PacketFilter | undefined,
+    isAddressNew: boolean,
+  ) {
     this.isAddressNew = isAddressNew
     this.#sockets = sockets
     this.#driver = driver
@@ -45,7 +50,12 @@ export class SocketHost implements NodeHost {
    */
   static async open(settings: SocketSettings, timeoutMs: number, filter?: PacketFilter): Promise<SocketHost> {
     const driver = new TimerDriver()
-    return new SocketHost(await SocketNetwork.open(settings, timeoutMs, driver), driver, filter, settings.bind.port === 0)
+    return new SocketHost(
+      await SocketNetwork.open(settings, timeoutMs, driver),
+      driver,
+      filter,
+      settings.bind.port === 0,
+    )
   }
 
   get lagMs(): number {

@@ -624,7 +624,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 const OTHER_METHODS = new Set(
   `constructor close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
-  release readyCheck onListener closedError
+  release readyCheck onListener wrapListener closedError untilServing
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   acquireOrBorrow onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,

@@ -114,7 +114,10 @@ export class StateApplication {
     const known = [process, ...live.filter((other) => timeline.haveMet(process, other))]
     const round = this.#history.roundAt(process.startedAt)
     const faults = [...timeline.causes, ...processes.flatMap(({ diskFaults }) => diskFaults)]
-    const calmUntil = Math.min(process.startedAt, ...faults.flatMap(({ from, to }) => (to > round.startedAt ? from : [])))
+    const calmUntil = Math.min(
+      process.startedAt,
+      ...faults.flatMap(({ from, to }) => (to > round.startedAt ? from : [])),
+    )
     const reading = replica.read()
     for (const source of live.filter((other) => known.some((via) => timeline.haveMet(via, other)))) {
       const isOwed = (write: Write, heldSince: number): boolean =>

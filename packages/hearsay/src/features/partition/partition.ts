@@ -13,6 +13,8 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 
 /** A node that has waited this long for its first majority reports a finding. */
 const SLOW_START_MS = 5000
+/** Nodes that are started together are assumed to run within this multiple of `settleMs`. */
+const START_SPREAD = 3
 /** A finding is logged once it has lasted from one check to the next. Most end by themselves before that. */
 const LOG_CHECK_MS = 15_000
 const FORGET_MISSING =
@@ -75,7 +77,7 @@ export class Partition {
     })
     this.#guard = mounted.layer
     this.#peers = mounted.peers
-    void context.joined.then(() => (this.#aloneAt = host.now() + options.settleMs))
+    void context.joined.then(() => (this.#aloneAt = host.now() + START_SPREAD * options.settleMs))
     this.#guard.setMayBootstrap(false)
     // members of another version may have a majority of their own
     const update = (): void =>
@@ -144,7 +146,7 @@ export class Partition {
 
   /**
    * Whether this node may pass a readiness probe. True once the node has had its vote, so that the cluster can lose
-   * another member. Also true if the first majority still needs more nodes after `settleMs`, because an orchestrator
+   * another member. Also true if the first majority still needs more nodes after 15 seconds, because an orchestrator
    * may start those only when this node is ready. It never becomes false again. `createProbes()` checks it.
    */
   get isReady(): boolean {

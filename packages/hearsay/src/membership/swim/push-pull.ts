@@ -226,7 +226,8 @@ export class PushPullExchange {
     if (theirs.state !== undefined) {
       emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, mayBeReplay, state: theirs.state })
     }
-    const isNameTaken = self !== undefined && self.peer !== env.self && (self.state === 'alive' || self.state === 'suspect')
+    const isNameTaken =
+      self !== undefined && self.peer !== env.self && (self.state === 'alive' || self.state === 'suspect')
     if (isNameTaken) this.waiting?.onNameTaken(from, self.peer)
     else if (theirs.members.length > 0 && table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
     return undefined
