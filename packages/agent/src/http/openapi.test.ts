@@ -135,7 +135,6 @@ describe('the OpenAPI document', () => {
     for (const action of ['install', 'remove']) await call(a, `POST keys/${action}`, other)
     await call(a, 'POST keys/use', { key })
     await call(a, 'POST keys/rotate', {})
-    await call(a, 'POST forget-missing')
     await call(b, 'POST leave')
     await call(a, 'POST remove', { name: 'b', prune: true, force: true })
     await Promise.all([callBrowseRoutes(), callRingRoutes(), callEvidenceRoutes(), callAlertmanagerRoutes()])
