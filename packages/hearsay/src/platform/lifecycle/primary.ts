@@ -15,7 +15,7 @@ import { onStopRequest } from './stop-requests.ts'
  * @returns A function that removes the handlers.
  * @throws {HearsayError} `ERR_BAD_OPTION` in a worker.
  * @example
- * import cluster from 'node:cluster'
+ * const { default: cluster } = await import('node:cluster')
  * if (cluster.isPrimary) handlePrimaryShutdown()
  */
 export function handlePrimaryShutdown(): () => void {
