@@ -97,6 +97,7 @@ async function serve(): Promise<void> {
     const io = new SocketServer(server as never, { adapter: createAdapter(node) })
     if (fault === 'late write') node.on('close', () => void io.emit('late'))
     io.on('connection', (socket) => {
+      socket.on('buy', async (ack: () => void) => work('purchase').then(ack))
       socket.on('save', () => work('event')).once('disconnect', () => work('disconnect'))
     })
   }

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { connect } from 'node:http2'
+import { createConnection } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { createNode } from 'hearsay'
 import { ring, singleton, store } from 'hearsay/plugins'
@@ -88,6 +89,25 @@ describe.concurrent('a shutdown waits for', () => {
     if (name === 'event') await (client.emit('save'), printed('working on event'))
     service.signal('SIGTERM')
     await expectExit(0, name)
+  })
+
+  it('the acknowledgement of a socket.io event, which the client would otherwise send again', async (context) => {
+    const { service, url, printed, expectExit } = await start('socket.io', context)
+    const client = io(url, { transports: ['websocket'], reconnection: false, forceNew: true })
+    const acknowledged = client.emitWithAck('buy')
+    await printed('working on purchase')
+    service.signal('SIGTERM')
+    await Promise.all([acknowledged, expectExit(0, 'purchase', 'disconnect')])
+  })
+
+  it('the responses to pipelined requests', async (context) => {
+    const { service, url, printed, expectExit } = await start('http', context)
+    const socket = createConnection(Number(new URL(url).port), '127.0.0.1')
+    socket.write('PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n'.repeat(2))
+    await printed('working on request', 2)
+    service.signal('SIGTERM')
+    expect((await text(socket)).match(/HTTP\/1.1 200/g)).toHaveLength(2)
+    await expectExit(0, 'request')
   })
 
   it.for(['listener', 'loop'])('the %s of a topic', async (name, context) => {

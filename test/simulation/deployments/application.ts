@@ -1,5 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { createProbes, type HearsayNode, type Probes, type ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
+import {
+  createProbes,
+  type HearsayNode,
+  type Probes,
+  type ReplicatedStore,
+} from '../../../packages/hearsay/src/index.ts'
 import { store } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { Entry, Observation } from '../../features/ring/history.ts'

@@ -49,6 +49,9 @@ export class Orchestrator {
   readonly #layout: Layout
   readonly #history: History
   readonly #random: () => number
+  /** The workers that have a disk open, and when each disk was last open. */
+  readonly #running = new Set<Slot>()
+  readonly #lastUses = new Map<MemoryDisk, number>()
   /** Every state of the DNS zone so far. */
   readonly #zones: { readonly at: number; readonly records: readonly DnsRecord[] }[] = []
 
@@ -120,6 +123,7 @@ export class Orchestrator {
   async start(slot: Slot): Promise<void> {
     await this.switchOn(slot)
     await this.net.sleep(pick(BOOT_MS, this.#random) + randomInt(this.#random, 500))
+    if (this.#layout.platform === 'workers') this.#takeNewestDisk(slot)
     const node = await this.net.restart(slot.machine as BaseNode, this.#optionsOf(slot))
     slot.application = await Application.open(this.net, this.#layout, this.#history, node as ApplicationNode)
   }
@@ -146,6 +150,8 @@ export class Orchestrator {
     if (slot.application === undefined) return
     slot.application.onKilled()
     this.net.crash(slot.application.node)
+    this.#running.delete(slot)
+    this.#lastUses.set(slot.disk, this.net.now)
     slot.application = undefined
     slot.isReady = false
   }
@@ -188,6 +194,17 @@ export class Orchestrator {
     )
     if (JSON.stringify(records) !== JSON.stringify(this.#zones.at(-1)?.records))
       this.#zones.push({ at: this.net.now, records })
+  }
+
+  /** Does what `openNewestCopy()` does on a real host, where the workers share one disk. */
+  #takeNewestDisk(slot: Slot): void {
+    const lastUse = ({ disk }: Slot): number => this.#lastUses.get(disk) ?? 0
+    const free = this.slots.filter((other) => other.host === slot.host && !this.#running.has(other))
+    const newest = free.reduce((a, b) => (lastUse(b) > lastUse(a) ? b : a), slot)
+    const { disk } = newest
+    newest.disk = slot.disk
+    slot.disk = disk
+    this.#running.add(slot)
   }
 
   #optionsOf(slot: Slot) {

@@ -36,7 +36,7 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * @returns `false` if this node was already in a cluster, in which case nothing changes.
    * @throws {HearsayError} `ERR_CLOSED`.
    * @example
-   * if (process.env.BOOTSTRAP === 'true') node.bootstrap()
+   * if (process.env['BOOTSTRAP'] === 'true') node.bootstrap()
    */
   bootstrap(): boolean
   /**

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 import { createProbes } from '../index.ts'
-import { cache, singleton } from '../plugins/index.ts'
-import { type VirtualNodeOptions, virtualNetwork } from '../testing/index.ts'
+import { cache, ring, singleton } from '../plugins/index.ts'
+import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../testing/index.ts'
 
 const aliveCount = (node: Pick<DataNode, 'members'>): number =>
   node.members().filter(({ status }) => status === 'alive').length
@@ -78,6 +78,36 @@ describe('a seed that restarts', () => {
     expect(aliveCount(restarted)).toBe(4)
   })
 
+  it('is found at another address that a discovery source has just begun to return', async () => {
+    const net = dataNetwork()
+    const disk = new MemoryDisk(() => net.now) // shared by all machines
+    disk.writeFile('/seeds', '10.0.0.0')
+    const [seed] = await startAll(net, 3, () => ({ join: 'file:/seeds', disk }))
+    await net.settle(seed.leave())
+    await net.advance(5000)
+    disk.writeFile('/seeds', '10.0.0.3')
+    const restarted = await net.createNode({ name: seed.name, join: 'file:/seeds', disk })
+    await net.settle(restarted.ready())
+    expect(aliveCount(restarted)).toBe(3)
+  })
+
+  it('is a member for the features no earlier than for members(), after it was pruned', async () => {
+    const net = virtualNetwork({ plugins: [ring()] })
+    net.onNode((node) => {
+      const jobs = node.ring('jobs')
+      net.setInterval(() => node.isClosed || jobs.members(), 1) // throws for an owner that the node does not list
+    })
+    const [seed, other] = (await net.createCluster(3, { join: 'node-1' })) as unknown as [DataNode, DataNode]
+    await net.advance(3000)
+    net.crash(seed)
+    await net.until(() => other.member('node-1')?.status === 'failed')
+    await net.settle(other.remove('node-1', { prune: true }))
+    await net.advance(3000)
+    await net.restart(seed)
+    await net.advance(3000)
+    expect(aliveCount(other)).toBe(3)
+  })
+
   it('is found if a firewall blocks UDP', async () => {
     const net = dataNetwork()
     net.drop('udp')
@@ -144,10 +174,9 @@ describe('a seed that restarts', () => {
 })
 
 describe('a cold start without one machine', () => {
-  /** Ends all nodes, and starts all but the first ones again, whose machines stay switched off. */
+  /** Cuts the power of all nodes, and starts all but the first ones again, whose machines stay switched off. */
   async function restartWithout(net: DataNetwork, nodes: readonly DataNode[], lost = 1): Promise<DataNode[]> {
-    for (const node of nodes) net.crash(node) // before the power cut, so that the snapshots are kept
-    for (const node of nodes.slice(0, lost)) net.cutPower(node)
+    for (const node of nodes) net.cutPower(node)
     const restarted: DataNode[] = []
     for (const node of nodes.slice(lost)) restarted.push(await net.restart(node))
     return restarted

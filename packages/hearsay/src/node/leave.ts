@@ -71,7 +71,7 @@ export interface Lifecycle {
    */
   readonly beforeServers: Map<object, (signal: AbortSignal) => unknown>
   /** The shutdown steps that disconnect long-lived HTTP clients. */
-  readonly withServers: Map<object, () => unknown>
+  readonly withServers: Map<object, (signal: AbortSignal) => unknown>
 }
 
 /**

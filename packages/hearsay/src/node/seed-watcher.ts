@@ -1,7 +1,8 @@
-import { type HostPort, randomFloat, sampleItems } from 'hearsay-common'
+import { randomFloat, sampleItems } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Membership, MemberView } from '../core/ports.ts'
 import type { NodeHost } from '../host/host.ts'
+import type { SeedSource } from '../host/seed-source.ts'
 
 /** The number of rounds within the time that a seed waits before it starts a cluster. */
 const ROUNDS_PER_GRACE = 4
@@ -20,11 +21,13 @@ export interface SeedWatcherContext {
   readonly membership: Membership
   /** How long a seed waits before it starts a cluster. */
   readonly graceMs: number
-  readonly resolve: (seed: HostPort) => Promise<readonly PeerId[]>
+  /** Looks up a source's current addresses. */
+  readonly resolve: (source: SeedSource) => Promise<readonly PeerId[]>
 }
 
-/** A host name or address among a node's seeds. */
-export interface WatchedSeed extends HostPort {
+/** One entry of a node's seeds. If it has several addresses, a restarted seed finds the live ones by itself. */
+export interface WatchedSeed {
+  readonly source: SeedSource
   /** The addresses that it resolved to last. */
   addresses: readonly string[]
   /**
@@ -123,10 +126,10 @@ export class SeedWatcher {
     return silent.filter(({ addresses }) => !addresses.some((address) => alive.has(address)))
   }
 
-  /** The name is resolved again, because the seed may return at another address. */
+  /** The seed is looked up again, because the seed may return at another address. */
   async #lookFor(seed: WatchedSeed): Promise<void> {
     const { host, membership, resolve } = this.#context
-    const peers = await resolve(seed).catch(() => []) // the regular join attempts report the error
+    const peers = await resolve(seed.source).catch(() => []) // the regular join attempts report the error
     if (this.#state === 'stopped') return
     const { book, self } = host.network
     const live = new Set([...membership.members()].filter(isLive).map(({ peer }) => peer))

@@ -83,7 +83,7 @@ export class Seeds implements RejoinTarget {
     this.sources = seeds.map((seed) => context.host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
     this.#context = context
     this.#host = context.host
-    this.watcher = new SeedWatcher({ ...context, resolve: (seed) => this.#resolve(seed) })
+    this.watcher = new SeedWatcher({ ...context, resolve: (source) => this.#resolveSource(source) })
     void context.readiness.ready.then(() => this.watcher.start())
   }
 
@@ -225,36 +225,44 @@ export class Seeds implements RejoinTarget {
   }
 
   async #joinSources(join: JoinPeer): Promise<SeedOutcome[]> {
-    const watched: WatchedSeed[] = []
-    const outcomes = await Promise.all(
-      this.sources.map((source, index) => this.#joinSource(source, index, join, watched)),
-    )
-    this.watcher.update(watched)
-    return outcomes.flat()
-  }
-
-  /** @param watched - Receives the hosts that the source has returned. */
-  async #joinSource(source: SeedSource, index: number, join: JoinPeer, watched: WatchedSeed[]): Promise<SeedOutcome[]> {
-    const seed = source.text
     const { book, self } = this.#host.network
     const startedAt = this.#host.now()
+    const results = await Promise.all(
+      this.sources.map(async (source) => ({ source, outcomes: await this.#joinSource(source, join) })),
+    )
+    const toWatched = ({ source, outcomes }: (typeof results)[number]): WatchedSeed => {
+      const found = outcomes.filter((outcome) => !('reason' in outcome) || outcome.ip !== undefined)
+      const isRunning = found.some((outcome) => outcome.seed !== book.describe(self) && hasAnswered(outcome))
+      const answeredAt = isRunning ? startedAt : Number.NEGATIVE_INFINITY
+      return { source, addresses: found.map(({ seed }) => seed), answeredAt }
+    }
+    // A source that announces its nodes leads a restarted node to the others.
+    this.watcher.update(results.filter(({ source }) => source.announce === undefined).map(toWatched))
+    return results.flatMap(({ outcomes }) => outcomes)
+  }
+
+  async #joinSource(source: SeedSource, join: JoinPeer): Promise<SeedOutcome[]> {
+    const seed = source.text
     let hosts: readonly HostPort[]
     try {
-      hosts = await this.#lookUp(`source ${index}`, seed, () => this.#host.track(source.find()))
+      hosts = await this.#find(source)
     } catch (error) {
       this.#warn(seed, errorMessage(error))
       return [{ seed, status: 'unusable', reason: 'discovery failed' }]
     }
-    const joinHost = async (host: HostPort): Promise<SeedOutcome[]> => {
-      const own = await this.#joinHost(host, join)
-      const addresses = own.flatMap((outcome) => ('reason' in outcome && outcome.ip === undefined ? [] : outcome.seed))
-      const others = own.filter((outcome) => outcome.seed !== book.describe(self))
-      watched.push({ ...host, addresses, answeredAt: others.some(hasAnswered) ? startedAt : Number.NEGATIVE_INFINITY })
-      return own
-    }
-    const outcomes = (await Promise.all(hosts.slice(0, MAX_SEEDS).map(joinHost))).flat()
+    const outcomes = (await Promise.all(hosts.map((host) => this.#joinHost(host, join)))).flat()
     if (source.announce !== undefined) return [...outcomes, { seed, status: 'self' }]
     return outcomes.length > 0 ? outcomes : [{ seed, status: 'absent', reason: 'found no address' }]
+  }
+
+  async #find(source: SeedSource): Promise<readonly HostPort[]> {
+    const hosts = await this.#lookUp(`source ${source.text}`, source.text, () => this.#host.track(source.find()))
+    return hosts.slice(0, MAX_SEEDS)
+  }
+
+  async #resolveSource(source: SeedSource): Promise<PeerId[]> {
+    const hosts = await this.#find(source)
+    return (await Promise.all(hosts.map((host) => this.#resolve(host).catch(() => [])))).flat()
   }
 
   async #joinHost({ host, port }: HostPort, join: JoinPeer): Promise<SeedOutcome[]> {
@@ -359,7 +367,7 @@ export class Seeds implements RejoinTarget {
 /** Returns whether some process is running at a seed's address. */
 function hasAnswered(outcome: SeedOutcome): boolean {
   if (!('reason' in outcome)) return true
-  return outcome.ip !== undefined && (outcome.status === 'unusable' || outcome.reason.includes(FOREIGN_CLUSTER))
+  return outcome.status === 'unusable' || outcome.reason.includes(FOREIGN_CLUSTER)
 }
 
 function fixedSeed(text: string): SeedSource {

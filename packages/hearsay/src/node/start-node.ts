@@ -41,7 +41,7 @@ import { type LeaveOptions, type LeaveResult, lifecycleOf } from './leave.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
-import type { AnyPlugin, Mounted, MountedProtocol, MountOptions, ProtocolPeers } from './plugin.ts'
+import type { AnyPlugin, MountedProtocol, MountOptions, ProtocolPeers } from './plugin.ts'
 import { Readiness } from './readiness.ts'
 import { Rejoiner } from './rejoiner.ts'
 import { Seeds } from './seeds.ts'
@@ -94,7 +94,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
   readonly #transport: NodeTransport
   readonly #layers: Layers
   readonly #swim: MountedLayer<Swim, MembershipEvent>
-  readonly #serf: Mounted<Serf, SerfEvent>
+  readonly #serf: MountedLayer<Serf, SerfEvent>
   readonly #directory: MemberDirectory
   readonly #members: Members
   readonly #events: EventDispatcher
@@ -496,10 +496,23 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       warn: (warning) => this.#events.warn(warning),
     })
     directory.register(TUNNEL_PROTOCOL, () => {})
+    // Serf ignores a pruned member until it proves to be alive. The features must not see it earlier than `members()` does.
+    const ignored = new Set<string>()
     this.#swim.forwardTo({
       eventTypes: ['member-joined', 'member-updated', 'member-gone'],
-      onEvent: ({ type, member }: LayerEvent & { readonly member: MemberView }) =>
-        type === 'member-gone' ? directory.onGone(member) : directory.onAlive(member),
+      onEvent: ({ type, member }: LayerEvent & { readonly member: MemberView }) => {
+        ignored.delete(member.node)
+        if (type === 'member-gone') directory.onGone(member)
+        else if (this.#serf.layer.isPruned(member.node) && this.#serf.layer.member(member.node) === undefined)
+          ignored.add(member.node)
+        else directory.onAlive(member)
+      },
+    })
+    this.#serf.forwardTo({
+      eventTypes: ['join'],
+      onEvent: ({ member: { node } }: LayerEvent & { readonly member: Pick<MemberView, 'node'> }) => {
+        if (ignored.delete(node)) directory.onAlive(this.#swim.layer.find(node) as MemberView)
+      },
     })
     return directory
   }

@@ -12,6 +12,7 @@ import type { SocketSettings } from './options.ts'
 import { FilteredNetwork, type PacketFilter } from './packet-filter.ts'
 import { SocketNetwork } from './socket-network.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
+import { openNewestCopy } from './storage/shared-folder.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
 /**
@@ -28,15 +29,19 @@ export class SocketHost implements NodeHost {
   readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
   readonly #timers = new Set<NodeJS.Timeout>()
   readonly #afterCallback: (() => void)[] = []
+  readonly #portCount: number
+  /** The copy that this node uses in each folder that it shares with other workers. */
+  readonly #copies = new Map<string, string>()
   #isClosed = false
 
   private constructor(
+    settings: SocketSettings,
     sockets: SocketNetwork,
     driver: TimerDriver,
     filter: PacketFilter | undefined,
-    isAddressNew: boolean,
   ) {
-    this.isAddressNew = isAddressNew
+    this.isAddressNew = settings.bind.port === 0
+    this.#portCount = settings.portCount
     this.#sockets = sockets
     this.#driver = driver
     this.network = filter === undefined ? sockets : new FilteredNetwork(sockets, filter, this)
@@ -50,12 +55,7 @@ export class SocketHost implements NodeHost {
    */
   static async open(settings: SocketSettings, timeoutMs: number, filter?: PacketFilter): Promise<SocketHost> {
     const driver = new TimerDriver()
-    return new SocketHost(
-      await SocketNetwork.open(settings, timeoutMs, driver),
-      driver,
-      filter,
-      settings.bind.port === 0,
-    )
+    return new SocketHost(settings, await SocketNetwork.open(settings, timeoutMs, driver), driver, filter)
   }
 
   get lagMs(): number {
@@ -122,7 +122,13 @@ export class SocketHost implements NodeHost {
   }
 
   openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
-    return detached(() => LmdbStorage.open(path, { onFailure }))
+    const open = async (copy: string): Promise<ClosableStorage> => {
+      const storage = await LmdbStorage.open(copy, { onFailure })
+      this.#copies.set(path, copy)
+      return storage
+    }
+    const own = this.#portCount === 1 ? path : this.#copies.get(path)
+    return detached(() => (own === undefined ? openNewestCopy(path, this.#portCount, open) : open(own)))
   }
 
   seedSource(seed: string, defaultPort: number): SeedSource | undefined {

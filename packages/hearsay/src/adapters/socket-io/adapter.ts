@@ -3,6 +3,7 @@ import { bindContext, type Interceptor, interceptListeners, safely } from 'hears
 import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
 import type { RunningWork } from '../../node/running-work.ts'
 import type { Channel, Receiver } from './channel.ts'
+import { trackAcks } from './close-server.ts'
 import type { Command, Frame } from './messages.ts'
 import { EncodedEvent, type Namespace, type Packet, PacketCodec, type Socket } from './packet-codec.ts'
 import type { Response } from './response.ts'
@@ -33,7 +34,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
   /** A new socket joins its own room before `connection` is emitted. From then on, a shutdown waits for its listeners. */
   override addAll(id: string, rooms: Set<string>): Promise<void> | void {
     const socket = this.nsp.sockets.get(id)
-    if (socket !== undefined) interceptListeners(socket, this.#track)
+    if (socket !== undefined)
+      for (const interceptor of [this.#track, trackAcks(socket)]) interceptListeners(socket, interceptor)
     return super.addAll(id, rooms)
   }
 

@@ -4,6 +4,7 @@ import type { Adapter } from 'socket.io-adapter'
 import type { TopicGap } from '../../features/topics/index.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import { HearsayAdapter } from './adapter.ts'
+import { closeServer } from './close-server.ts'
 import { Channel } from './channel.ts'
 import type { Namespace } from './packet-codec.ts'
 import type { AdapterNode } from './servers.ts'
@@ -81,7 +82,7 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
     }
     const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout, lifecycleOf(node).work)
     channel.reporter = { onGap, onError }
-    lifecycleOf(node).withServers.set(channel, () => adapter.nsp.server.close())
+    lifecycleOf(node).withServers.set(channel, (signal) => closeServer(adapter.nsp.server, signal))
     return adapter
   }
 }

@@ -28,6 +28,7 @@ export class SnapshotFile {
   readonly #path: string
   readonly #context: SnapshotContext
   #pending = ''
+  #needsFlush = false
   #handle: FileHandle | undefined
   #size = 0
   #limit = 0
@@ -51,8 +52,10 @@ export class SnapshotFile {
     return this.#failure
   }
 
-  append(line: string): void {
+  /** @param isFlushed - Whether the line must survive a power failure. */
+  append(line: string, isFlushed = false): void {
     if (this.#isFailing) return // the rewrite after recovery includes this line
+    this.#needsFlush ||= isFlushed
     this.#pending += `${line}\n`
     this.#appended++
     this.#startWriting()
@@ -111,7 +114,9 @@ export class SnapshotFile {
   async #write(): Promise<void> {
     await Promise.resolve() // batch the lines appended in the same tick
     const [bytes, lines] = [encodeUtf8(this.#pending), this.#appended]
+    const needsFlush = this.#needsFlush
     this.#pending = ''
+    this.#needsFlush = false
     if (this.#handle === undefined || this.#size > this.#limit) await this.#rewrite()
     else {
       await this.#handle.write(bytes)
@@ -119,6 +124,7 @@ export class SnapshotFile {
     }
     this.#failure = undefined
     this.#settle(lines)
+    if (needsFlush) await this.#handle?.sync()
   }
 
   /** Replaces the file atomically with the compacted state. */
@@ -132,6 +138,7 @@ export class SnapshotFile {
       await handle.write(bytes)
       await handle.sync()
       await files.rename(temporary, this.#path)
+      await files.syncFolderOf(this.#path)
     } catch (error) {
       await handle.close()
       throw error

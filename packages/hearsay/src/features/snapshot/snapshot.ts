@@ -165,7 +165,7 @@ export class Snapshot {
 
   #write(line: string): void {
     this.#state.apply(line)
-    this.#file?.append(line)
+    this.#file?.append(line, line.startsWith('alive: ')) // a cold start after a power failure needs the members
   }
 }
 

@@ -5,6 +5,8 @@ interface PrunedMember {
   /** The Lamport time of the leave intent. */
   readonly ltime: number
   readonly incarnation: number
+  /** The instance id of the process that was pruned, if it is known. */
+  readonly instance: number | undefined
   /** When the member was pruned, in milliseconds on the node's clock. */
   readonly at: number
 }
@@ -17,11 +19,11 @@ export class PrunedNames {
   readonly #members = new Map<string, PrunedMember>()
 
   /** @param incarnation - The last known incarnation, or `Infinity` if there is none. */
-  add(node: string, ltime: number, incarnation: number, now: number): void {
+  add(node: string, ltime: number, incarnation: number, now: number, instance?: number): void {
     this.#members.delete(node) // keeps the map in insertion order
     const [oldest] = this.#members.keys()
     if (oldest !== undefined && this.#members.size >= MAX_NAMES) this.#members.delete(oldest)
-    this.#members.set(node, { ltime, incarnation, at: now })
+    this.#members.set(node, { ltime, incarnation, instance, at: now })
   }
 
   has(node: string): boolean {
@@ -30,10 +32,11 @@ export class PrunedNames {
 
   /**
    * Returns whether an alive record could predate the member's pruning. That is the case if the member's incarnation
-   * has not increased since the pruning. Returns `false` if the member was never pruned.
+   * has not increased since the pruning, and it has not restarted. Returns `false` if the member was never pruned.
    */
-  isStale({ node, incarnation }: MemberView): boolean {
-    return incarnation <= (this.#members.get(node)?.incarnation ?? -1)
+  isStale({ node, incarnation }: MemberView, instance: number | undefined): boolean {
+    const pruned = this.#members.get(node)
+    return pruned !== undefined && incarnation <= pruned.incarnation && (pruned.instance ?? instance) === instance
   }
 
   /** Removes a member's tombstone and returns whether there was one. */

@@ -84,6 +84,7 @@ export class Serf implements Layer<SerfMessage> {
   readonly #env: Env
   readonly #membership: Membership
   readonly #options: SerfOptions
+  readonly #instanceOf: InstanceOf
   readonly #members = new SerfMemberTable()
   readonly #memberClock = new LamportClock(() => this.#membership.wallClock())
   readonly #eventClock = new LamportClock(() => this.#membership.wallClock())
@@ -112,6 +113,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#env = env
     this.#membership = membership
     this.#options = options
+    this.#instanceOf = instanceOf
     this.#recentEvents = new RecentRing(options.eventBuffer, sameEvent, sizeOfEvent)
     this.#reconnector = new Reconnector(env, membership, this.#members, options, TIMER, instanceOf)
     this.queries = new Queries(env, membership, options, TIMER.query)
@@ -305,7 +307,8 @@ export class Serf implements Layer<SerfMessage> {
   #onJoined(view: MemberView): void {
     this.#reconnector.onJoined(view.node)
     const known = this.#members.get(view.node)
-    if (known === undefined && this.#pruned.isStale(view)) return // ignored until it proves to be alive
+    if (known === undefined && this.#pruned.isStale(view, this.#instanceOf(view.meta))) return // ignored until it proves to be alive
+    if (known === undefined) this.#pruned.clear(view.node)
     this.#hasKnownMember ||= view.node !== this.#membership.node
     const previousPeer = known?.peer
     const entry = known ?? this.#members.add(view)
@@ -416,7 +419,7 @@ export class Serf implements Layer<SerfMessage> {
 
   /** Removes a member from the member list. If the member is still leaving, the removal waits until it has left. */
   #prune(entry: SerfMemberEntry): void {
-    this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now())
+    this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now(), this.#instanceOf(entry.meta))
     if (entry.status === 'left') this.#forget(entry)
   }
 

@@ -32,6 +32,7 @@ export class ServerDrain {
   readonly #sessions = new Set<Http2Session>()
   readonly #exchanges = new Set<Exchange>()
   readonly #byOutput = new WeakMap<Output, Exchange>()
+  readonly #lastResponses = new WeakMap<Socket, ServerResponse>()
   #isDraining = false
   #isClosing = false
 
@@ -56,7 +57,7 @@ export class ServerDrain {
   /** Asks clients to close their connections after the next response, and gives busy connections time to do so. */
   async endKeepAlive(signal: AbortSignal): Promise<void> {
     this.#isDraining = true
-    this.#outputs().forEach(closeAfter)
+    for (const output of this.#outputs()) this.#closeAfter(output)
     await this.#waitForSockets(signal)
     if ([...this.#servers.keys()].some(({ listening }) => listening)) await this.#emptyAcceptQueues(signal)
   }
@@ -124,6 +125,15 @@ export class ServerDrain {
     server.on('connection', this.#onSocket).on('session', this.#onSession)
   }
 
+  /** Only the last response on a connection may close it, or the requests pipelined behind it would get no answer. */
+  #closeAfter(output: Output): void {
+    const response = output as ServerResponse
+    if (response.headersSent || (output as Partial<ServerResponse>).req?.httpVersionMajor !== 1) return
+    const earlier = this.#lastResponses.get(response.req.socket)
+    if (earlier?.headersSent === false) earlier.setHeader('connection', 'keep-alive')
+    this.#lastResponses.set(response.req.socket, response.setHeader('connection', 'close'))
+  }
+
   #outputs(): Output[] {
     return [...this.#exchanges].flatMap(({ output }) => output ?? [])
   }
@@ -163,7 +173,7 @@ export class ServerDrain {
   #onRequest(request: IncomingMessage, response: ServerResponse): Exchange {
     if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
     else this.#onSession((request as unknown as Http2ServerRequest).stream.session)
-    if (this.#isDraining) closeAfter(response)
+    if (this.#isDraining) this.#closeAfter(response)
     // An HTTP/2 request counts as complete only once its body has been read.
     const { method, url } = request
     return this.#exchangeOf(request.httpVersionMajor === 1 ? request : { method, url }, response)
@@ -212,10 +222,4 @@ function isSubscription({ output, isHarmless }: Exchange): boolean {
   const type = response.getHeader?.('content-type') ?? response.sentHeaders?.['content-type']
   const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(type)}`
   return response.req?.headers.accept === 'text/event-stream' || /^content-type: text\/event-stream/im.test(headers)
-}
-
-function closeAfter(output: Output): void {
-  const response = output as ServerResponse
-  if (!response.headersSent && (output as Partial<ServerResponse>).req?.httpVersionMajor === 1)
-    response.setHeader('connection', 'close')
 }

@@ -171,7 +171,9 @@ export class Shutdown {
     const subscriptionsEnd = AbortSignal.timeout(Math.ceil(Math.min(SUBSCRIPTION_GRACE_MS, timeoutMs / 5)))
     const closing = servers.close(drainEnd, subscriptionsEnd)
     // Long-polling requests would keep the server from closing. `io.close()` also waits for all other connections.
-    void this.#attempt('closing socket.io', 'servers', () => Promise.all([...withServers.values()].map((end) => end())))
+    void this.#attempt('closing socket.io', 'servers', () =>
+      Promise.all([...withServers.values()].map((end) => end(drainEnd))),
+    )
     const unfinished = await closing
     if (unfinished[0] !== undefined) {
       const advice = 'raise timeoutMs, and end each response even if its client has gone'

@@ -37,6 +37,9 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
 
+/** The name of the database file in its folder. */
+export const RECORDS_FILE = 'records.mdb'
+
 /** The error code `MDB_READERS_FULL`. */
 const READERS_FULL = -30_790
 
@@ -49,7 +52,7 @@ const MIN_FREE_BYTES = 1 << 16
  * @throws {HearsayError} See {@link LmdbStorage.open}.
  */
 export async function openDatabase<T>(folder: string, use: (database: LmdbDatabase) => T): Promise<T> {
-  const path = join(folder, 'records.mdb')
+  const path = join(folder, RECORDS_FILE)
   const lmdb = await loadLmdb()
   try {
     await createFolder(resolve(folder))
