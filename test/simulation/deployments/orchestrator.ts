@@ -49,9 +49,9 @@ export class Orchestrator {
   readonly #layout: Layout
   readonly #history: History
   readonly #random: () => number
-  /** The workers that have a disk open, and when each disk was last open. */
+  /** The workers that have a disk open, and when each disk was last written. */
   readonly #running = new Set<Slot>()
-  readonly #lastUses = new Map<MemoryDisk, number>()
+  readonly #lastWrites = new Map<MemoryDisk, number>()
   /** Every state of the DNS zone so far. */
   readonly #zones: { readonly at: number; readonly records: readonly DnsRecord[] }[] = []
 
@@ -134,6 +134,7 @@ export class Orchestrator {
    */
   async stop(slot: Slot, isHung = false): Promise<string[]> {
     const application = slot.application as Application
+    this.#lastWrites.set(slot.disk, this.net.now)
     slot.isReady = false
     this.publish()
     if (isHung) {
@@ -148,10 +149,10 @@ export class Orchestrator {
 
   kill(slot: Slot): void {
     if (slot.application === undefined) return
+    if (slot.application.state === 'running') this.#lastWrites.set(slot.disk, this.net.now)
     slot.application.onKilled()
     this.net.crash(slot.application.node)
     this.#running.delete(slot)
-    this.#lastUses.set(slot.disk, this.net.now)
     slot.application = undefined
     slot.isReady = false
   }
@@ -198,9 +199,9 @@ export class Orchestrator {
 
   /** Does what `openNewestCopy()` does on a real host, where the workers share one disk. */
   #takeNewestDisk(slot: Slot): void {
-    const lastUse = ({ disk }: Slot): number => this.#lastUses.get(disk) ?? 0
+    const writtenAt = ({ disk }: Slot): number => this.#lastWrites.get(disk) ?? 0
     const free = this.slots.filter((other) => other.host === slot.host && !this.#running.has(other))
-    const newest = free.reduce((a, b) => (lastUse(b) > lastUse(a) ? b : a), slot)
+    const newest = free.reduce((a, b) => (writtenAt(b) > writtenAt(a) ? b : a), slot)
     const { disk } = newest
     newest.disk = slot.disk
     slot.disk = disk

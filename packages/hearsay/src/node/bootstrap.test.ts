@@ -108,6 +108,40 @@ describe('a seed that restarts', () => {
     expect(aliveCount(other)).toBe(3)
   })
 
+  it.for([false, true])('is found if a deploy has only just made it the seed (strict mode: %s)', async (strict) => {
+    const net = dataNetwork({ strict })
+    const [, next] = await startAll(net, 3, () => ({ join: 'n0' }))
+    await net.settle(next.leave())
+    await net.advance(10_000)
+    const restarted = await net.restart(next, { join: 'n1' })
+    await net.settle(restarted.ready())
+    expect(aliveCount(restarted)).toBe(3)
+  })
+
+  it('stays away from its former cluster if it has no seeds, or those of another cluster', async () => {
+    const net = dataNetwork()
+    const [seed, moved, retired] = await startAll(net, 3, () => ({ join: 'n0' }))
+    await net.createNode({ name: 'other' })
+    await net.settle(Promise.all([moved.leave(), retired.leave()]))
+    const restarted = [await net.restart(moved, { join: ['n1', 'other'] }), await net.restart(retired, { join: [] })]
+    await net.advance(60_000)
+    expect([seed, ...restarted].map(aliveCount)).toEqual([1, 2, 1])
+  })
+
+  it('is found if it has missed a key rotation', async () => {
+    const net = dataNetwork()
+    const [seed, other] = await startAll(net, 3, () => ({ join: 'n0', key: new Uint8Array(32), keyring: '/keyring' }))
+    await net.settle(seed.leave())
+    const rotate = async (): Promise<void> => {
+      for await (const _ of other.keys.rotate());
+    }
+    await net.settle(rotate())
+    await net.advance(180_000)
+    const restarted = await net.restart(seed)
+    await net.settle(restarted.ready())
+    expect(aliveCount(restarted)).toBe(3)
+  })
+
   it('is found if a firewall blocks UDP', async () => {
     const net = dataNetwork()
     net.drop('udp')

@@ -149,6 +149,11 @@ export class Readiness {
     return 1 + Math.min(MAX_CHAIN, ...seeds)
   }
 
+  /** Whether this node will start a new cluster, unless it reaches a ready member first. */
+  get isAboutToStart(): boolean {
+    return this.distance > 0 && this.#mayStart
+  }
+
   /** Whether this node must hear from its seeds before it can decide to start a cluster. */
   get dependsOnSeeds(): boolean {
     return this.distance > 0 && !this.#isOwnSeed

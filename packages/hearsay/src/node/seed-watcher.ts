@@ -12,6 +12,8 @@ const WATCHERS = { recent: 8, later: 3 } as const
 const RECENT_MS = 5 * 60_000
 /** A member that has left may still answer for this long, so an answer does not show that it is staying. */
 const LEAVING_MS = 15_000
+/** The limits on inviting the members that have left: for how long, and how many of the latest. */
+const DEPARTED = { forMs: 2 * 60_000, max: 2 } as const
 /** The maximum number of seeds, and of addresses for each seed, that a node contacts in one round. */
 const MAX_PER_ROUND = 3
 
@@ -21,6 +23,9 @@ export interface SeedWatcherContext {
   readonly membership: Membership
   /** How long a seed waits before it starts a cluster. */
   readonly graceMs: number
+  /** See `Swim.invite`. Sends one invitation for each key, because the recipient may have missed a key rotation. */
+  readonly invite: (peer: PeerId, name?: string) => void
+  readonly hasOldKeys: () => boolean
   /** Looks up a source's current addresses. */
   readonly resolve: (source: SeedSource) => Promise<readonly PeerId[]>
 }
@@ -42,12 +47,14 @@ export interface WatchedSeed {
  * so the members that list it must contact it.
  *
  * A missing seed is watched for five minutes after a member has gone. If no other seed is running, it is watched until
- * it returns. Nothing is sent while all seeds are members.
+ * it returns. A member that has left is invited back for two minutes, because a deploy may have made it the new seed.
+ * Nothing is sent while all seeds are members and nobody has left.
  */
 export class SeedWatcher {
   readonly #context: SeedWatcherContext
   readonly #random = (): number => this.#context.host.random()
   #seeds: readonly WatchedSeed[] = []
+  #departed: readonly { readonly name: string; readonly peer: PeerId; readonly until: number }[] = []
   #lostAt = Number.NEGATIVE_INFINITY
   #state: 'waiting' | 'idle' | 'watching' | 'stopped' = 'waiting'
   #isUdpBlocked: boolean
@@ -84,6 +91,18 @@ export class SeedWatcher {
     this.#wake()
   }
 
+  /** Call when a member has left. */
+  onMemberLeft(name: string, peer: PeerId): void {
+    const until = this.#context.host.now() + DEPARTED.forMs
+    this.#departed = [...this.#departed, { name, peer, until }].slice(-DEPARTED.max)
+    this.#wake()
+  }
+
+  /** Call when a member has joined, or has been removed from the member list. */
+  forget(name: string, peer: PeerId): void {
+    this.#departed = this.#departed.filter((member) => member.name !== name && member.peer !== peer)
+  }
+
   /** Makes the watcher also use TCP, because some member's datagrams do not arrive. */
   onUdpBlocked(): void {
     this.#isUdpBlocked = true
@@ -97,14 +116,18 @@ export class SeedWatcher {
 
   #onRound(): void {
     if (this.#state !== 'watching') return
-    const { host, membership } = this.#context
+    const { host, membership, invite } = this.#context
     const isRecent = host.now() < this.#lostAt + RECENT_MS
     this.#state = 'idle'
-    if (randomFloat(this.#random) * membership.liveCount < (isRecent ? WATCHERS.recent : WATCHERS.later)) {
+    const rank = randomFloat(this.#random) * membership.liveCount
+    this.#departed = this.#departed.filter(({ until }) => until > host.now())
+    if (rank < WATCHERS.later) for (const { name, peer } of this.#departed) invite(peer, name)
+    if (rank < (isRecent ? WATCHERS.recent : WATCHERS.later)) {
       const seeds = this.#otherSeeds()
       const missing = this.#missing(seeds)
-      if (missing.length === 0 || (!isRecent && missing.length < seeds.length)) return
-      for (const seed of sampleItems(missing, MAX_PER_ROUND, this.#random)) void this.#lookFor(seed)
+      const isOver = missing.length === 0 || (!isRecent && missing.length < seeds.length)
+      if (isOver && this.#departed.length === 0) return
+      if (!isOver) for (const seed of sampleItems(missing, MAX_PER_ROUND, this.#random)) void this.#lookFor(seed)
     }
     this.#wake()
   }
@@ -128,7 +151,7 @@ export class SeedWatcher {
 
   /** The seed is looked up again, because the seed may return at another address. */
   async #lookFor(seed: WatchedSeed): Promise<void> {
-    const { host, membership, resolve } = this.#context
+    const { host, membership, resolve, invite, hasOldKeys } = this.#context
     const peers = await resolve(seed.source).catch(() => []) // the regular join attempts report the error
     if (this.#state === 'stopped') return
     const { book, self } = host.network
@@ -136,6 +159,7 @@ export class SeedWatcher {
     const candidates = peers.filter((peer) => peer !== self && !live.has(peer))
     seed.addresses = peers.map((peer) => book.describe(peer))
     for (const peer of sampleItems(candidates, MAX_PER_ROUND, this.#random)) {
+      if (hasOldKeys()) invite(peer) // this node's own requests use the primary key, which the seed may lack
       if (this.#isUdpBlocked) this.#pull(seed, peer)
       else membership.ping(peer, () => host.defer(() => this.#pull(seed, peer)))
     }

@@ -8,7 +8,7 @@ import { FormerMembers } from './former-members.ts'
 import type { Joiner } from './joiner.ts'
 import { MEMBER_LIST_WAIT_MS, type Readiness, type SeedOutcome } from './readiness.ts'
 import type { RejoinTarget } from './rejoiner.ts'
-import { SeedWatcher, type WatchedSeed } from './seed-watcher.ts'
+import { SeedWatcher, type SeedWatcherContext, type WatchedSeed } from './seed-watcher.ts'
 import { DEFAULT_PORT } from './settings.ts'
 
 /**
@@ -40,7 +40,7 @@ const LAST_LOOK_MS = 500
 const FOREIGN_CLUSTER = 'ERR_FOREIGN_CLUSTER'
 
 /** The interface that {@link Seeds} needs from its node. */
-export interface SeedsContext {
+export interface SeedsContext extends Pick<SeedWatcherContext, 'invite' | 'hasOldKeys'> {
   readonly host: NodeHost
   readonly membership: Membership
   readonly joiner: Joiner
@@ -214,6 +214,14 @@ export class Seeds implements RejoinTarget {
     if (now < this.#nextProberJoinAt) return
     this.#nextProberJoinAt = now + PROBER_JOIN_INTERVAL_MS
     this.#host.defer(() => void this.#context.joiner.joinPeer(prober, { replay: this.#shouldReplay }))
+  }
+
+  /**
+   * Accepts an invitation. A node that has left its cluster returns only instead of starting a new one, and only if it
+   * has seeds: without any, it is meant to be alone.
+   */
+  onInvited(inviter: PeerId, isAsSeed: boolean): void {
+    if (isAsSeed || (this.sources.length > 0 && this.#context.readiness.isAboutToStart)) this.joinProber(inviter)
   }
 
   schedule(delayMs: number, action: () => void): () => void {

@@ -202,6 +202,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       graceMs,
       syncWith,
       warn,
+      invite: (peer, invitee) => this.#invite(peer, invitee),
+      hasOldKeys: () => (this.#keyring?.keys.length ?? 0) > 1,
     })
     this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
@@ -223,6 +225,15 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#swim.on('input-rejected', ({ code }) => this.#transport.countDrop(code))
     this.#swim.on('name-conflict', ({ member }) => {
       if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
+    })
+    this.#serf.on('leave', ({ member }) => {
+      if (member.node !== name && instanceIn(member.meta) !== undefined)
+        this.#seeds.watcher.onMemberLeft(member.node, member.peer)
+    })
+    for (const type of ['join', 'reap'] as const)
+      this.#serf.on(type, ({ member }) => this.#seeds.watcher.forget(member.node, member.peer))
+    swim.onInvited((inviter, isAsSeed) => {
+      if (this.#leaving === undefined) this.#seeds.onInvited(inviter, isAsSeed)
     })
     swim.onProbedAlone((prober) => this.#seeds.joinProber(prober))
     swim.askBeforeJoining(() => this.#cluster.current !== undefined)
@@ -407,6 +418,14 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#readiness.resolve()
     this.#resolveLeft()
     safely(() => this.emit('close'))
+  }
+
+  #invite(peer: PeerId, name: string | undefined): void {
+    for (const key of this.#keyring?.keys ?? [undefined]) {
+      this.#transport.setPeerKey(peer, key)
+      this.#layers.run(() => this.#swim.layer.invite(peer, name))
+    }
+    this.#transport.setPeerKey(peer, undefined)
   }
 
   #assertOpen(): void {

@@ -41,6 +41,8 @@ import { StateRules } from './rules.ts'
 import type { Suspicion } from './suspicion.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
+/** An invitation is a ping whose target is this prefix, followed by the invitee's name, or by nothing for a seed. */
+const INVITATION = 'hearsay:invite:'
 const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
@@ -115,6 +117,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   #meta: Uint8Array
   #left = false
   #onProbedAlone: ((prober: PeerId) => void) | undefined
+  #onInvited: ((inviter: PeerId, isAsSeed: boolean) => void) | undefined
   #onUnknownProber: ((prober: PeerId) => void) | undefined
 
   constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
@@ -245,6 +248,21 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
    */
   onProbedAlone(listener: (prober: PeerId) => void): void {
     this.#onProbedAlone = listener
+  }
+
+  /**
+   * Asks the node at an address to join this node. memberlist and Serf ignore the invitation.
+   * @param name - The former member that the invitation is for. Default: any node, because the address is a seed.
+   */
+  invite(peer: PeerId, name = ''): void {
+    const { env, node: sourceNode } = this.#context
+    const ping: Ping = { tag: SWIM_TAGS.ping, sequence: 0, node: INVITATION + name, source: env.self, sourceNode }
+    env.send(peer, ping, 'datagram')
+  }
+
+  /** Sets a listener for the invitations of nodes that are not live members. */
+  onInvited(listener: (inviter: PeerId, isAsSeed: boolean) => void): void {
+    this.#onInvited = listener
   }
 
   onUnknownProber(listener: (prober: PeerId) => void): void {
@@ -399,6 +417,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#notifier.reportLeave(from, message)
         return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
+        if (message.node !== this.node && message.node.startsWith(INVITATION)) return this.#onInvitation(from, message)
         this.#notifier.onPing(from, message)
         this.#checkProber(from, message)
         return this.#prober.onPing(from, message)
@@ -507,6 +526,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     else if (table.isLive(row)) this.#rules.onSuspect(message, row)
     else if (row !== NO_ROW) this.#notifier.reportDeath(from, message, row)
     if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
+  }
+
+  #onInvitation(from: PeerId, { node, source = from }: Ping): void {
+    const { table } = this.#context
+    const invitee = node.slice(INVITATION.length)
+    const row = table.findPeer(source)
+    if ((invitee === '' || invitee === this.node) && (row === NO_ROW || !table.isLive(row)))
+      this.#onInvited?.(source, invitee === '')
   }
 
   #checkProber(from: PeerId, { node, source = from, sourceNode }: Ping): void {
