@@ -16,6 +16,10 @@ import { Server as SocketServer } from 'socket.io'
 
 const mode = process.argv[2] ?? ''
 const fault = process.env['FAULT']
+if (mode === 'PM2') {
+  process.env['pm_id'] = '0'
+  process.on('unhandledRejection', function uncaughtListener() {}) // as in PM2's ProcessContainer.js
+}
 
 if (mode.startsWith('cluster') && cluster.isPrimary) {
   cluster.on('exit', (worker) => worker.exitedAfterDisconnect || console.log('a worker has died'))
@@ -40,6 +44,7 @@ async function serve(): Promise<void> {
   const work = async (name: string): Promise<void> => {
     console.log('working on', name)
     while (ready().status === 200) await sleep(10)
+    if (fault === 'stuck') await new Promise(() => {})
     await query()
     await done.set(name, '')
   }
@@ -49,6 +54,7 @@ async function serve(): Promise<void> {
     state,
     handle: (key) => (key.startsWith('cart') ? void state.set(key, 1) : work('ring')),
   })
+  node.ring('slow', { state: new Map(), handoffTimeoutMs: 200, handle: () => work('slow ring') })
   node.handle('work', () => work('call'))
   node.topic('listener').on('message', () => work('listener'))
   void (async () => {
@@ -71,13 +77,17 @@ async function serve(): Promise<void> {
     if (url === '/stream') await sleep(1500)
     if (url !== '/unanswered' && url !== '/early') response.end('last')
   }
-  const options = { timeoutMs: 120_000, afterLeave: closePool }
+  const options = { timeoutMs: fault === 'stuck' ? 15_000 : 120_000, afterLeave: closePool }
   let server: Server
   if (mode.startsWith('fastify')) {
     const app = fastify(mode === 'fastify with HTTP/2' ? ({ http2: true } as object) : {})
     app.addHook('onClose', closePool)
     app.all('/', () => work('request').then(() => 'last'))
     app.all('/unanswered', () => work('request'))
+    app.all('/early', async (_request, reply) => void (reply.send(), await work('request')))
+    app.all('/timeout', { handlerTimeout: 10 }, () => work('request'))
+    app.all('/hook', async () => '')
+    app.addHook('onResponse', async ({ url }) => url === '/hook' && work('request'))
     await app.register(fastifyHearsay, { node, timeoutMs: 120_000, signals: mode !== 'fastify closed by hand' })
     app.addHook('onClose', closePool)
     app.addHook('preClose', () => done.set('preClose', ''))

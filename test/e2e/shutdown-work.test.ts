@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
 import { request } from 'node:http'
 import { connect } from 'node:http2'
 import { createConnection } from 'node:net'
@@ -59,6 +60,30 @@ describe.concurrent('a shutdown waits for', () => {
     put.destroy()
     service.signal('SIGTERM')
     await expectExit(0, 'request')
+  })
+
+  it.for([
+    ['express', '/early'],
+    ['fastify', '/early'],
+    ['fastify', '/timeout'],
+    ['fastify', '/hook'],
+  ] as const)('work that follows the response: %s %s', async ([mode, path], context) => {
+    const { service, url, printed, expectExit } = await start(mode, context)
+    await text(await once(request(url + path, { method: 'PUT', agent: false }).end(), 'response').then(([one]) => one))
+    await printed('working on request')
+    service.signal('SIGTERM')
+    await expectExit(0, 'request')
+  })
+
+  it('a ring handler that outlasts handoffTimeoutMs', async (context) => {
+    const { peer, service, printed, expectExit } = await start('http', context)
+    const slow = peer.ring('slow', { state: new Map(), handle: () => {} })
+    await waitUntil('the ring has both members', () => slow.members().length === 2)
+    const key = Array.from({ length: 100 }, (_, i) => `key-${i}`).find((one) => slow.owner(one).name !== 'peer') ?? ''
+    const call = slow.request(key, undefined, { timeoutMs: 60_000 })
+    await printed('working on slow ring')
+    service.signal('SIGTERM')
+    await Promise.all([call, expectExit(0, 'slow ring')])
   })
 
   it.for(['POST', 'GET'])('a streamed answer to a %s', async (method, context) => {
@@ -179,6 +204,13 @@ describe.concurrent('the exit code is 1', () => {
     expect(service.output).toContain('Error: a bug')
   })
 
+  it("after an unhandled rejection that only PM2's listener has seen", async (context) => {
+    const { service, printed, expectExit } = await start('PM2', context)
+    service.signal('SIGUSR2')
+    await printed('Error: a bug')
+    await expectExit(1)
+  })
+
   it('after a handler has thrown, without a wait for its response', async (context) => {
     const { service, url, expectExit } = await start('http', context)
     fetch(`${url}/throw`).catch(() => {})
@@ -186,8 +218,8 @@ describe.concurrent('the exit code is 1', () => {
     expect(service.output).not.toContain('did not finish')
   })
 
-  it('unless the application handles the error itself', async (context) => {
-    const { service, printed, expectExit } = await start('http', context, 'handled')
+  it.for(['http', 'PM2'])('unless the application handles the error itself: %s', async (mode, context) => {
+    const { service, printed, expectExit } = await start(mode, context, 'handled')
     service.signal('SIGUSR2')
     await printed('handled')
     service.signal('SIGTERM')
@@ -199,6 +231,16 @@ describe.concurrent('the exit code is 1', () => {
     service.signal('SIGTERM')
     await expectExit(1)
     expect(service.output).toContain('ERR_CLOSED')
+  })
+
+  it('if a ring handler is still running when its key must move', async (context) => {
+    const { counts, service, printed, expectExit } = await start('http', context, 'stuck')
+    const key = Array.from({ length: 100 }, (_, i) => `order-${i}`).find((one) => !counts.owns(one)) ?? ''
+    counts.request(key, undefined, { timeoutMs: 60_000 }).catch(() => {})
+    await printed('working on ring')
+    service.signal('SIGTERM')
+    await expectExit(1)
+    expect(service.output).toContain(`cut off the work on 1 key(s), such as "${key}"`)
   })
 
   it('if a singleton fails while it stops', async (context) => {
@@ -219,6 +261,19 @@ describe.concurrent('the exit code is 1', () => {
 })
 
 describe.concurrent('the workers of node:cluster', () => {
+  it("are replaced by the guide's exit listener after a crash, but not after worker.kill()", async () => {
+    const guide = await readFile(new URL('../../docs/how-to/workers-and-replicas.md', import.meta.url), 'utf8')
+    const script = `const cluster = require('node:cluster')
+      cluster.setupPrimary({ exec: 'worker', execArgv: ['-e', 'setTimeout(() => process.exit(1), process.env.MS)'] })
+      const [killed] = [cluster.fork({ MS: 60000 }), cluster.fork({ MS: 0 })]
+      cluster.fork = () => console.log('replaced')
+      ${/cluster\.on\('exit'.*/.exec(guide)?.[0]}
+      killed.kill()`
+    const primary = new TestProcess(process.execPath, ['-e', script], {})
+    await primary.closed
+    expect(primary.output).toBe('replaced\n')
+  })
+
   it('hand over when their primary dies', async (context) => {
     const { service, expectExit } = await start('cluster', context)
     service.signal('SIGTERM')

@@ -33,7 +33,7 @@ export interface UnconfirmedState {
   readonly reason: 'no-peer' | 'timeout'
   /** Whether the state remains on this node's disk. If so, the node recovers the state when it restarts. */
   readonly isOnDisk: boolean
-  /** For a ring: the keys whose handoff was not confirmed. */
+  /** For a ring: the keys whose handoff was not confirmed, or whose work was cut off. */
   readonly keys?: readonly string[]
   /** A sentence that describes what is affected and what to do about it. */
   readonly message: string
@@ -62,6 +62,8 @@ export interface Lifecycle {
   readonly work: RunningWork
   /** Set during a shutdown. Reports an error that no caller gets, and makes the exit code 1. */
   reportProblem?: (problem: string, error: unknown) => void
+  /** Set during a shutdown. Returns how much longer a ring's handler may keep its key, in milliseconds. */
+  handlerTimeMs?: () => number
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
   timers?: Scheduler | undefined

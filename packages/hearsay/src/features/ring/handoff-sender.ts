@@ -22,6 +22,13 @@ interface Batch {
   readonly outcomes: Promise<Uint8Array>
 }
 
+/** Controls the eviction of work that keeps a key from moving. */
+interface Eviction {
+  /** Returns the time that the work has left, in milliseconds, if `handoffTimeoutMs` does not apply. */
+  delayMs(): number | undefined
+  onEvicted(key: string): void
+}
+
 /**
  * When this node stops owning keys, sends them to their new owners. Each owner has its own queue and gets one batch at
  * a time. A key with a large state or slow hooks is sent separately, so that it does not delay other keys.
@@ -31,6 +38,7 @@ export class HandoffSender {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #onProgress: () => void
+  readonly #eviction: Eviction
   /** Maps each outgoing key to its shard. A key is outgoing until this node has handed it over to its new owner. */
   readonly #outgoing = new Map<string, number>()
   /** The number of outgoing keys in each shard. */
@@ -44,11 +52,12 @@ export class HandoffSender {
   readonly #cancelEvictions = new Map<string, () => void>()
   #isClosed = false
 
-  constructor(ring: RingContext, holds: Holds, onProgress: () => void) {
+  constructor(ring: RingContext, holds: Holds, onProgress: () => void, eviction: Eviction) {
     this.loans = new Loans(ring.host)
     this.#ring = ring
     this.#holds = holds
     this.#onProgress = onProgress
+    this.#eviction = eviction
   }
 
   /** The keys that remain to be handed over, with their shards. */
@@ -149,12 +158,16 @@ export class HandoffSender {
   #scheduleEviction(key: string, mayLend = true): void {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return
-    const delayMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
+    const usualMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
+    const specialMs = this.#eviction.delayMs()
+    const delayMs = specialMs ?? usualMs
+    const option = specialMs === undefined ? 'handoffTimeoutMs' : "the shutdown's timeoutMs"
     const holds = this.#holds.evictable(key)
     const evict = (): void => {
-      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise handoffTimeoutMs`
+      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise ${option}`
       for (const hold of this.#holds.evictable(key).filter((other) => holds.includes(other))) {
         warn('ERR_HANDOFF_TIMEOUT', message)
+        this.#eviction.onEvicted(key)
         hold.onEvict?.(new HearsayError('ERR_TIMEOUT', message))
         hold.release()
       }

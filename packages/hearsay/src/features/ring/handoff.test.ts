@@ -237,7 +237,15 @@ describe('ring: handoff', () => {
     expect(await cluster.increment(b, ['key'])).toEqual([42])
     expect(await hung).toMatchObject({ code: 'ERR_TIMEOUT' })
     expect(signal?.aborted).toBe(true)
-    expect(await cluster.net.settle(left)).toEqual({ unconfirmed: [] })
+    expect((await cluster.net.settle(left)).unconfirmed).toMatchObject([{ kind: 'ring', keys: ['key'] }])
+  })
+
+  it('reports a hold that close() has cut off', async () => {
+    const cluster = new CounterRing()
+    const a = await cluster.add('a')
+    await cluster.net.settle(a.ring.acquire('key'))
+    await cluster.add('b', { weight: 0 }).then(({ ring }) => ring.setWeight(1))
+    expect((await cluster.net.settle(a.ring.close())).unconfirmed).toMatchObject([{ kind: 'ring', keys: ['key'] }])
   })
 
   const steps = ['before get', 'during get', 'during set', 'during delete'].map(

@@ -13,7 +13,7 @@ import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { RequestOptions } from '../rpc/index.ts'
@@ -83,6 +83,9 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** Whether this node has ever had a quorum. */
   #hadQuorum = false
   #isLeaving = false
+  #isClosing = false
+  /** The keys whose work was evicted after the ring began to close, or the node to stop. */
+  readonly #cutOff = new Set<string>()
   /**
    * Whether the ring has stopped. While the ring is closing, this flag stays false until the keys have been handed
    * over.
@@ -97,7 +100,11 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.#owner = owner
     this.#weight = weight
     this.#waiters = new Waiters(context.host)
-    this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress())
+    const lifecycle = lifecycleOf(context.node)
+    this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress(), {
+      delayMs: () => (this.reportAs === undefined ? lifecycle.handlerTimeMs?.() : undefined), // a singleton has its own limit
+      onEvicted: (key) => void ((this.#isClosing || lifecycle.isStopping) && this.#cutOff.add(key)),
+    })
     this.#client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
     this.receiver = new HandoffReceiver(context, holds, this.#sender)
     this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
@@ -221,16 +228,22 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
   }
 
-  /** Reports the keys that {@link handOver} could not transfer, if any. */
+  /** Reports the keys that {@link handOver} could not transfer, and those whose work it has cut off. */
   unconfirmed(keys: readonly string[]): UnconfirmedState[] {
-    if (keys.length === 0 && this.scanFailure === undefined) return []
+    const cutOff = [...this.#cutOff]
+    if (keys.length + cutOff.length === 0 && this.scanFailure === undefined) return []
     if (this.reportAs !== undefined) return [this.reportAs]
-    const reason = this.stats().owners === 0 ? 'no-peer' : 'timeout'
+    const reason = this.stats().owners === 0 && (keys.length > 0 || cutOff.length === 0) ? 'no-peer' : 'timeout'
     const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the time ran out'
-    const problem =
-      this.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
+    const problems = [
+      this.scanFailure ??
+        (keys.length > 0 && `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`),
+      cutOff.length > 0 &&
+        `it cut off the work on ${cutOff.length} key(s), such as "${cutOff[0]}", which did not finish in time`,
+    ]
+    const message = `ring "${this.name}": ${problems.filter(Boolean).join('; ')}`
     return [
-      { kind: 'ring', name: this.name, reason, isOnDisk: false, keys, message: `ring "${this.name}": ${problem}` },
+      { kind: 'ring', name: this.name, reason, isOnDisk: false, keys: [...new Set([...keys, ...cutOff])], message },
     ]
   }
 
@@ -248,6 +261,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     if (this.#isStopped) return []
+    this.#isClosing = true
     const unconfirmed = this.unconfirmed(await this.handOver(options))
     this.stop()
     return unconfirmed

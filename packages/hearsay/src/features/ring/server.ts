@@ -1,6 +1,7 @@
 import { type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
+import { lifecycleOf } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
@@ -159,12 +160,20 @@ export class RingServer {
       const context = new HandlerContext(call)
       const { term } = ownership
       const result = settings.handle(key, request, context)
-      const response = isThenable(result) ? await untilEvicted(result, hold, context) : result
+      const response = isThenable(result) ? await this.#track(untilEvicted(result, hold, context)) : result
       if (ownership.term !== term) throw leaseLost(settings.name)
       return reply(REPLIES.served, encode(settings, response, 'response'))
     } finally {
       hold.release()
     }
+  }
+
+  /** Makes a shutdown wait for a handler before the leave begins, while the handler can still use the node. */
+  #track(result: Promise<unknown>): Promise<unknown> {
+    const { node, settings } = this.#ring
+    const end = lifecycleOf(node).work.begin({ description: `a handler of ring "${settings.name}"` })
+    result.then(end, end)
+    return result
   }
 }
 

@@ -103,8 +103,9 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
 
       context.hook('leave', ({ signal }) => server.leave(signal)) // before the drain, so that running handlers can still write
       const state: DrainState = new DrainState(context, async ({ report }) => {
-        await state.until(() => responses.flush() && server.running === 0)
-        for (const name of new Set([...server.runningMethods, ...responses.unconfirmed])) {
+        const unfinished = (): string[] => server.unfinishedMethods.filter((method) => !method.startsWith(INTERNAL))
+        await state.until(() => responses.flush() && server.running === 0 && unfinished().length === 0)
+        for (const name of new Set([...server.runningMethods, ...unfinished(), ...responses.unconfirmed])) {
           const message = `requests for "${name}" were unfinished when the leave timed out: their callers get ERR_MEMBER_LOST`
           report({ kind: 'request', name, reason: 'timeout', isOnDisk: false, message })
         }

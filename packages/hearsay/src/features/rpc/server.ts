@@ -57,8 +57,8 @@ export class RpcServer {
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
-  /** The handlers that have not returned, including those whose caller has gone. */
-  #unfinished = 0
+  /** The requests whose handler has not returned, including those whose caller has gone. */
+  readonly #unfinished = new Set<RunningRequest>()
 
   /** @param onOverload - Called for each request that is dropped without a response. */
   constructor(
@@ -82,6 +82,11 @@ export class RpcServer {
     return new Set(
       [...this.#callers.values()].flatMap(({ requests }) => [...requests.values()].map(({ method }) => method)),
     )
+  }
+
+  /** Like {@link runningMethods}, but includes the handlers whose caller has gone. */
+  get unfinishedMethods(): string[] {
+    return [...this.#unfinished].map(({ method }) => method)
   }
 
   handle(method: string, handler: BytesHandler): () => void {
@@ -131,7 +136,9 @@ export class RpcServer {
   leave(signal: AbortSignal): Promise<void> | undefined {
     this.#isLeaving = true
     signal.addEventListener('abort', () => this.#onIdle?.())
-    return this.#unfinished === 0 || signal.aborted ? undefined : new Promise((resolve) => (this.#onIdle = resolve))
+    return this.#unfinished.size === 0 || signal.aborted
+      ? undefined
+      : new Promise((resolve) => (this.#onIdle = resolve))
   }
 
   close(): void {
@@ -140,13 +147,14 @@ export class RpcServer {
 
   async #run(peer: PeerId, { id, payload }: RpcRequest, handler: BytesHandler, running: RunningRequest): Promise<void> {
     let response: RpcMessage
-    this.#unfinished++
+    this.#unfinished.add(running)
     try {
       response = { tag: RPC_TAGS.response, id, payload: checkedPayload(await handler(payload, running), 'response') }
     } catch (error) {
       response = { tag: RPC_TAGS.failure, id, ...describeError(error), isFromHandler: true }
     }
-    if (--this.#unfinished === 0) this.#onIdle?.()
+    this.#unfinished.delete(running)
+    if (this.#unfinished.size === 0) this.#onIdle?.()
     if (this.#callers.get(peer)?.requests.get(id) !== running) return // it was aborted
     this.#outbox.send(peer, response)
     this.#onResponse(peer, running.method)

@@ -32,10 +32,11 @@ export class Exchange {
   output: Output | undefined
   /** Whether nothing is lost if the handler does not end: the method is safe, or the body has never arrived. */
   isHarmless: boolean
-  /** The number of listeners whose promise is pending. */
+  /** The number of listeners, handlers and hooks whose promise is pending. */
   pending = 0
   readonly #exchanges: Set<Exchange>
   #expectsEnd = true
+  #isClosed = false
   #isOver = false
   #expiry: NodeJS.Timeout | undefined
 
@@ -75,6 +76,17 @@ export class Exchange {
     }, fail)
   }
 
+  /** Keeps the exchange running until the result is called, for a promise that a framework hides from the server. */
+  extend(): () => void {
+    this.pending++
+    if (this.#isClosed && !this.#exchanges.has(this)) this.#expire()
+    this.#update()
+    return () => {
+      this.pending--
+      this.#update()
+    }
+  }
+
   /** Stops waiting for the handler to end the response. */
   onHandled(): void {
     this.#expectsEnd = false
@@ -83,6 +95,7 @@ export class Exchange {
 
   #onClose(input: Input, output: Output): void {
     this.output = undefined
+    this.#isClosed = true
     if (input.complete === false && !output.writableEnded) this.isHarmless = true
     if (output.writableEnded) this.#expectsEnd = false
     this.#update()

@@ -43,8 +43,9 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
 
   const shutdown = new Shutdown(node, { ...rest, server: app.server })
   // Fastify opens a server for each address of `localhost`, and exposes only the first.
-  app.addHook('onRequest', ({ raw }, reply, done) => {
-    shutdown.servers.adopt(raw, reply.raw)
+  app.addHook('onRequest', (request, reply, done) => {
+    shutdown.servers.adopt(request.raw, reply.raw)
+    shutdown.servers.frameworks.watchFastifyRoute(request) // also if a hook answers, so that no handler starts
     done()
   })
 

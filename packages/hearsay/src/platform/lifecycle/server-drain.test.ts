@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, request, type ServerResponse } from 'node:http'
-import { type AddressInfo, connect } from 'node:net'
+import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
@@ -39,5 +39,36 @@ it.for<[string, string, (response: ServerResponse) => unknown, string[]]>([
   const [, response] = await once((sent.end(), server), 'request')
   await once((sent.destroy(), response), 'close')
   expect(await drain.close(AbortSignal.timeout(50))).toEqual(expected)
+  drain.dispose()
+})
+
+it.for(['before', 'after'])(
+  'closes a server without requests that has listened %s its discovery began',
+  async (when) => {
+    const [server, other] = [createServer(), createTcpServer()]
+    const early = when === 'after' ? new ServerDrain(undefined) : undefined
+    await Promise.all([server, other].map((one) => once(one.listen(0, '127.0.0.1'), 'listening')))
+    const drain = early ?? new ServerDrain(undefined)
+    await drain.close(AbortSignal.timeout(30_000))
+    if (when === 'before') await once(connect((server.address() as AddressInfo).port, '127.0.0.1').end(), 'close')
+    const listening = [server.listening, other.listening]
+    drain.dispose()
+    other.close()
+    expect(listening).toEqual([false, true])
+  },
+)
+
+it('does not run a request that is pipelined behind a response with "Connection: close"', async () => {
+  const responses: ServerResponse[] = []
+  const server = createServer((_request, response) => void (responses.push(response), response.write('first')))
+  const drain = new ServerDrain([server])
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await drain.endKeepAlive(AbortSignal.timeout(30_000))
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  socket.write('PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n'.repeat(2))
+  await once(socket, 'readable')
+  for (const response of responses) response.end()
+  expect((await text(socket)).match(/HTTP\/1.1 200/g)).toHaveLength(responses.length)
+  await drain.close(AbortSignal.timeout(30_000))
   drain.dispose()
 })

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { type Interceptor, interceptListeners } from 'hearsay-common/io'
 import type { RunningWork } from '../../node/running-work.ts'
 import { Exchange, type Input, type Output } from './exchange.ts'
+import { FrameworkHandlers } from './framework-handlers.ts'
 
 /** How long to wait for a busy client to send its next request, or to answer a WebSocket's closing handshake. */
 const CLIENT_GRACE_MS = 250
@@ -15,9 +16,7 @@ const POLL_MS = 10
  * backlog.
  */
 const MAX_QUEUED = 1024
-const REQUEST_CHANNEL = 'http.server.request.start'
-/** Reports that the promise of a route handler has settled. Fastify's request listener does not return that promise. */
-const FASTIFY_CHANNEL = 'tracing:fastify.request.handler:asyncEnd'
+const DISCOVERY_CHANNELS = ['tracing:net.server.listen:asyncStart', 'net.server.socket', 'http.server.request.start']
 const REQUEST_EVENTS = ['request', 'checkContinue', 'checkExpectation', 'stream']
 
 /**
@@ -31,18 +30,20 @@ export class ServerDrain {
   readonly #sockets = new Set<Socket>()
   readonly #sessions = new Set<Http2Session>()
   readonly #exchanges = new Set<Exchange>()
-  readonly #byOutput = new WeakMap<Output, Exchange>()
+  /** Maps each request and each response to its exchange. */
+  readonly #byMessage = new WeakMap<object, Exchange>()
+  readonly frameworks: FrameworkHandlers = new FrameworkHandlers(this.#byMessage)
+  /** The latest response of a connection, if it is pipelined or closes the connection. */
   readonly #lastResponses = new WeakMap<Socket, ServerResponse>()
   #isDraining = false
   #isClosing = false
 
   /**
    * @param servers - The servers to drain. Default: every HTTP/1 server in the process. With the default, a server is
-   *   discovered when it receives its first request.
+   *   discovered when it starts to listen. One that listens already is discovered at its next connection or request.
    */
   constructor(servers: readonly Server[] | undefined) {
-    if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onDiscovered)
-    subscribe(FASTIFY_CHANNEL, this.#onHandled)
+    if (servers === undefined) for (const name of DISCOVERY_CHANNELS) subscribe(name, this.#onDiscovered)
     for (const server of servers ?? []) this.#watch(server)
   }
 
@@ -57,7 +58,11 @@ export class ServerDrain {
   /** Asks clients to close their connections after the next response, and gives busy connections time to do so. */
   async endKeepAlive(signal: AbortSignal): Promise<void> {
     this.#isDraining = true
-    for (const output of this.#outputs()) this.#closeAfter(output)
+    for (const output of this.#outputs()) {
+      const { req } = output as Partial<ServerResponse>
+      const pipelined = req && this.#lastResponses.get(req.socket)
+      this.#closeAfter(pipelined?.writableFinished === false ? pipelined : output)
+    }
     await this.#waitForSockets(signal)
     if ([...this.#servers.keys()].some(({ listening }) => listening)) await this.#emptyAcceptQueues(signal)
   }
@@ -72,11 +77,7 @@ export class ServerDrain {
   async close(signal: AbortSignal, subscriptionsEnd: AbortSignal = signal): Promise<string[]> {
     const isIdle = (): boolean => [...this.#exchanges].every((one) => subscriptionsEnd.aborted && isSubscription(one))
     this.#isClosing = true
-    for (const server of this.#servers.keys()) {
-      this.#protectDownloads(server)
-      if (server.listening) server.close()
-      else server.once('listening', () => server.close())
-    }
+    for (const server of this.#servers.keys()) this.#stopListening(server)
     for (const session of this.#sessions) session.close()
     do {
       await until(isIdle, signal)
@@ -105,8 +106,8 @@ export class ServerDrain {
 
   /** Stops watching the servers. */
   dispose(): void {
-    unsubscribe(REQUEST_CHANNEL, this.#onDiscovered)
-    unsubscribe(FASTIFY_CHANNEL, this.#onHandled)
+    for (const name of DISCOVERY_CHANNELS) unsubscribe(name, this.#onDiscovered)
+    this.frameworks.dispose()
     for (const [server, stopIntercepting] of this.#servers) {
       server.off('connection', this.#onSocket).off('session', this.#onSession)
       stopIntercepting()
@@ -116,13 +117,29 @@ export class ServerDrain {
   #watch(server: Server): void {
     if (this.#servers.has(server)) return
     const intercept: Interceptor = (event, args, call) => {
-      if (event !== 'stream') return this.#onRequest(...(args as [IncomingMessage, ServerResponse])).call(call)
+      const [request, response] = args as [IncomingMessage, ServerResponse]
+      if (event !== 'stream')
+        return this.#isTooLate(request) ? undefined : this.#onRequest(request, response).call(call)
       // With a `request` listener, Node.js turns each HTTP/2 stream into a request.
       if (server.listenerCount('request') > 0) return call()
       return this.#onStream(...(args as [ServerHttp2Stream, IncomingHttpHeaders])).call(call)
     }
     this.#servers.set(server, interceptListeners(server, intercept, REQUEST_EVENTS))
     server.on('connection', this.#onSocket).on('session', this.#onSession)
+    if (this.#isClosing) this.#stopListening(server)
+  }
+
+  #stopListening(server: Server): void {
+    this.#protectDownloads(server)
+    if (server.listening) server.close()
+    else server.once('listening', () => server.close())
+  }
+
+  /** Whether an earlier response has told the client that this request will not run (RFC 9112, section 9.6). */
+  #isTooLate(request: IncomingMessage): boolean {
+    if (!this.#isDraining || this.#byMessage.has(request)) return false
+    const earlier = this.#lastResponses.get(request.socket)
+    return earlier?.headersSent === true && earlier.getHeader('connection') === 'close'
   }
 
   /** Only the last response on a connection may close it, or the requests pipelined behind it would get no answer. */
@@ -174,9 +191,12 @@ export class ServerDrain {
     if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
     else this.#onSession((request as unknown as Http2ServerRequest).stream.session)
     if (this.#isDraining) this.#closeAfter(response)
+    else if (response.socket === null) this.#lastResponses.set(request.socket, response)
     // An HTTP/2 request counts as complete only once its body has been read.
     const { method, url } = request
-    return this.#exchangeOf(request.httpVersionMajor === 1 ? request : { method, url }, response)
+    const exchange = this.#exchangeOf(request.httpVersionMajor === 1 ? request : { method, url }, response)
+    this.#byMessage.set(request, exchange)
+    return exchange
   }
 
   #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
@@ -185,15 +205,19 @@ export class ServerDrain {
   }
 
   #exchangeOf(input: Input, output: Output): Exchange {
-    const exchange = this.#byOutput.get(output) ?? new Exchange(input, output, this.#exchanges)
-    this.#byOutput.set(output, exchange)
+    const exchange = this.#byMessage.get(output) ?? new Exchange(input, output, this.#exchanges)
+    this.#byMessage.set(output, exchange)
     return exchange
   }
 
-  readonly #onDiscovered = (message: unknown): void => this.#watch((message as { server: Server }).server)
-
-  readonly #onHandled = (message: unknown): void =>
-    this.#byOutput.get((message as { reply: { raw: Output } }).reply.raw)?.onHandled()
+  readonly #onDiscovered = (message: unknown): void => {
+    const { socket, server = socket?.server } = message as { server?: Server; socket?: Socket & { server?: Server } }
+    const isRequest = 'request' in (message as object)
+    // Of Node's servers, only those of `node:http` and `node:https` have this method.
+    if (server === undefined || !(isRequest || 'closeAllConnections' in server)) return
+    this.#watch(server)
+    if (socket !== undefined) this.#onSocket(socket)
+  }
 
   readonly #onSocket = (socket: Socket): void => {
     if (!this.#sockets.has(socket)) this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)))

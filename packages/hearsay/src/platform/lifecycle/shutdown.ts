@@ -11,7 +11,7 @@ import { onStopRequest } from './stop-requests.ts'
 export interface ShutdownOptions {
   /**
    * The `node:http`, `node:https` and `node:http2` servers to drain. A socket.io server that uses this node's adapter is
-   * also closed. Default: every `node:http` and `node:https` server that has received a request in this process.
+   * also closed. Default: every `node:http` and `node:https` server in this process.
    */
   readonly server?: Server | readonly Server[] | undefined
   /**
@@ -40,6 +40,7 @@ export interface ShutdownOptions {
 const DEADLINES = {
   servers: 0.5,
   beforeLeave: 0.6,
+  ringHandlers: 0.78,
   handover: 0.85,
   leave: 0.9,
   listeners: 0.93,
@@ -160,6 +161,7 @@ export class Shutdown {
     this.#startedAt = performance.now()
     this.#lifecycle.isStopping = true
     this.#lifecycle.reportProblem = (problem, error) => problems.report(problem, error)
+    this.#lifecycle.handlerTimeMs = () => this.#remainingMs('ringHandlers')
     tryLog(logger, 'info', { cause, timeoutMs }, 'shutting down')
     this.#node.on('warning', (warning) => this.#onWarning(warning))
 

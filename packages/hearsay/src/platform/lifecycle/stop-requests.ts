@@ -8,8 +8,10 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const
  * process such as npm.
  */
 const DUPLICATE_SIGNAL_MS = 1000
-/** Marks the `uncaughtException` listeners of all loaded copies of this module. */
+/** Marks the error listeners of all loaded copies of this module. */
 const OWN_LISTENER = Symbol.for('hearsay.listener')
+/** The names of the `unhandledRejection` listeners that PM2 adds. They only log the error. */
+const PM2_LISTENERS = new Set(['uncaughtListener', 'bound onUnhandledRejection'])
 
 /** A part of the process that must stop before the process exits. */
 export interface Stoppable {
@@ -72,6 +74,13 @@ export function onStopRequest(target: Stoppable): () => void {
     const isHandled = process.listeners('uncaughtException').some((listener) => !(OWN_LISTENER in listener))
     if (!isHandled || process.env['pm_id'] !== undefined) stop('uncaught exception') // PM2 adds listeners of its own
   }
+  // PM2's listeners keep Node.js from turning a rejection into an uncaught exception.
+  const onRejection = (error: unknown): void => {
+    const isOurs = (listener: { name: string }): boolean => OWN_LISTENER in listener || PM2_LISTENERS.has(listener.name)
+    if (isStopping || !process.listeners('unhandledRejection').every(isOurs)) return
+    stop('unhandled rejection')
+    onError(error)
+  }
   const onDisconnect = (): void => {
     if (cluster.worker !== undefined) cluster.worker.exitedAfterDisconnect = true // or Node.js would exit at once
     stop('disconnect')
@@ -80,11 +89,14 @@ export function onStopRequest(target: Stoppable): () => void {
 
   for (const signal of SIGNALS) process.on(signal, onSignal)
   process.on('uncaughtExceptionMonitor', onCrash)
+  if (process.env['pm_id'] !== undefined)
+    process.prependListener('unhandledRejection', Object.assign(onRejection, { [OWN_LISTENER]: true }))
   if (cluster.isWorker) process.prependListener('disconnect', onDisconnect)
   if (process.env['shutdown_with_message'] === 'true') process.on('message', onMessage)
   return () => {
     if (isStopping) return
     for (const signal of SIGNALS) process.off(signal, onSignal)
     process.off('uncaughtExceptionMonitor', onCrash).off('disconnect', onDisconnect).off('message', onMessage)
+    process.off('unhandledRejection', onRejection)
   }
 }

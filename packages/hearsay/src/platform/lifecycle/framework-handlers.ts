@@ -1,0 +1,71 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { isPromise } from '../../node/running-work.ts'
+import type { Exchange, Output } from './exchange.ts'
+
+/** The hooks of a Fastify route that can run after the response has closed. */
+const FASTIFY_HOOKS = [
+  ...['onRequest', 'preParsing', 'preValidation', 'preHandler', 'preSerialization', 'onSend'],
+  ...['onResponse', 'onError', 'onTimeout', 'onRequestAbort'],
+]
+
+/** A handler or hook of Fastify. The hook `onRequestAbort` gets no reply. */
+type FastifyFunction = (request: { raw: object }, reply?: { raw?: Output }, ...rest: unknown[]) => unknown
+
+/** The parts of the frameworks' diagnostics messages that are used. */
+interface Message {
+  readonly request: object
+  readonly reply: { readonly raw: Output }
+  readonly res: Output
+}
+
+/** Adds the promises of Fastify's and Express's handlers to their exchanges. The server's listener returns neither. */
+export class FrameworkHandlers {
+  readonly #exchanges: WeakMap<object, Exchange>
+  readonly #routes = new WeakSet<object>()
+  readonly #ends = new WeakMap<Message, (() => void) | undefined>()
+  readonly #channels = Object.entries<(message: Message) => unknown>({
+    'tracing:fastify.request.handler:start': ({ request }) => this.watchFastifyRoute(request),
+    'tracing:fastify.request.handler:asyncEnd': ({ reply }) => this.#exchanges.get(reply.raw)?.onHandled(),
+    // A call that has neither a result nor an error at its end has returned a promise.
+    'tracing:express.router.request:end': (call) =>
+      'result' in call || 'error' in call || this.#ends.set(call, this.#exchanges.get(call.res)?.extend()),
+    'tracing:express.router.request:asyncEnd': (call) => this.#ends.get(call)?.(),
+  }) as [string, (message: unknown) => unknown][]
+
+  /** @param exchanges - Maps requests and responses to their exchanges. */
+  constructor(exchanges: WeakMap<object, Exchange>) {
+    this.#exchanges = exchanges
+    for (const [name, listener] of this.#channels) subscribe(name, listener)
+  }
+
+  /**
+   * Wraps the handler and the hooks of a request's route, once. This uses the route's internal context, because an
+   * `onRoute` hook sees neither earlier routes nor the hooks from `addHook()`.
+   */
+  watchFastifyRoute(request: object): void {
+    const key = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context')
+    const route = key && (Reflect.get(request, key) as Record<string, unknown> | undefined)
+    if (route === undefined || this.#routes.has(route)) return
+    this.#routes.add(route)
+    route['handler'] = this.#wrap(route['handler'] as FastifyFunction)
+    for (const name of FASTIFY_HOOKS) {
+      const hooks = route[name]
+      if (Array.isArray(hooks)) route[name] = hooks.map((hook: FastifyFunction) => this.#wrap(hook))
+    }
+  }
+
+  dispose(): void {
+    for (const [name, listener] of this.#channels) unsubscribe(name, listener)
+  }
+
+  #wrap(original: FastifyFunction): FastifyFunction {
+    const exchanges = this.#exchanges
+    return function (this: unknown, ...args) {
+      const result = original.apply(this, args)
+      if (!isPromise(result)) return result
+      const end = exchanges.get(args[1]?.raw ?? args[0].raw)?.extend()
+      if (end !== undefined) result.then(end, end) // Fastify handles a rejection
+      return result
+    }
+  }
+}
