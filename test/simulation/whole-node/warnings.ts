@@ -45,9 +45,9 @@ const isAboutCorruption: Excuse = (history, _, { at }) =>
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
-/** Twice as many processes as `expected` were running, at some time in the last minute. */
-const hasDoubled: Excuse = ({ plan, processes }, _, { at }) =>
-  processes.filter(({ startedAt, end }) => startedAt <= at && (end?.at ?? at) >= at - MINUTE).length >= 2 * plan.nodes
+/** Two more processes than `expected` were running, at some time in the last minute. */
+const hasGrown: Excuse = ({ plan, processes }, _, { at }) =>
+  processes.filter(({ startedAt, end }) => startedAt <= at && (end?.at ?? at) >= at - MINUTE).length >= plan.nodes + 2
 
 /** Some member still lists an earlier process with the same name. */
 const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
@@ -93,7 +93,7 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
     processes.some(
       ({ end, leave }) => end !== undefined && leave === undefined && end.at <= at && end.at >= at - MINUTE,
     ),
-  ERR_EXPECTED_TOO_LOW: hasDoubled,
+  ERR_EXPECTED_TOO_LOW: hasGrown,
   ERR_SINGLETON_FAILED: (history, process, warning) =>
     warning.message.includes('paused') && during(['pause'])(history, process, warning),
   ERR_NAME_CONFLICT: hasListedNamesake,
@@ -109,7 +109,7 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
     processes.some((other) => message.includes(other.name) && endedInSilence(timeline, other, at - 5 * MINUTE)) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
-  ERR_EXPECTED_TOO_LOW: hasDoubled,
+  ERR_EXPECTED_TOO_LOW: hasGrown,
   ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,

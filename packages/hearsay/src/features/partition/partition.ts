@@ -9,6 +9,8 @@ import { PartitionGuard } from './protocol/partition-guard.ts'
 import { PARTITION_PROTOCOL } from './protocol/protocol.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
+import type { Identity } from '../../plugin-api/voter-log.ts'
+import { FormerVoters } from './former-voters.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
 /** A node that has waited this long for its first majority reports a finding. */
@@ -44,6 +46,7 @@ export class Partition {
   readonly #leaseListeners: (() => void)[] = []
   readonly #voteListeners: (() => void)[] = []
   readonly #peers: ProtocolPeers
+  readonly #former: FormerVoters
   /** From when on this node stops expecting that the other nodes start together with it. */
   #aloneAt = Number.POSITIVE_INFINITY
   #isReady = false
@@ -79,11 +82,16 @@ export class Partition {
     this.#peers = mounted.peers
     void context.joined.then(() => (this.#aloneAt = host.now() + START_SPREAD * options.settleMs))
     this.#guard.setMayBootstrap(false)
-    // members of another version may have a majority of their own
-    const update = (): void =>
-      void context.joined.then(() => this.#guard.setMayBootstrap(mounted.peers.incompatible.length === 0))
-    update()
-    watchIncompatible(context, mounted.peers, update)
+    const former = (this.#former = new FormerVoters(context))
+    mounted.on('voters', (event) => former.save(event))
+    const update = (): void => this.#guard.setMayBootstrap(!this.#mayHaveRival)
+    const watchFormer = (): void => {
+      update()
+      for (const voter of former.silent()) former.check(voter).catch(() => {}) // it stays silent
+      if (former.areRestored) host.schedule(options.periodMs, watchFormer)
+    }
+    void context.joined.then(watchFormer)
+    watchIncompatible(context, mounted.peers, () => void context.joined.then(update))
     const swim = membership.swim.layer
     mounted.on('voter-missing', ({ instanceId, peer }) =>
       context.run(() => swim.checkExit({ node: this.#nameOf(peer), peer }, () => this.#guard.onRefused(instanceId))),
@@ -97,9 +105,15 @@ export class Partition {
       const { view } = this
       const { expected } = options
       if (view.quorumStatus === 'minority') return [describeMinority(view)]
-      if (view.quorumStatus === 'majority') return 2 * expected > view.members ? [] : [describeGrown(view, expected)]
+      if (view.quorumStatus === 'majority') {
+        // Crashes, one at a time, can shrink a majority to two voters. Only a snapshot remembers those.
+        const unsafeSize = expected + (former.areSaved ? expected : Math.min(expected, 2))
+        return view.members < unsafeSize ? [] : [describeGrown(view, expected)]
+      }
+      if (host.now() - startedAt < SLOW_START_MS) return []
       const running = mounted.peers.neighbors.length + 1
-      return host.now() - startedAt < SLOW_START_MS ? [] : [describeForming(running, expected)]
+      const silent = running < expected ? [] : former.silent()
+      return [silent.length > 0 ? describeSilent(silent) : describeForming(running, expected)]
     }
     context.diagnose(findings)
     logLasting(context, findings)
@@ -155,8 +169,13 @@ export class Partition {
 
   /** @internal Whether no majority can form until more nodes have been started or upgraded. */
   get awaitsNodes(): boolean {
-    const isMixed = this.#peers.incompatible.length > 0 && this.#guard.view.quorumStatus === 'forming'
-    return this.#context.host.now() >= this.#aloneAt && (isMixed || this.#guard.awaitsNodes)
+    const isBlocked = this.#guard.view.quorumStatus === 'forming' && this.#mayHaveRival
+    return this.#context.host.now() >= this.#aloneAt && (isBlocked || this.#guard.awaitsNodes)
+  }
+
+  /** Whether members of another version, or former voters, may have a majority of their own. */
+  get #mayHaveRival(): boolean {
+    return this.#peers.incompatible.length > 0 || this.#former.silent().length > 0
   }
 
   /** @internal Whether this node is a voter, and reaches a majority. */
@@ -166,7 +185,7 @@ export class Partition {
 
   /**
    * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster. It
-   * also starts a cluster that has fewer than `expected` nodes.
+   * also starts a cluster that has fewer than `expected` nodes, or that waits for the voters in its snapshots.
    *
    * In strict mode, call it on every reachable node. Outside strict mode, call it on only one node. In either mode, if
    * the unreachable members are still running, there can be two majorities (split brain) until the partition heals.
@@ -256,8 +275,8 @@ function logLasting(context: PluginContext<PartitionEvent>, findings: () => read
 function describeGrown({ members }: PartitionView, expected: number): Finding {
   return {
     code: 'ERR_EXPECTED_TOO_LOW',
-    message: `partition.expected is ${expected}, but there are ${members} voters: ${expected} that restart without reaching the others would form a second majority`,
-    advice: `set partition.expected to ${members}, or at least to ${Math.floor(members / 2) + 1}, in a rolling deploy`,
+    message: `partition.expected is ${expected}, but there are ${members} voters: if ${expected} stop one by one, and restart without a snapshot of the voters and without reaching the others, they form a second majority`,
+    advice: `set partition.expected to ${members} in a rolling deploy`,
   }
 }
 
@@ -265,15 +284,25 @@ function describeForming(running: number, expected: number): Finding {
   return {
     code: 'ERR_NO_QUORUM',
     message: `the cluster has had no majority yet, and this node sees ${running} of the ${expected} expected voters`,
-    advice: `start all expected nodes with the partition option, and check that they can reach their seeds; if no other node runs or will start, ${FORGET_MISSING}`,
+    advice: `start all expected nodes with the partition option, and check that they can reach their seeds, and read their findings; if no other node runs or will start, ${FORGET_MISSING}`,
   }
 }
 
+function describeSilent(voters: readonly Identity[]): Finding {
+  const names = listNames(voters.map(([name, address]) => name || address))
+  return {
+    code: 'ERR_NO_QUORUM',
+    message: `voters from before this node's restart do not answer, and may still have a majority: ${names}`,
+    advice: `start them or repair the network; if they have stopped for good, ${FORGET_MISSING}`,
+  }
+}
+
+function listNames(names: readonly string[]): string {
+  return `${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and others' : ''}`
+}
+
 function describeMinority({ members, missing }: PartitionView): Finding {
-  const names =
-    missing.length === 0
-      ? ''
-      : `, and misses ${missing.slice(0, 5).join(', ')}${missing.length > 5 ? ' and others' : ''}`
+  const names = missing.length === 0 ? '' : `, and misses ${listNames(missing)}`
   return {
     code: 'ERR_NO_QUORUM',
     message: `this node has no majority of the ${members} voters${names}`,

@@ -3,6 +3,8 @@ import { createProbes, type NodeOptions } from '../../index.ts'
 import { ring, singleton } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
+type StartOptions = Pick<NodeOptions, 'name' | 'join' | 'partition' | 'pauseToleranceMs' | 'snapshot'>
+
 /** Creates a network whose nodes each have a quorum ring, a quorum singleton and probes. */
 function votingCluster(partition: NonNullable<NodeOptions['partition']>, seed = 1, loss = 0) {
   const net = virtualNetwork({ seed, loss, plugins: [ring(), singleton()] })
@@ -26,7 +28,7 @@ function votingCluster(partition: NonNullable<NodeOptions['partition']>, seed = 
   let overlapMs = 0
   net.setInterval(() => (overlapMs += runners().length > 1 ? 50 : 0), 50)
   let started = 0
-  const start = (options: Pick<NodeOptions, 'name' | 'join' | 'partition' | 'pauseToleranceMs'> = {}): Promise<Node> =>
+  const start = (options: StartOptions = {}): Promise<Node> =>
     net.createNode({ name: `n${started++}`, join: net.nodes.map(({ address }) => address), partition, ...options })
   /** Waits for the readiness probes, and returns how long that took. */
   const untilReady = (nodes: readonly Node[] = net.nodes): Promise<number> =>
@@ -35,8 +37,8 @@ function votingCluster(partition: NonNullable<NodeOptions['partition']>, seed = 
     ...{ net, warnings, appOf, runners, start, untilReady },
     overlapMs: () => overlapMs,
     /** Starts nodes, and waits until the task runs and all nodes vote. */
-    grow: async (count: number): Promise<Node[]> => {
-      for (let i = 0; i < count; i++) await start()
+    grow: async (count: number, options?: StartOptions): Promise<Node[]> => {
+      for (let i = 0; i < count; i++) await start(options)
       const isFormed = (): boolean => net.nodes.every((node) => node.partition?.view.members === net.nodes.length)
       await net.until(() => isFormed() && runners().length === 1, 60_000, 100)
       return [...net.nodes]
@@ -243,12 +245,120 @@ describe('a cluster whose size differs from expected', () => {
     await net.until(() => runners().length === 1, 10_000, 100)
   })
 
-  it('reports that half of its voters could form a second majority', async () => {
+  it.each([
+    { size: 5, options: {} },
+    { size: 6, options: { snapshot: '/snapshot' } },
+  ])('reports at $size voters with $options that some could form a second majority', async ({ size, options }) => {
     const { grow } = votingCluster({ expected: 3 })
-    const [a] = (await grow(5)) as Three
+    const [a] = (await grow(size - 1, options)) as Three
     expect(a.findings()).toEqual([])
-    await grow(1)
-    expect(a.findings()).toMatchObject([{ code: 'ERR_EXPECTED_TOO_LOW', advice: expect.stringContaining('6') }])
+    await grow(1, options)
+    expect(a.findings()).toMatchObject([{ code: 'ERR_EXPECTED_TOO_LOW', advice: expect.stringContaining(`${size}`) }])
+  })
+})
+
+describe('voters that are down for longer than forgetMs', () => {
+  // regression: quorum-after-an-hour
+  it.each(['restart', 'are replaced'])('restore the majority when they %s', async (how) => {
+    const { net, grow, start, runners } = votingCluster({ expected: 3, forgetMs: 30_000 })
+    const [a, ...lost] = (await grow(3)) as Three
+    for (const node of lost) net.crash(node)
+    await net.advance(50_000)
+    expect([...(a.partition?.view.missing ?? [])].sort()).toEqual(['n1', 'n2'])
+    for (const node of lost) await (how === 'restart' ? net.restart(node) : start())
+    await net.until(() => runners().length === 1, 60_000, 100)
+  })
+})
+
+describe('the third of three voters', () => {
+  // regression: machine-lost-during-deploy
+  it.each([1, 2])('votes as soon as it has restarted, so that voter %i may be lost', async (lost) => {
+    const { net, grow, runners, overlapMs } = votingCluster({ expected: 3 })
+    const nodes = (await grow(3)) as Three
+    await net.settle(nodes[0].leave())
+    await net.restart(nodes[0], { join: nodes.map(({ address }) => address) })
+    await net.advance(300)
+    net.cutPower(nodes[lost] as VotingNode)
+    await net.advance(40_000)
+    expect([runners().length, overlapMs()]).toEqual([1, 0])
+  })
+
+  it('does not bring a fourth that may crash together with it', async () => {
+    const { net, grow, start, runners } = votingCluster({ expected: 2 })
+    await grow(2)
+    const added = [await start(), await start()]
+    await net.advance(1500)
+    for (const node of added) net.cutPower(node)
+    await net.advance(40_000)
+    expect(runners()).toHaveLength(1)
+  })
+})
+
+describe('nodes that restart with snapshots', () => {
+  const join = ['10.0.0.0:7946', '10.0.0.1:7946', '10.0.0.2:7946']
+  const options = { join, snapshot: '/snapshot' }
+
+  /** Grows a cluster from three to five nodes, and cuts the power of the three seeds one by one. */
+  async function loseSeeds() {
+    const cluster = votingCluster({ expected: 3 })
+    await cluster.grow(3, options)
+    const nodes = await cluster.grow(2, options)
+    const [seeds, others] = [nodes.slice(0, 3), nodes.slice(3)]
+    for (const node of seeds) {
+      cluster.net.cutPower(node)
+      await cluster.net.advance(25_000)
+    }
+    return { ...cluster, seeds, others }
+  }
+
+  // regression: two-majorities
+  it('form no majority while their former voters may have one', async () => {
+    const { net, seeds, others, runners, overlapMs, untilReady } = await loseSeeds()
+    const heal = net.partition(seeds, others)
+    for (let restarts = 0; restarts < 2; restarts++) {
+      for (const node of restarts === 0 ? seeds : net.nodes.filter((each) => !others.includes(each)))
+        await net.restart(node)
+      await net.advance(50_000)
+    }
+    expect([runners().length, overlapMs()]).toEqual([1, 0])
+    expect(net.nodes.find(({ name }) => name === 'n2')?.findings()).toContainEqual({
+      code: 'ERR_NO_QUORUM',
+      message: expect.stringMatching(/n3, n4|n4, n3/),
+      advice: expect.stringContaining('forgetMissing()'),
+    })
+    await untilReady() // or an orchestrator would never start the others
+    heal()
+    await net.until(() => net.nodes.every(({ partition }) => partition?.view.members === 5), 90_000, 100)
+  })
+
+  it('still remember them after a vote that has failed', async () => {
+    const { net, seeds, others, start, runners, overlapMs } = await loseSeeds()
+    net.partition(seeds, others)
+    for (const node of seeds) await net.restart(node)
+    await net.advance(45_000)
+    net.cutPower(net.nodes.find(({ name }) => name === 'n2') as VotingNode)
+    net.partition([await start(options)], others)
+    await net.advance(45_000)
+    expect([runners().length, overlapMs()]).toEqual([1, 0])
+  })
+
+  it.each(['refuse connections', 'are forgotten'])('form a majority if those voters %s', async (how) => {
+    const { net, seeds, others, runners } = await loseSeeds()
+    for (const node of others) net[how === 'are forgotten' ? 'cutPower' : 'crash'](node)
+    for (const node of seeds) await net.restart(node)
+    await net.advance(50_000)
+    if (how === 'are forgotten') net.nodes[0]?.partition?.forgetMissing()
+    await net.until(() => runners().length === 1, 10_000, 100)
+  })
+
+  it('form a majority after a power cut, without one machine and those that were lost before', async () => {
+    const { net, grow, runners } = votingCluster({ expected: 3 })
+    const nodes = await grow(6, options)
+    for (const node of nodes.splice(4)) net.cutPower(node)
+    await net.advance(25_000)
+    for (const node of nodes) net.cutPower(node)
+    for (const node of nodes.slice(1)) await net.restart(node)
+    await net.until(() => runners().length === 1, 60_000, 100)
   })
 })
 

@@ -1,5 +1,6 @@
 import { parseAddress } from 'hearsay-common'
 import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
+import type { Identity, SavedVoters } from '../../plugin-api/voter-log.ts'
 
 /** The names of the Lamport clocks in Serf's snapshot format. */
 export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
@@ -17,6 +18,8 @@ export class SnapshotState {
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
   /** Whether the node has left the cluster. The flag is cleared when a member or a Lamport time is recorded. */
   hasLeft = false
+  /** The voters of the `partition` option. Their line is a comment to Serf. */
+  voters: SavedVoters | undefined
   readonly #rejoins: boolean
 
   /** @param rejoins - Whether to keep the saved members after this node leaves. */
@@ -36,6 +39,9 @@ export class SnapshotState {
       case 'not-alive':
         this.alive.delete(rest)
         return true
+      case '#voters':
+        if (this.#rejoins || !this.hasLeft) this.voters = parseVoters(rest) ?? this.voters
+        return true
       case 'leave':
         this.#leave()
         return true
@@ -48,7 +54,8 @@ export class SnapshotState {
   toText(): string {
     const members = [...this.alive].map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
-    return [...members, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
+    const voters = this.voters === undefined ? '' : `${votersLine(this.voters)}\n`
+    return [...members, voters, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
   }
 
   #addAlive(rest: string): boolean {
@@ -73,7 +80,25 @@ export class SnapshotState {
    */
   #leave(): void {
     this.hasLeft = true
-    if (!this.#rejoins) this.alive.clear()
+    if (this.#rejoins) return
+    this.alive.clear()
+    this.voters = undefined
+  }
+}
+
+/** Returns the line that records the voters. */
+export function votersLine(voters: SavedVoters): string {
+  return `#voters: ${JSON.stringify(voters)}`
+}
+
+function parseVoters(text: string): SavedVoters | undefined {
+  const isIdentity = ([name, address]: Identity): boolean => typeof name === 'string' && isAddress(address)
+  try {
+    const { self, configurations } = JSON.parse(text) as SavedVoters
+    const isValid = isIdentity(self) && configurations.every((voters) => voters.every(isIdentity))
+    return isValid ? { self, configurations } : undefined
+  } catch {
+    return undefined
   }
 }
 

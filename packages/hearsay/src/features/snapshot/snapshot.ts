@@ -4,9 +4,10 @@ import { maxLamportTime } from '../../core/lamport-clock.ts'
 import type { SerfMember } from '../../membership/serf/events.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
+import { voterLog } from '../../plugin-api/voter-log.ts'
 import { deliveryLog } from '../serf/index.ts'
 import { SnapshotFile } from './snapshot-file.ts'
-import { type ClockName, CLOCKS, SnapshotState } from './snapshot-state.ts'
+import { type ClockName, CLOCKS, SnapshotState, votersLine } from './snapshot-state.ts'
 
 /**
  * The maximum file size, enough for half a million members. The limit protects the node's memory if the path points to
@@ -116,6 +117,9 @@ export class Snapshot {
       if (this.#file === undefined) deliver()
       else this.#file.afterWrite(deliver)
     }
+    const voters = this.#context.use(voterLog())
+    voters.restored = this.#state.voters
+    voters.save = (saved) => this.#write(votersLine(saved))
     const restart = this.#context.use(restartIntent())
     this.#context.hook('leave', () => {
       this.#isRestarting = restart.isAnnounced
@@ -165,7 +169,7 @@ export class Snapshot {
 
   #write(line: string): void {
     this.#state.apply(line)
-    this.#file?.append(line, line.startsWith('alive: ')) // a cold start after a power failure needs the members
+    this.#file?.append(line, /^(alive|#voters): /.test(line)) // a cold start after a power failure needs the members
   }
 }
 

@@ -101,6 +101,14 @@ export interface VoteEvent extends LayerEvent {
   readonly type: 'vote'
 }
 
+/** Emitted when the voters change, from this node's first vote or majority on. */
+export interface VotersEvent extends LayerEvent {
+  readonly type: 'voters'
+  /** The members that have not ended, for the adopted configuration and for each open proposal. */
+  readonly configurations: readonly (readonly PeerId[])[]
+  readonly hasHadMajority: boolean
+}
+
 /** Emitted when this node's lease begins or ends, and when this node has learned which other nodes hold a lease. */
 export interface LeaseEvent extends LayerEvent {
   readonly type: 'lease'
@@ -131,6 +139,7 @@ export type PartitionGuardEvent =
   | RepairEvent
   | DepartedEvent
   | VoteEvent
+  | VotersEvent
   | LeaseEvent
   | VoterMissingEvent
   | HolderSilentEvent

@@ -44,9 +44,16 @@ export class InstanceTable {
   /** Maps each recently ended instance to the last time that it was reported as running. */
   readonly #recentlyEnded: BoundedMap<InstanceId, number>
   readonly #pins: PeerPins | undefined
+  readonly #isVoter: (instanceId: InstanceId) => boolean
   #inClusterSince = Number.POSITIVE_INFINITY
 
-  constructor(limits: InstanceTableLimits, pins?: PeerPins) {
+  /** @param isVoter - A voter is never forgotten, because only its record tells at which address it can be succeeded. */
+  constructor(
+    limits: InstanceTableLimits,
+    pins?: PeerPins,
+    isVoter: (instanceId: InstanceId) => boolean = () => false,
+  ) {
+    this.#isVoter = isVoter
     this.#pins = pins
     this.#limits = limits
     this.#ended = new BoundedMap(4 * limits.maxMembers)
@@ -58,7 +65,7 @@ export class InstanceTable {
    * replace the record of a missing one.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
-    if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
+    if (this.#isExpired(record.instanceId, ageMs)) return // otherwise peers would keep reminding each other of it
     const known = this.#entries.get(record.instanceId)
     if (this.hasEnded(record.instanceId)) this.#recentlyEnded.set(record.instanceId, now)
     else if (known === undefined) this.#add(record, now - ageMs, now)
@@ -172,7 +179,7 @@ export class InstanceTable {
     const returned: ReturnedMember[] = []
     for (const [instanceId, entry] of this.#entries) {
       const { record, writtenAt, missingSince } = entry
-      if (now - writtenAt >= this.#limits.forgetMs) this.#remove(instanceId)
+      if (this.#isExpired(instanceId, now - writtenAt)) this.#remove(instanceId)
       else if (!this.#isFresh(entry, now)) entry.missingSince ??= writtenAt
       else if (missingSince !== undefined) {
         returned.push({ instanceId, peer: record.peer, missingMs: writtenAt - missingSince })
@@ -185,6 +192,10 @@ export class InstanceTable {
   /** Forgets all instances, and releases their peer ids. */
   clear(): void {
     for (const instanceId of this.#entries.keys()) this.#remove(instanceId)
+  }
+
+  #isExpired(instanceId: InstanceId, ageMs: number): boolean {
+    return ageMs >= this.#limits.forgetMs && !this.#isVoter(instanceId)
   }
 
   #refresh(entry: Entry, writtenAt: number): void {
@@ -214,9 +225,10 @@ export class InstanceTable {
     return agreed > 0 && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
   }
 
-  /** Makes room by evicting an instance that counts as missing. Returns whether an instance was evicted. */
+  /** Makes room by evicting a missing instance, if possible not a voter. Returns whether an instance was evicted. */
   #evict(now: number): boolean {
-    const instanceId = this.missing(now)[0]?.instanceId
+    const missing = this.missing(now).map(({ instanceId }) => instanceId)
+    const instanceId = missing.find((id) => !this.#isVoter(id)) ?? missing[0]
     return instanceId !== undefined && this.#remove(instanceId)
   }
 

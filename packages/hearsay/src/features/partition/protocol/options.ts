@@ -20,8 +20,8 @@ export type PartitionPolicy<P = PeerId> = 'serve' | 'read-only-minority' | ((vie
 /** Options for the partition guard. */
 export interface PartitionOptions<P = PeerId> {
   /**
-   * The initial cluster size. The nodes do not agree on a configuration until this many are present. Keep it above
-   * half of the real cluster size, or two groups of nodes could each form a cluster: the node then reports
+   * The initial cluster size. The nodes do not agree on a configuration until this many are present. Raise it when
+   * the cluster grows, or this many restarted nodes could form a second cluster: the node then reports
    * `ERR_EXPECTED_TOO_LOW`. Like all these settings, it can be changed in a rolling deploy.
    */
   readonly expected: number
@@ -39,7 +39,7 @@ export interface PartitionOptions<P = PeerId> {
    * 40% of this time. Default: 5000.
    */
   readonly settleMs: number
-  /** How long a missing member is remembered, in milliseconds. Default: one hour. */
+  /** How long a missing member is remembered once it has no vote, in milliseconds. Default: one hour. */
   readonly forgetMs: number
   /** How long healing may take before it is reported as incomplete, in milliseconds. Default: ten minutes. */
   readonly healingTimeoutMs: number

@@ -90,7 +90,12 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #predecessor: InstanceId | undefined
   #arrival: Arrival | undefined
   #arrivalTimer: TimerId | undefined
+  #isOnProbation = true
+  /** Since when this node has been waiting for the votes of others. */
+  #votingSince = Number.POSITIVE_INFINITY
   #hasVote = false
+  /** The latest `voters` event, as text. */
+  #reportedVoters = ''
   /** The start of the current uninterrupted majority. */
   #majoritySince = Number.POSITIVE_INFINITY
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
@@ -124,7 +129,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#startedAt = env.now()
     this.#minSize = this.#options.expected
     this.#instanceId = holder.isStrict ? holder.instance : randomUint48(this.#random) // which the transport can check
-    this.#table = new InstanceTable(this.#options, pins)
+    this.#table = new InstanceTable(this.#options, pins, (id) => this.#agreement.voters.has(id))
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
     this.#round = new RepairRound(env.self, this.#table, sampler, this.#options)
@@ -150,10 +155,12 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return this.#hasVote
   }
 
-  /** Whether no peer knows of any voters, and too few nodes are running to form a cluster. */
+  /** Whether no peer knows of any voters, and too few nodes are running, or willing, to form a cluster. */
   get awaitsNodes(): boolean {
     const { neighbors } = this.#sampler
-    if (this.#agreement.hasVoters || neighbors.length + 1 >= this.#options.expected) return false
+    const { expected, settleMs } = this.#options
+    if (this.#agreement.hasVoters) return false
+    if (neighbors.length + 1 >= expected && this.#env.now() - this.#votingSince < settleMs) return false
     const informed = this.#table.present(this.#env.now()).filter((record) => this.#agreement.knowsAllOf(record))
     return neighbors.every((peer) => informed.some((record) => record.peer === peer))
   }
@@ -242,6 +249,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   onTimer(kind: number): void {
     if (kind === TIMER.arrival) {
       this.#arrivalTimer = undefined
+      this.#isOnProbation = false
       return this.#arrive(true)
     }
     if (kind === TIMER.lease) return this.#keepLease()
@@ -262,6 +270,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#replaceCrashed(now)
     this.#agree(now)
     this.#updateOwnRecord()
+    this.#votingSince = this.#record.votes.length > 0 ? Math.min(this.#votingSince, now) : Number.POSITIVE_INFINITY
     this.#updateView(now)
     // Without a majority, an instance that has ended may be a voter in a proposal that only the other side knows.
     const { missingAfterMs, forgetMs } = this.#options
@@ -290,6 +299,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     if ('agreed' in message) this.#onConfigurations(peer, message, knowsAllLeases, now)
     else this.#onSightings(peer, message)
     this.#updateViewEarly(now)
+    if (this.#isOnProbation && this.#arrival === undefined && this.#isThirdNode(now)) this.#arrive(true)
   }
 
   onEvent(event: LayerEvent): void {
@@ -426,6 +436,17 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return now - this.#majoritySince >= settleMs && (!mayCrashAgain || now - this.#startedAt >= settleMs)
   }
 
+  /**
+   * Whether this node is the only one besides two voters. It then skips its probation: two voters survive no crash, so
+   * a third cannot make them less safe.
+   */
+  #isThirdNode(now: number): boolean {
+    if (this.#sampler.neighbors.length !== 2 || !this.#wantsVote(now)) return false
+    const others = [...this.#agreement.voters].filter((id) => id !== this.#instanceId && !this.#table.hasLeft(id))
+    const present = instanceIds(this.#table.present(now))
+    return others.length === 2 && present.size === 3 && others.every((id) => present.has(id))
+  }
+
   /** Starts, advances or ends this node's request for a vote. */
   #arrive(isPollDue: boolean): void {
     const now = this.#env.now()
@@ -435,7 +456,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#arrival ??= new Arrival(this.#instanceId, this.#table, agreement, this.#options.periodMs, now)
       agreement.step()
       const running = this.#wantsVote(now) ? this.#arrival.running(this.#sampler.neighbors, now) : undefined
-      if (running !== undefined && this.#mayPropose(running)) agreement.proposeUnlessVoting(running)
+      const isDue = !this.#isOnProbation || this.#isThirdNode(now)
+      if (running !== undefined && isDue && this.#mayPropose(running)) agreement.proposeUnlessVoting(running)
       agreement.step()
     }
     if (this.#arrival === undefined) return
@@ -570,6 +592,18 @@ export class PartitionGuard implements Layer<PartitionMessage> {
         this.#refusals.size > 0 && [...this.#refusals.values()].every((at) => now - at < this.#options.settleMs),
     }
     this.#table.merge({ record: this.#record, ageMs: 0 }, now)
+    if (this.#hasHadMajority || this.#record.votes.length > 0) this.#reportVoters()
+  }
+
+  #reportVoters(): void {
+    const { agreed, proposed } = this.#agreement
+    const configurations = [agreed, ...proposed].map(({ members }) =>
+      members.flatMap((id) => this.#table.record(id)?.peer ?? []),
+    )
+    const hasHadMajority = this.#hasHadMajority
+    const text = [hasHadMajority, ...configurations].join(';')
+    if (text !== this.#reportedVoters) this.#emit({ type: 'voters', configurations, hasHadMajority })
+    this.#reportedVoters = text
   }
 
   /** Lets a node report its first majority, or its vote, before the end of the period. */
