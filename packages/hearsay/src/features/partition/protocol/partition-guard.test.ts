@@ -53,7 +53,7 @@ describe('PartitionGuard', () => {
       true,
       { quorumStatus: 'majority', members: 1, missing: [], brokenLinks: [] },
     ])
-    expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition', 'vote'])
+    expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition', 'vote', 'voters'])
   })
 
   it('rejects counters that would leave no room to advance', () => {
