@@ -688,7 +688,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const { members } = this.#agreement.agreed
     for (const progress of healing.step(this.#present, members, this.#round.number, now, this.#table.missing(now)))
       this.#emit({ type: 'healing', ...progress })
-    if (!healing.isComplete && healing.age(now) < this.#options.healingTimeoutMs) return
+    const isRegainingMajority = this.#view.quorumStatus === 'minority' && this.#majoritySince <= now
+    if ((!healing.isComplete || isRegainingMajority) && healing.age(now) < this.#options.healingTimeoutMs) return
     this.#healing = undefined
     this.#emit({ type: 'healed', report: healing.report() })
   }
