@@ -64,6 +64,14 @@ async function scene<const P extends readonly AnyPlugin[]>(
   return { net, nodes, mallory, a, b, others, forge, peerOf, tap }
 }
 
+it('the verdicts after a partition cause no storm of packets', async () => {
+  const { net, mallory, a, b, others } = await scene(() => [] as const, {}, 5)
+  net.partition([mallory, a], [b, ...others])
+  const before = net.counters.datagramsSent
+  await net.advance(8000)
+  expect(net.counters.datagramsSent - before).toBeLessThan(2000)
+})
+
 describe('quorums', () => {
   /** Five voters, of which mallory and a are cut off from the rest. */
   async function split() {

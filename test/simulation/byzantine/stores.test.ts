@@ -221,7 +221,10 @@ describe('a store in strict mode', () => {
     const guest = await open(await net.createNode({ ...optionsOf('guest'), strict: { privateKey, allow, operators } }))
     await net.settle(guest.store.set('k', 'v', { replicas: 2 }))
     await net.settle(guest.node.leave())
-    const b = await open(await net.createNode(optionsOf('b')))
+    const node = await net.createNode(optionsOf('b'))
+    const b = { node, store: await node.store('s', OPTIONS), warnings: [] as string[] }
+    node.on('warning', ({ code }) => b.warnings.push(code))
+    await expect(net.settle(b.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     expect([contents(b), forgeries(b), b.warnings.includes('ERR_STORE_REJECTED')]).toEqual([{}, 0, true])
     expect(b.node.findings().map(({ code }) => code)).toContain('ERR_STORE_UNTRUSTED')
     const fixed = await open(await net.restart(b.node, { strict: { ...net.identity('b'), allow } }))

@@ -21,6 +21,9 @@ export interface Socket extends EventEmitter {
   readonly rooms: ReadonlySet<string>
   readonly data: unknown
   readonly acks: Map<number, unknown>
+  /** The client's connection, which its sockets in all namespaces share. */
+  readonly conn: { close(): void }
+  _onclose(reason: string): void
 }
 
 /** The parts of socket.io's `Namespace` that the adapter uses. */
@@ -33,6 +36,7 @@ export interface Namespace extends EventEmitter {
     engine?: { close(): void }
     readonly encoder: { encode(packet: Packet): unknown[] }
     readonly _parser: { readonly Decoder: new (options: object) => Decoder }
+    readonly _nsps: ReadonlyMap<string, Namespace>
     readonly _opts: { readonly connectionStateRecovery?: unknown }
   }
   _onServerSideEmit(args: unknown[]): void

@@ -60,8 +60,8 @@ export function quarantineFinding(store: string, size: number): Finding {
 export function incompleteFinding(store: string): Finding {
   return {
     code: 'ERR_STORE_INCOMPLETE',
-    message: `store "${store}" lacks records, because the only complete replica failed while another was syncing from it`,
-    advice: `Start that node again, or restore a backup. To continue without them, call node.acceptDataLoss('${store}') or run \`hearsay store accept-data-loss --store ${store}\``,
+    message: `store "${store}" lacks records, because the only complete replica failed during a sync, or because this node has rejected some`,
+    advice: `Start that node again, fix the cause of ERR_STORE_REJECTED, or restore a backup. To continue without them, call node.acceptDataLoss('${store}') or run \`hearsay store accept-data-loss --store ${store}\``,
   }
 }
 

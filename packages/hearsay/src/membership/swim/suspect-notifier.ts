@@ -129,8 +129,9 @@ export class SuspectNotifier {
    * suspicion, so it would otherwise last until its maximum timeout.
    */
   reportDeath(to: PeerId, { node, incarnation, from }: Suspect, row: Row): void {
-    const { table, options, toleranceMs } = this.#context
-    if (toleranceMs === 0 || !options.notifySuspects) return
+    const { table, options, toleranceMs, areRecordsSigned } = this.#context
+    // With signed records a verdict arrives as a suspicion, so two nodes would answer each other's reports without end.
+    if (toleranceMs === 0 || !options.notifySuspects || areRecordsSigned) return
     if (table.state(row) !== 'dead' || incarnation < table.incarnation(row)) return
     const accuser = table.find(from)
     if (accuser === NO_ROW || table.peer(accuser) !== to) return // the sender only relays the suspicion
