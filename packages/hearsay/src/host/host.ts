@@ -46,13 +46,22 @@ export interface Host {
   /**
    * Opens the durable key-value storage in a folder. Creates the storage if necessary.
    * @param onFailure - Called if the storage fails later. The storage then acknowledges no writes until `retry()`.
+   * @param isReplica - Whether the workers of a host may share the folder, each with a copy of its own. See
+   *   {@link ClosableStorage.copy}. Default: `false`.
    * @throws {HearsayError} `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_MISSING_DEPENDENCY`.
    */
-  openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage>
+  openStorage(path: string, onFailure: (error: Error) => void, isReplica?: boolean): Promise<ClosableStorage>
 }
 
 /** The storage behind a durable store. */
 export interface ClosableStorage extends RecordStorage {
+  /** Set if the storage is one of the copies in a folder that workers share. */
+  readonly copy?: {
+    /** The folder of this copy. */
+    readonly folder: string
+    /** Set if another copy is newer. Call it once this copy has caught up, or a restart prefers the other one. */
+    readonly onSynced: (() => Promise<void>) | undefined
+  }
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
   /**

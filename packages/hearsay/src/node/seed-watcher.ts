@@ -13,7 +13,7 @@ const RECENT_MS = 5 * 60_000
 /** A member that has left may still answer for this long, so an answer does not show that it is staying. */
 const LEAVING_MS = 15_000
 /** The limits on inviting the members that have left: for how long, and how many of the latest. */
-const DEPARTED = { forMs: 2 * 60_000, max: 2 } as const
+const DEPARTED = { forMs: 2 * 60_000, max: 8 } as const
 /** The maximum number of seeds, and of addresses for each seed, that a node contacts in one round. */
 const MAX_PER_ROUND = 3
 

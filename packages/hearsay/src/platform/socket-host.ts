@@ -121,14 +121,15 @@ export class SocketHost implements NodeHost {
     return work
   }
 
-  openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
-    const open = async (copy: string): Promise<ClosableStorage> => {
-      const storage = await LmdbStorage.open(copy, { onFailure })
-      this.#copies.set(path, copy)
+  openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
+    const open = (folder: string): Promise<ClosableStorage> => LmdbStorage.open(folder, { onFailure })
+    if (!isReplica) return detached(() => open(path))
+    return detached(async () => {
+      const own = this.#copies.get(path)
+      const storage = await openNewestCopy(path, this.#portCount, open, own)
+      this.#copies.set(path, storage.copy?.folder ?? path)
       return storage
-    }
-    const own = this.#portCount === 1 ? path : this.#copies.get(path)
-    return detached(() => (own === undefined ? openNewestCopy(path, this.#portCount, open) : open(own)))
+    })
   }
 
   seedSource(seed: string, defaultPort: number): SeedSource | undefined {

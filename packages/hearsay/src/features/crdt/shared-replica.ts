@@ -70,6 +70,10 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
     this.released = this.#closed.promise.then(() => folder?.close())
     this.result = this.#result()
+    folder?.reportSynced(
+      () => this.catchUp(),
+      () => !this.isOpen,
+    )
   }
 
   get id(): string {

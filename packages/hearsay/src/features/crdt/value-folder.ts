@@ -4,6 +4,7 @@ import type { StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { reportSynced } from '../../plugin-api/report-synced.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
@@ -68,7 +69,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     type: Crdt<S, unknown>,
   ): Promise<ValueFolder<S>> {
     let folder: ValueFolder<S> | undefined
-    const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error))
+    const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error), true)
     try {
       const opened = new ValueFolder(context, path, storage, name, type)
       folder = opened
@@ -102,7 +103,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     this.#context = context
     this.path = path
     this.#storage = storage
-    this.#reserve = new ReserveFile(context.host.files, path)
+    this.#reserve = new ReserveFile(context.host.files, storage.copy?.folder ?? path)
     this.state = new type.State()
     const stored = readHeader(storage, path)
     const pieces = context.trust && new PieceSet(type, { signatures: context.trust, name })
@@ -116,6 +117,11 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
       throw badOption(
         `the folder ${path} holds the value "${stored.name}" (${stored.kind}), not "${name}" (${type.kind}): give each value its own folder`,
       )
+  }
+
+  /** See `reportSynced`. */
+  reportSynced(catchUp: () => Promise<void>, isClosed: () => boolean): void {
+    void reportSynced(this.#context, this.#storage, catchUp, isClosed)
   }
 
   *#load(type: Crdt<S, unknown>): Steps {

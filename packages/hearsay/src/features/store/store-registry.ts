@@ -8,6 +8,7 @@ import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { alreadyOpen, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
+import { reportSynced } from '../../plugin-api/report-synced.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -109,7 +110,7 @@ export class StoreRegistry {
       const { durable } = options
       const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
       const isFolder = typeof durable === 'string'
-      const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure) : durable
+      const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure, true) : durable
       return await this.#register(name, checked, storage, isFolder ? durable : undefined)
     } finally {
       this.#opening.delete(name)
@@ -152,7 +153,7 @@ export class StoreRegistry {
       if (storage !== undefined)
         claimStorage(storage, name, folder === undefined ? 'the storage' : `the folder ${folder}`)
       const { trust, node, host } = this.#context
-      const file = folder === undefined ? undefined : new ReserveFile(host.files, folder)
+      const file = folder === undefined ? undefined : new ReserveFile(host.files, storage?.copy?.folder ?? folder)
       const reserve = file && { file, records: await this.#whileOpening(name, () => file.load(), options.signal) }
       const signatures = trust && new RecordSignatures(trust, name, node.name)
       const mac = trust && storage && new StorageMac(trust, trust.localSecret(`store ${name}`))
@@ -167,6 +168,13 @@ export class StoreRegistry {
         reserve,
       )
       this.#stores.set(name, store)
+      if (storage !== undefined)
+        void reportSynced(
+          this.#context,
+          storage,
+          () => store.catchUp(),
+          () => store.isClosed,
+        )
       void store.released.then(() => this.#forget(store, folder))
       return new ReplicatedStore(store, options.signal)
     } catch (error) {

@@ -38,7 +38,7 @@ export async function assertIntact(path: string): Promise<void> {
 export function inUseError(path: string): HearsayError {
   return new HearsayError(
     'ERR_BUSY',
-    `${path} is in use by another node: give each node its own folder, such as one named after node.name`,
+    `${path} is in use by another node: give each store its own folder, and set portCount if several workers share it`,
   )
 }
 
