@@ -74,7 +74,7 @@ describe('replicas with the same options', () => {
     expect(node.member(running.name)?.status).toBe('alive')
   })
 
-  it('have their own snapshots, share a keyring, and cannot share the folder of a store', async () => {
+  it('have their own snapshots, and share a keyring and the folder of a store', async () => {
     const folder = mkdtempSync(join(root, 'data-'))
     const [oldKey, newKey] = [1, 2].map((byte) => Buffer.alloc(16, byte).toString('base64')) as [string, string]
     const [keyring, snapshot] = [join(folder, 'keyring'), join(folder, 'snapshot')]
@@ -83,7 +83,8 @@ describe('replicas with the same options', () => {
     const [a, b] = await startReplicas({ bind: `127.0.0.1:${ports[0]}`, portCount: 3, keyring, snapshot })
     await a.keys.install(newKey)
     await a.store('flags', { durable: join(root, 'flags') })
-    await expect(b.store('flags', { durable: join(root, 'flags') })).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    await b.store('flags', { durable: join(root, 'flags') })
+    expect(readdirSync(join(root, 'flags', 'worker-2'))).toContain('reserve')
     await Promise.all(open.map((node) => node.close()))
     expect(JSON.parse(readFileSync(keyring, 'utf8'))).toEqual([oldKey, newKey])
     expect(readdirSync(folder).sort()).toEqual([

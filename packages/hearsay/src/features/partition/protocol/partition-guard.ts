@@ -219,6 +219,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    * exist until those members reconnect.
    */
   removeMissing(): void {
+    this.#updatePresent(this.#env.now()) // before the first period, not even this node is listed
     this.#minSize = Math.min(this.#minSize, this.#countLive(instanceIds(this.#present)))
     this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
   }
