@@ -84,7 +84,10 @@ async function serve(): Promise<void> {
     app.addHook('onClose', closePool)
     app.all('/', () => work('request').then(() => 'last'))
     app.all('/unanswered', () => work('request'))
-    app.all('/early', async (_request, reply) => void (reply.send(), await work('request')))
+    app.all('/early', async (_request, reply) => {
+      reply.send()
+      await work('request')
+    })
     app.all('/timeout', { handlerTimeout: 10 }, () => work('request'))
     app.all('/hook', async () => '')
     app.addHook('onResponse', async ({ url }) => url === '/hook' && work('request'))

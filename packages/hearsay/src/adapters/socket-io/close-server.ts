@@ -27,11 +27,11 @@ export function trackAcks(socket: Socket): Interceptor {
  * events again to another server.
  */
 export async function closeServer(server: Namespace['server'], signal: AbortSignal): Promise<void> {
-  const sockets = [...server._nsps.values()].flatMap((nsp) => [...nsp.sockets.values()])
+  const sockets = [...server['_nsps'].values()].flatMap((nsp) => [...nsp.sockets.values()])
   const isOwed = ({ conn }: Socket): boolean => (owed.get(conn)?.size ?? 0) > 0
   const disconnect = async (socket: Socket): Promise<void> => {
     while (isOwed(socket) && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, POLL_MS))
-    socket._onclose('server shutting down')
+    socket['_onclose']('server shutting down')
     socket.conn.close()
   }
   if (sockets.some(isOwed)) await Promise.all(sockets.map(disconnect))
