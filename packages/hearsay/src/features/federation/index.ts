@@ -32,6 +32,7 @@ const MAX_REQUEST_BYTES = 1024 * 1024
  * @example
  * const wan = await createNode({ name: 'gateway-1.paris', profile: 'wan', label: 'wan', bind: '127.0.0.1:8302' })
  * const node = await createNode({ plugins: [catalog({ datacenter: 'paris' }), federation({ wan })] })
+ * await wan.ready()
  * const { datacenter, instances } = await node.federation.discover('orders')
  */
 export function federation(
