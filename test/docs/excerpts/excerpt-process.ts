@@ -27,6 +27,7 @@ process.stdout.write('the excerpt has ended\n')
 // The listeners are called directly, so that their promises can be awaited.
 const listeners = process.listeners('SIGTERM').filter((listener) => !ownListeners.includes(listener))
 for (const listener of listeners) await Promise.resolve(listener('SIGTERM'))
-if (/handleShutdown\(|fastifyHearsay/.test(source) && listeners.length > 0) await new Promise(() => {}) // it exits by itself
+const exitsByItself = /handleShutdown\(|fastifyHearsay|127\.0\.0\.1:3001/.test(source) // 3001 is the chat example
+if (exitsByItself && listeners.length > 0) await new Promise(() => {})
 if (listeners.length > 0) await node?.leave()
 process.exit(0)

@@ -30,7 +30,8 @@ interface CacheEntry {
   bytes: number
 }
 
-const READY_TIMEOUT_MS = 3000
+/** How long a request waits for a starting agent to receive the catalog. */
+export const READY_TIMEOUT_MS = 3000
 const MAX_CACHE_BYTES = 16 << 20
 const ENTRY_OVERHEAD_BYTES = 512
 /** The query parameters that are part of a response's cache key. Responses sorted by `?near` are never cached. */

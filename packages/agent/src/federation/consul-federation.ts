@@ -1,6 +1,7 @@
 import type { HearsayNode } from 'hearsay'
 import type { CatalogView, Federation } from 'hearsay/plugins'
 import type { AgentAccess } from '../access/agent-access.ts'
+import { READY_TIMEOUT_MS } from '../consul/catalog-reads.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { isConsistentRead } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from '../consul/route.ts'
@@ -36,7 +37,13 @@ export function attachFederation(
   const { viewOf } = consul.catalog
   consul.catalog.viewOf = (request, dependency) => views.get(request) ?? viewOf(request, dependency)
   consul.wan = () => wan
+  // The catalog lists the gateways, so a starting agent waits for it, as it does for a local read. If the wait fails,
+  // the request that follows reports why.
+  const gatewaysListed = async (signal?: AbortSignal): Promise<void> => {
+    if (!node.catalog.isReady) await node.catalog.ready({ timeoutMs: READY_TIMEOUT_MS, signal }).catch(() => {})
+  }
   consul.datacenters = async () => {
+    await gatewaysListed()
     const datacenters = await federation.datacenters().catch((error: unknown) => Promise.reject(toConsulError(error)))
     return datacenters.map(({ name }) => name)
   }
@@ -52,6 +59,7 @@ export function attachFederation(
     return forward(federation, datacenter, request, access).finally(() => anonymousForwards--)
   }
   consul.router.forward = async (datacenter, request) => {
+    await gatewaysListed(request.signal)
     const match = consul.router.match(request.url)
     const route = match && routeOf(match, request.method)
     if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request))
