@@ -39,7 +39,7 @@ import { kvPeers } from './kv/kv-peers.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
 import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, type ReloadResult } from './options.ts'
-import { Readiness } from './readiness.ts'
+import { Readiness, READY_TIMEOUT_MS } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import type { AgentServices } from './services/agent-services.ts'
 import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
@@ -113,7 +113,12 @@ export class Agent implements AsyncDisposable {
     this.#strongCatalog = this.strongStore && new StrongCatalog(node, this.strongStore, warn)
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
-    const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }
+    const dnsSources = {
+      catalog: node.catalog,
+      nodeName: node.name,
+      remote: remoteLookup(node, options.federation),
+      started: node.catalog.ready({ timeoutMs: READY_TIMEOUT_MS }).catch(() => {}),
+    }
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat, options.logger)
     this.#metrics.wan = wan

@@ -1,5 +1,8 @@
 import type { AgentNode } from './options.ts'
 
+/** How long a request waits for a starting agent to receive the catalog. */
+export const READY_TIMEOUT_MS = 3000
+
 /** Tracks whether the agent is ready to receive traffic. */
 export class Readiness {
   readonly #node: AgentNode

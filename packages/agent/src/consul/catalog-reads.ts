@@ -1,6 +1,7 @@
 import { KeyedListeners } from 'hearsay-common'
 import type { CatalogResource, CatalogView } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
+import { READY_TIMEOUT_MS } from '../readiness.ts'
 import { aclFilterHeader, mayReadCatalog } from './acl.ts'
 import type { BlockingQueries, Subscribe } from './blocking.ts'
 import { CatalogSelection, nodeNameOf } from './catalog-selection.ts'
@@ -30,8 +31,6 @@ interface CacheEntry {
   bytes: number
 }
 
-/** How long a request waits for a starting agent to receive the catalog. */
-export const READY_TIMEOUT_MS = 3000
 const MAX_CACHE_BYTES = 16 << 20
 const ENTRY_OVERHEAD_BYTES = 512
 /** The query parameters that are part of a response's cache key. Responses sorted by `?near` are never cached. */

@@ -18,6 +18,8 @@ export interface ResolverSources {
   /** The name of this node, which is the zone's name server. */
   readonly nodeName: string
   readonly remote?: RemoteLookup | undefined
+  /** Resolves when the agent has its catalog, or has waited long enough for it. Earlier queries wait until then. */
+  readonly started?: Promise<unknown> | undefined
 }
 
 type CatalogName = Extract<ParsedName, { kind: 'service' | 'node' }>
@@ -28,6 +30,7 @@ type CatalogName = Extract<ParsedName, { kind: 'service' | 'node' }>
  */
 const REMOTE_TIMEOUT_MS = 2000
 const MAX_REMOTE_LOOKUPS = 1024
+const MAX_EARLY_QUERIES = 1024
 const MAX_ALIASES = 3
 /** The DNS record types that a service lookup can return. */
 const SERVICE_TYPES: ReadonlySet<number> = new Set([TYPE.A, TYPE.AAAA, TYPE.SRV, TYPE.CNAME, TYPE.ANY])
@@ -35,8 +38,8 @@ const NOT_READY: Answer = { status: 'SERVFAIL', reason: 'this agent has not rece
 const NO_DATA = 'the name has no record of this type'
 
 /**
- * Answers DNS questions from the catalog, using Consul's naming scheme. Answers are synchronous unless another
- * datacenter must be asked.
+ * Answers DNS questions from the catalog, using Consul's naming scheme. Answers are synchronous unless the agent
+ * is starting, or another datacenter must be asked.
  */
 export class Resolver {
   readonly #sources: ResolverSources
@@ -48,12 +51,16 @@ export class Resolver {
   readonly #selections = new WeakMap<readonly ServiceInstance[], Map<string, Selection>>()
   readonly #nodeIndexes = new WeakMap<readonly CatalogNode[], Map<string, CatalogNode | undefined>>()
   readonly #rng = new Rng(Math.random() * Number.MAX_SAFE_INTEGER)
+  /** Undefined once {@link ResolverSources.started} has resolved. */
+  #starting: Promise<unknown> | undefined
+  #earlyQueries = 0
   #remoteLookups = 0
   readonly #lookupsByClient = new Map<string | undefined, number>()
 
   constructor(sources: ResolverSources, settings: DnsSettings) {
     this.#sources = sources
     this.#settings = settings
+    this.#starting = sources.started?.then(() => (this.#starting = undefined))
   }
 
   /**
@@ -67,6 +74,8 @@ export class Resolver {
       return { status: 'NOTIMP', reason: 'zone transfers are not supported' }
     const { domain, nodeTtlSeconds } = this.#settings
     const { catalog } = this.#sources
+    if (this.#starting !== undefined && !catalog.isReady && this.#earlyQueries++ < MAX_EARLY_QUERIES)
+      return this.#starting.then(() => this.resolve(name, type, client))
     const parsed = parseName(name, domain)
     switch (parsed.kind) {
       case 'service':

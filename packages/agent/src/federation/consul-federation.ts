@@ -1,12 +1,12 @@
 import type { HearsayNode } from 'hearsay'
 import type { CatalogView, Federation } from 'hearsay/plugins'
 import type { AgentAccess } from '../access/agent-access.ts'
-import { READY_TIMEOUT_MS } from '../consul/catalog-reads.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { isConsistentRead } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from '../consul/route.ts'
 import { routeOf } from '../consul/router.ts'
 import type { AgentNode } from '../options.ts'
+import { READY_TIMEOUT_MS } from '../readiness.ts'
 import { forward, serveForwarded, toConsulError } from './forwarding.ts'
 
 /**

@@ -118,6 +118,16 @@ describe('a seed that restarts', () => {
     expect(aliveCount(restarted)).toBe(3)
   })
 
+  it('is found if it has become the seed in a deploy that stopped six members at once', async () => {
+    const net = dataNetwork()
+    const [, next, ...others] = await startAll(net, 8, () => ({ join: 'n0' }))
+    await net.settle(next.leave())
+    await net.settle(Promise.all(others.slice(1).map((node) => node.leave())))
+    const restarted = await net.restart(next, { join: 'n1' })
+    await net.settle(restarted.ready())
+    expect(aliveCount(restarted)).toBe(3)
+  })
+
   it('stays away from its former cluster if it has no seeds, or those of another cluster', async () => {
     const net = dataNetwork()
     const [seed, moved, retired] = await startAll(net, 3, () => ({ join: 'n0' }))

@@ -1,3 +1,4 @@
+import { HearsayError } from 'hearsay-common'
 import type { Scheduler } from 'hearsay-common/io'
 import type { Logger } from './api.ts'
 import { RunningWork } from './running-work.ts'
@@ -88,6 +89,20 @@ export function lifecycleOf(node: object): Lifecycle {
     Object.defineProperty(node, key, { value })
   }
   return Reflect.get(node, key) as Lifecycle
+}
+
+/**
+ * Makes a shutdown wait for a handler's result. A handler that fails because the node no longer accepts its calls was
+ * cut off, and the shutdown reports that.
+ */
+export function trackHandler(node: object, description: string, result: Promise<unknown>): void {
+  const lifecycle = lifecycleOf(node)
+  const end = lifecycle.work.begin({ description })
+  result.then(end, (error: unknown) => {
+    end()
+    if (error instanceof HearsayError && error.code === 'ERR_CLOSED')
+      lifecycle.reportProblem?.(`${description} did not finish in time: raise timeoutMs`, error)
+  })
 }
 
 /** Tracks the handles (stores, topics and so on) that are closing while the node leaves. `leave()` waits for them. */

@@ -16,6 +16,7 @@ import {
   type LeaveOptions,
   type LeaveResult,
   lifecycleOf,
+  trackHandler,
   type UnconfirmedState,
 } from '../node/leave.ts'
 import type { Plugin } from '../node/plugin.ts'
@@ -282,14 +283,8 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
 
   #track(result: Result): Result {
     if (!(result instanceof Promise)) return result
-    const description = `the handler for "${this.name}"`
-    const end = this.name.startsWith('hearsay.')
-      ? undefined
-      : lifecycleOf(this.#context.node).work.begin({ description })
-    const onSettled = (): void => {
-      this.#running--
-      end?.()
-    }
+    if (!this.name.startsWith('hearsay.')) trackHandler(this.#context.node, `the handler for "${this.name}"`, result)
+    const onSettled = (): void => void this.#running--
     this.#running++
     result.then(onSettled, onSettled)
     return result

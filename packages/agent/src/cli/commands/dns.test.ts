@@ -35,6 +35,11 @@ describe('DNS in an agent', () => {
     expect([a.dnsAddress, b.info().dns]).toEqual([undefined, b.dnsAddress])
   })
 
+  it('answers a query that arrives while it is starting its cluster', async () => {
+    const { dnsAddress = '' } = await start('a', { dns: '127.0.0.1:0', bind: `127.0.0.1:${await freePort()}` })
+    expect((await dnsQuery(dnsAddress, { name: 'a.node.consul', type: 'A' })).rcode).toBe('NOERROR')
+  })
+
   it('answers SERVFAIL while it has not reached its cluster', async () => {
     const { dnsAddress = '' } = await start('a', { dns: '127.0.0.1:0', join: `127.0.0.1:${await freePort()}` })
     expect((await dnsQuery(dnsAddress, { name: 'web.service.consul', type: 'A' })).rcode).toBe('SERVFAIL')

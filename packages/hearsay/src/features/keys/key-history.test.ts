@@ -20,6 +20,13 @@ async function start() {
   return { net, a, b, rotate }
 }
 
+it('a rotation waits for a node that is about to start its cluster', async () => {
+  const net = virtualNetwork()
+  const a = await net.createNode({ name: 'a', key: K1, join: 'a' })
+  const steps = a.keys.rotate({ key: K2 })
+  expect((await net.settle(steps.next())).value).toMatchObject({ phase: 'installed' })
+})
+
 it('a node that was down after installing a key switches to it once the old key is refused', async () => {
   const { net, a, b } = await start()
   await net.settle(a.keys.install(K2))

@@ -27,6 +27,9 @@ import type { KeyringManager } from './keyring-manager.ts'
 import { serveOffline } from './offline-members.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
+/** How long a rotation waits for a starting node to join its cluster. */
+const JOIN_WAIT_MS = 5000
+
 /**
  * The number of messages that can safely be encrypted with one key. The limit is higher for hearsay, because its nonces
  * are counters and memberlist's are random. See docs/decisions/0024.
@@ -85,7 +88,6 @@ export class NodeKeys {
   readonly #deprecation: KeyDeprecation | undefined
   readonly #usage: (() => number) | undefined
   #isRotating = false
-  #hasJoined = false
 
   /** @internal */
   constructor(context: PluginContext, sender: KeySender, keyringManager: KeyringManager | undefined) {
@@ -97,7 +99,6 @@ export class NodeKeys {
     if (this.#deprecation === undefined) return
     handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)
     serveOffline(context)
-    context.hook('start', () => void context.joined.then(() => (this.#hasJoined = true)))
   }
 
   /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */
@@ -192,8 +193,8 @@ export class NodeKeys {
    * Replaces the cluster's primary key. The old key is removed only after every member has the new key, including
    * members that are currently offline. The rotation advances only while you iterate over the returned generator.
    *
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if this node has not joined its cluster, at least half of the members have
-   *   failed, or a live member cannot install the new key;
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if this node does not join its cluster within 5 seconds, at least half of
+   *   the members have failed, or a live member cannot install the new key;
    *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
    * @example
    * for await (const { phase, key } of node.keys.rotate()) console.log(phase, key)
@@ -207,12 +208,13 @@ export class NodeKeys {
       ...CHANGE_OPTION_RULES,
     })
     if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
-    if (!this.#hasJoined) {
-      const problem = `node ${context.node.name} has not joined its cluster, and a new key would lock it out`
-      throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait until it is ready`)
-    }
     this.#isRotating = true
     try {
+      await context.node.ready({ timeoutMs: JOIN_WAIT_MS, signal: options.signal }).catch((cause: HearsayError) => {
+        if (cause.code !== 'ERR_TIMEOUT') throw cause
+        const problem = `node ${context.node.name} has not joined its cluster, and a new key would lock it out`
+        throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait until it is ready`, { cause })
+      })
       yield* rotate(
         { context, keyringManager, client: this.#client, deprecation: this.#deprecation as KeyDeprecation },
         options,

@@ -1,7 +1,7 @@
 import { type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
-import { lifecycleOf } from '../../node/leave.ts'
+import { trackHandler } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
@@ -171,8 +171,7 @@ export class RingServer {
   /** Makes a shutdown wait for a handler before the leave begins, while the handler can still use the node. */
   #track(result: Promise<unknown>): Promise<unknown> {
     const { node, settings } = this.#ring
-    const end = lifecycleOf(node).work.begin({ description: `a handler of ring "${settings.name}"` })
-    result.then(end, end)
+    trackHandler(node, `a handler of ring "${settings.name}"`, result)
     return result
   }
 }
