@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
 import type { AddressInfo, Server } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express from 'express'
 import { fastify } from 'fastify'
@@ -60,6 +61,10 @@ async function serve(): Promise<void> {
   void (async () => {
     for await (const { topic } of node.topic('loop')) await work(topic)
   })()
+  const orders = await node.store('orders')
+  void (async () => {
+    for await (const { key } of orders.watch()) await work(key)
+  })()
   const echoes = node.topic('echoes')
   node.topic('ticks').on('message', async () => void (await sleep(5), await echoes.publish('')))
   if (fault === 'singleton')
@@ -69,7 +74,9 @@ async function serve(): Promise<void> {
       throw new Error('the position was not saved')
     })
 
-  async function answer({ url }: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { url } = request
+    if (url === '/upload') await text(request).catch(() => work('cleanup').then(() => sleep(6000)))
     if (url === '/throw') throw new Error('a bug')
     if (url === '/stream') response.writeHead(200, { 'content-type': 'text/event-stream' }).write('first ')
     if (url === '/early') response.end()
@@ -89,6 +96,11 @@ async function serve(): Promise<void> {
       await work('request')
     })
     app.all('/timeout', { handlerTimeout: 10 }, () => work('request'))
+    app.all('/error', () => Promise.reject(new Error('a bug')))
+    app.setErrorHandler(async (_error, { url }, reply) => {
+      reply.code(500).send()
+      if (url === '/error') await work('request')
+    })
     app.all('/hook', async () => '')
     app.addHook('onResponse', async ({ url }) => url === '/hook' && work('request'))
     await app.register(fastifyHearsay, { node, timeoutMs: 120_000, signals: mode !== 'fastify closed by hand' })

@@ -67,12 +67,31 @@ describe.concurrent('a shutdown waits for', () => {
     ['fastify', '/early'],
     ['fastify', '/timeout'],
     ['fastify', '/hook'],
+    ['fastify', '/error'],
   ] as const)('work that follows the response: %s %s', async ([mode, path], context) => {
     const { service, url, printed, expectExit } = await start(mode, context)
     await text(await once(request(url + path, { method: 'PUT', agent: false }).end(), 'response').then(([one]) => one))
     await printed('working on request')
     service.signal('SIGTERM')
     await expectExit(0, 'request')
+  })
+
+  it('a handler whose upload was aborted', async (context) => {
+    const { service, url, printed, expectExit } = await start('http', context)
+    const put = request(`${url}/upload`, { method: 'PUT', headers: { expect: '100-continue' } }).on('error', () => {})
+    await once(put, 'continue')
+    put.destroy()
+    await printed('working on cleanup')
+    service.signal('SIGTERM')
+    await expectExit(0, 'request')
+  })
+
+  it('a loop over the changes of a store', async (context) => {
+    const { peer, service, printed, expectExit } = await start('http', context)
+    await (await peer.store('orders')).set('order', '')
+    await printed('working on order')
+    service.signal('SIGTERM')
+    await expectExit(0, 'order')
   })
 
   it('a ring handler that outlasts handoffTimeoutMs', async (context) => {

@@ -154,7 +154,8 @@ function hadFault(
     new Set(names).size > 1 ||
     !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
-  const kinds = ['absence', 'pause', 'crash', 'heavy loss', 'minority'] as const
+  const kinds: Disturbance['kind'][] = ['absence', 'pause', 'crash', 'heavy loss', 'minority']
+  if (rejection.code === 'ERR_MEMBER_LOST') kinds.push('reset')
   const needsOthers = ({ kind }: Disturbance): boolean =>
     isMoving || (kind === 'heavy loss' && history.isExclusive === true)
   return disturbancesIn(history, kinds, at, rejection.at).some(

@@ -6,6 +6,8 @@ it.for([
   [33, 'a cache joins while all other members leave'],
   [61, 'two connections move to tunnels through each other after a heal'],
   [137, 'a new member at the address of one that has just left gets its messages promptly'],
+  [31, 'the writes of a short job reach only one replica'],
+  [159, 'in strict mode, a publisher leaves just before a subscriber starts, and then restarts'],
   [149, 'a node joins a seed that suspects a healthy member'],
   [210, 'a key moves across a partition while a request waits'],
 ] as const)('seed %i: %s', async ([seed]) => {

@@ -59,8 +59,11 @@ export interface ClosableStorage extends RecordStorage {
   readonly copy?: {
     /** The folder of this copy. */
     readonly folder: string
-    /** Set if another copy is newer. Call it once this copy has caught up, or a restart prefers the other one. */
-    readonly onSynced: (() => Promise<void>) | undefined
+    /**
+     * Passes each other copy that is not in use to `merge`, and empties it if `merge` resolves with true. Resolves with the
+     * number of other copies that are in use.
+     */
+    mergeOthers(merge: (other: RecordStorage) => Promise<boolean>): Promise<number>
   }
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>

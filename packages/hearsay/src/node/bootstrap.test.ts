@@ -128,6 +128,15 @@ describe('a seed that restarts', () => {
     expect(aliveCount(restarted)).toBe(3)
   })
 
+  it('is found after such a deploy by the old seed, which has no seeds of its own', async () => {
+    const net = dataNetwork()
+    const [, next] = await startAll(net, 2, (i) => ({ join: i === 0 ? [] : 'n0' }))
+    await net.settle(next.leave())
+    const restarted = await net.restart(next, { join: 'n1' })
+    await net.settle(restarted.ready())
+    expect(aliveCount(restarted)).toBe(2)
+  })
+
   it('stays away from its former cluster if it has no seeds, or those of another cluster', async () => {
     const net = dataNetwork()
     const [seed, moved, retired] = await startAll(net, 3, () => ({ join: 'n0' }))

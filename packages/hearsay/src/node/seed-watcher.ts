@@ -109,7 +109,7 @@ export class SeedWatcher {
   }
 
   #wake(): void {
-    if (this.#state !== 'idle' || this.#seeds.length === 0) return
+    if (this.#state !== 'idle' || this.#seeds.length + this.#departed.length === 0) return
     this.#state = 'watching'
     this.#context.host.schedule(this.#context.graceMs / ROUNDS_PER_GRACE, () => this.#onRound())
   }

@@ -122,11 +122,10 @@ export class SocketHost implements NodeHost {
   }
 
   openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
-    const open = (folder: string): Promise<ClosableStorage> => LmdbStorage.open(folder, { onFailure })
-    if (!isReplica) return detached(() => open(path))
+    if (!isReplica) return detached(() => LmdbStorage.open(path, { onFailure }))
     return detached(async () => {
       const own = this.#copies.get(path)
-      const storage = await openNewestCopy(path, this.#portCount, open, own)
+      const storage = await openNewestCopy(path, this.#portCount, { onFailure }, own)
       this.#copies.set(path, storage.copy?.folder ?? path)
       return storage
     })

@@ -25,8 +25,11 @@ const TYPES_ON_DISK = 2
 const PAYLOAD_BYTES = [30, 1000, 65_536, 140_000]
 /** The documented errors of `ready()` when the other replicas cannot be reached. */
 const READY_ERRORS = ['ERR_NOT_CAUGHT_UP', 'ERR_UNAVAILABLE', 'ERR_TIMEOUT']
-/** A generous bound on the time in which a write reaches the other replicas, if nothing is wrong. */
-const REPLICATION_MS = SECOND
+/**
+ * A bound on the time in which a write reaches the other replicas, if nothing is wrong. A CRDT's update passes through
+ * other members, and is repaired later if one of them has just left.
+ */
+const REPLICATION_MS = { store: SECOND, crdt: 3 * SECOND }
 const FETCH_TIMEOUT_MS = 20 * SECOND
 
 type Escrow = Pick<ReplicatedValue<Stock | BoundedCounter>, 'name' | 'value' | 'ready'>
@@ -119,10 +122,11 @@ export class StateApplication {
       ...faults.flatMap(({ from, to }) => (to > round.startedAt ? from : [])),
     )
     const reading = replica.read()
+    const replicationMs = this.#stores.includes(replica) ? REPLICATION_MS.store : REPLICATION_MS.crdt
     for (const source of live.filter((other) => known.some((via) => timeline.haveMet(via, other)))) {
       const isOwed = (write: Write, heldSince: number): boolean =>
         (source.settledAt !== undefined && write.at < round.startedAt) ||
-        Math.max(write.at, heldSince, source.syncedAt ?? Number.POSITIVE_INFINITY) + REPLICATION_MS < calmUntil
+        Math.max(write.at, heldSince, source.syncedAt ?? Number.POSITIVE_INFINITY) + replicationMs < calmUntil
       ledger.observeReady(process, replica.name, reading, source, isOwed, this.#net.now)
     }
   }

@@ -88,6 +88,10 @@ export class CrdtRegistry {
   }
 
   /** Call when the node has joined its cluster. */
+  onMemberGone(): void {
+    for (const { siblings } of this.#current.values()) siblings.onMemberGone()
+  }
+
   onJoined(): void {
     this.#hasJoined = true
     this.#context.run(() => this.#replicator.onJoined())

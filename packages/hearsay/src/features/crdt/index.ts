@@ -58,6 +58,7 @@ export function crdt(...none: []): Plugin<CrdtApi> {
     setup(context) {
       const registry = new CrdtRegistry(context)
       context.hook('start', () => void context.joined.then(() => registry.onJoined()))
+      context.membership.swim.on('member-gone', () => registry.onMemberGone())
       context.hook('drain', (drain) => registry.drain(drain))
       context.hook('closing', () => registry.abort())
       context.hook('close', () => registry.released())

@@ -1,7 +1,9 @@
 import { HearsayError } from 'hearsay-common'
+import type { RecordStorage } from '../../core/record-storage.ts'
 import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
+import { SiblingCopies } from '../../plugin-api/sibling-copies.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { CrdtReplicator } from './protocol/crdt-replicator.ts'
 import type { HandoverFailure } from './protocol/events.ts'
@@ -34,6 +36,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly result: Promise<UnconfirmedState | undefined>
   /** Resolves when the replica is closed and its folder is unlocked. */
   readonly released: Promise<void>
+  readonly siblings: SiblingCopies
   readonly #context: PluginContext
   readonly #replicator: CrdtReplicator
   readonly #name: string
@@ -70,10 +73,12 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
     this.released = this.#closed.promise.then(() => folder?.close())
     this.result = this.#result()
-    folder?.reportSynced(
-      () => this.catchUp(),
-      () => !this.isOpen,
-    )
+    this.siblings = new SiblingCopies(context, folder?.storage, {
+      isClosed: () => !this.isOpen,
+      peers: () => replicator.syncOf(name)?.peers.live.map(({ id }) => id) ?? [],
+      sync: () => this.#sync(),
+      merge: (other) => this.#mergeCopy(other),
+    })
   }
 
   get id(): string {
@@ -177,7 +182,22 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     })
   }
 
-  async catchUp(): Promise<void> {
+  catchUp(): Promise<void> {
+    return this.siblings.catchUp()
+  }
+
+  async #mergeCopy(other: RecordStorage): Promise<boolean> {
+    const context = this.#context
+    const rows = this.folder?.rowsOf(other)
+    for (const row of rows ?? []) {
+      if (!this.isOpen || !context.run(() => this.#replicator.syncOf(this.#name)?.mergeSaved(row))) return false
+      await new Promise<void>((resolve) => context.host.defer(resolve))
+    }
+    await this.#flush()
+    return rows !== undefined
+  }
+
+  async #sync(): Promise<void> {
     if (!this.isOpen) return
     await new Promise<void>((resolve, reject) => {
       this.#catchingUp.push({ resolve, reject })

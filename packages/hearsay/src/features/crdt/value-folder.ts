@@ -1,10 +1,9 @@
 import { badOption, ByteReader, ByteWriter, DecodeError, errorMessage, HearsayError, type Steps } from 'hearsay-common'
 import { crc32 } from '../../codec/index.ts'
-import type { StorageWrite } from '../../core/record-storage.ts'
+import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { reportSynced } from '../../plugin-api/report-synced.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
@@ -43,8 +42,8 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   readonly pieces: PieceSet<S> | undefined
   /** The current storage error, or undefined if the storage works. */
   failure: HearsayError | undefined
+  readonly storage: ClosableStorage
   readonly #context: PluginContext
-  readonly #storage: ClosableStorage
   readonly #header: Header
   readonly #reserve: ReserveFile
   /** The deltas that are being written. If the storage fails, they go to the reserve file. */
@@ -102,7 +101,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   ) {
     this.#context = context
     this.path = path
-    this.#storage = storage
+    this.storage = storage
     this.#reserve = new ReserveFile(context.host.files, storage.copy?.folder ?? path)
     this.state = new type.State()
     const stored = readHeader(storage, path)
@@ -119,13 +118,19 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
       )
   }
 
-  /** See `reportSynced`. */
-  reportSynced(catchUp: () => Promise<void>, isClosed: () => boolean): void {
-    void reportSynced(this.#context, this.#storage, catchUp, isClosed)
+  /** Returns the rows of another worker's copy, or undefined if it has another value or format. */
+  rowsOf(other: RecordStorage): Iterable<Uint8Array> | undefined {
+    const header = readHeader(other, this.path)
+    const { version, name, kind } = this.#header
+    if (header === undefined) return []
+    if (header.version !== version || header.name !== name || header.kind !== kind) return undefined
+    return (function* () {
+      for (let row = header.first; row < header.next; row++) yield verified(other.get(keyOf(row)), `row ${row}`)
+    })()
   }
 
   *#load(type: Crdt<S, unknown>): Steps {
-    const [storage, pieces] = [this.#storage, this.pieces]
+    const [storage, pieces] = [this.storage, this.pieces]
     const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
     for (let row = this.#header.first; row < this.#header.next; row++) {
       const bytes = verified(storage.get(keyOf(row)), `row ${row}`)
@@ -197,7 +202,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   async #close(): Promise<void> {
     try {
-      await this.#storage.close?.()
+      await this.storage.close?.()
     } catch (error) {
       this.#fail(error)
     }
@@ -212,7 +217,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     const writes = ++this.#writes
     if (delta !== undefined) this.#saving.add(delta)
     try {
-      this.#storage.write([...batch, [HEADER_KEY, encodeHeader(this.#header)]], () => {
+      this.storage.write([...batch, [HEADER_KEY, encodeHeader(this.#header)]], () => {
         this.#savedWrites = writes
         if (delta !== undefined) this.#saving.delete(delta)
         this.#release(writes)
@@ -241,7 +246,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   /** Retries the failed writes, and saves a snapshot of any changes made since the failure. */
   async #recover(): Promise<void> {
     const { failure } = this
-    await this.#storage.retry?.()
+    await this.storage.retry?.()
     if (this.failure !== failure || this.#closing !== undefined) return
     this.failure = undefined
     if (this.#unsaved !== undefined) {
@@ -270,7 +275,7 @@ function encodeHeader({ version, name, kind, first, next }: Header): Uint8Array 
  * Reads a folder's header, or returns undefined for an empty folder. In every format version, the header begins with
  * the version number and ends with a checksum.
  */
-function readHeader(storage: ClosableStorage, path: string): Header | undefined {
+function readHeader(storage: RecordStorage, path: string): Header | undefined {
   const bytes = storage.get(HEADER_KEY)
   if (bytes === undefined) {
     const [first] = storage.entries('')

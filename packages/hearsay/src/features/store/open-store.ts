@@ -7,8 +7,10 @@ import type { PluginContext } from '../../node/plugin.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
 import type { ReserveFile } from '../../plugin-api/reserve-file.ts'
+import { SiblingCopies } from '../../plugin-api/sibling-copies.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import { mayWrite, type Partition, type PartitionApi, type PartitionPolicy } from '../partition/index.ts'
+import { mergeCopy } from './merge-copy.ts'
 import type { HandoverResult } from './protocol/handover.ts'
 import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
@@ -43,6 +45,7 @@ export type AnyOpenStore = Pick<
   | 'subject'
   | 'missing'
   | 'multiplexed'
+  | 'siblings'
   | 'mayWrite'
   | 'isClosed'
   | 'released'
@@ -66,6 +69,7 @@ export class OpenStore<T> {
   readonly pending: Waiters
   /** Resolves when the replica is closed and its folder is unlocked. */
   readonly released: Promise<void>
+  readonly siblings: SiblingCopies
   readonly #services: StoreServices
   readonly #options: ValidatedStoreOptions<T>
   readonly #storage: ClosableStorage | undefined
@@ -115,6 +119,12 @@ export class OpenStore<T> {
     this.released = new Promise((resolve) => (this.#resolveReleased = resolve))
     this.multiplexed = context.run(() => multiplexer.open(name, setup, options.settings))
     this.replica = this.multiplexed.replica
+    this.siblings = new SiblingCopies(context, storage, {
+      isClosed: () => this.#isClosed,
+      peers: () => this.multiplexed.peers.live.map(({ id }) => id),
+      sync: () => new Promise((resolve) => context.run(() => this.multiplexed.catchUp(resolve))),
+      merge: (other) => mergeCopy(this, storage as RecordStorage, other),
+    })
     this.#reserve = reserve?.file
     if (reserve !== undefined && (reserve.records.length > 0 || reserve.file.hasGap))
       context.run(() => this.replica.mergeUnsaved(reserve.records, reserve.file.hasGap, () => this.#clearReserve()))
@@ -221,16 +231,21 @@ export class OpenStore<T> {
   async catchUp(): Promise<void> {
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
-    await new Promise<void>((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve)))
+    await this.siblings.catchUp()
     if (this.replica.isComplete) return
     const { message, advice } = incompleteFinding(this.name)
     throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}`)
   }
 
   /** Declares the replica complete, whatever its partition policy. @throws {HearsayError} `ERR_FILE` or `ERR_CLOSED`. */
-  async markComplete(): Promise<void> {
+  markComplete(): Promise<void> {
+    return this.save((callbacks) => this.replica.markComplete(callbacks))
+  }
+
+  /** Like {@link commit}, for a change that is no new write, and so is allowed in a minority too. */
+  async save(apply: (callbacks: WriteCallbacks) => void): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
-    await this.#commitLocally((callbacks) => this.replica.markComplete(callbacks))
+    await this.#commitLocally(apply)
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_FILE` or `ERR_UNAVAILABLE`. */

@@ -1,6 +1,6 @@
 import { checkOptions, checkString, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { type ReadyCheck, type WaitOptions, withWaitLimits } from 'hearsay-common/io'
-import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { type LeaveOptions, lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Encodable } from '../../plugin-api/codec.ts'
 import { replicaCheck } from '../../plugin-api/ready.ts'
@@ -217,6 +217,8 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
     const cleanup: (() => void)[] = []
     const host = {
       changeOf: (key: string, version: number) => this.#changeOf(key, version),
+      onLoop: (isIdle: () => boolean) =>
+        lifecycleOf(this.#store.context.node).work.begin({ description: `a loop over store "${this.name}"`, isIdle }),
       onEnd: () => {
         for (const stop of cleanup) stop()
       },

@@ -8,7 +8,6 @@ import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { alreadyOpen, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
-import { reportSynced } from '../../plugin-api/report-synced.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -85,6 +84,7 @@ export class StoreRegistry {
       const { code, message, advice } = settingsFinding(store, nameOf(context, peer), difference)
       warn(store, { code, message: `${message}. ${advice}`, peer: context.membership.addressOf(peer) })
     })
+    mounted.on('member-gone', () => this.#open().forEach(({ siblings }) => siblings.onMemberGone()))
     detector.partition?.healWith(new StoreHealing(context, () => this.#open().map(({ multiplexed }) => multiplexed)))
     context.diagnose(() => this.#open().flatMap((store) => this.#findingsOf(store)))
     context.hook('start', () => void context.joined.then(() => this.#onJoined()))
@@ -168,13 +168,6 @@ export class StoreRegistry {
         reserve,
       )
       this.#stores.set(name, store)
-      if (storage !== undefined)
-        void reportSynced(
-          this.#context,
-          storage,
-          () => store.catchUp(),
-          () => store.isClosed,
-        )
       void store.released.then(() => this.#forget(store, folder))
       return new ReplicatedStore(store, options.signal)
     } catch (error) {

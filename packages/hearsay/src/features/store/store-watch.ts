@@ -8,6 +8,8 @@ export interface WatchHost<T> {
    * repair is reported as a new change.
    */
   changeOf(key: string, version: number): StoredChange<T> | undefined
+  /** Called when a `for await` loop starts. Returns the function to call when the loop ends. */
+  onLoop(isIdle: () => boolean): () => void
   onEnd(watch: StoreWatch<T>): void
 }
 
@@ -25,6 +27,8 @@ export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
   /** The version of the latest unread change, by key. */
   readonly #waiting = new Map<string, number>()
   readonly #wakeups: BoundedStream<true>
+  #endLoop: (() => void) | undefined
+  #isAwaited = false
 
   constructor(signal: AbortSignal | undefined, host: WatchHost<T>, replay?: Iterable<readonly [string, number]>) {
     this.#host = host
@@ -59,17 +63,25 @@ export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
     for (;;) {
       const value = this.#take()
       if (value !== undefined) return { done: false, value }
-      const { done = false } = await this.#wakeups.next()
-      if (done) return { done, value: undefined }
+      this.#isAwaited = true
+      const { done = false } = await this.#wakeups.next().catch((error: unknown) => {
+        this.#endLoop?.()
+        throw error
+      })
+      this.#isAwaited = false
+      if (done) return this.return()
     }
   }
 
   async return(): Promise<IteratorResult<StoredChange<T>>> {
+    this.#endLoop?.()
     this.end()
     return { done: true, value: undefined }
   }
 
+  /** A loop is busy unless it waits for a change. A shutdown waits for busy loops. */
   [Symbol.asyncIterator](): this {
+    this.#endLoop ??= this.#host.onLoop(() => this.#isAwaited)
     return this
   }
 

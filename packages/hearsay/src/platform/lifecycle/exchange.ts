@@ -18,6 +18,7 @@ export interface Input {
   readonly url?: string | undefined
   /** Whether the whole body has arrived. */
   readonly complete?: boolean
+  listenerCount?(event: string): number
 }
 
 /**
@@ -30,7 +31,7 @@ export class Exchange {
   readonly description: string
   /** The response, while it is open. */
   output: Output | undefined
-  /** Whether nothing is lost if the handler does not end: the method is safe, or the body has never arrived. */
+  /** Whether nothing is lost if the handler does not end: the method is safe, or it waits for a body that never arrives. */
   isHarmless: boolean
   /** The number of listeners, handlers and hooks whose promise is pending. */
   pending = 0
@@ -96,7 +97,8 @@ export class Exchange {
   #onClose(input: Input, output: Output): void {
     this.output = undefined
     this.#isClosed = true
-    if (input.complete === false && !output.writableEnded) this.isHarmless = true
+    const missesAbort = input.listenerCount?.('end') !== 0 && input.listenerCount?.('error') === 0
+    if (input.complete === false && !output.writableEnded && (this.pending === 0 || missesAbort)) this.isHarmless = true
     if (output.writableEnded) this.#expectsEnd = false
     this.#update()
     if (!this.#exchanges.has(this)) return

@@ -8,8 +8,8 @@ const FASTIFY_HOOKS = [
   ...['onResponse', 'onError', 'onTimeout', 'onRequestAbort'],
 ]
 
-/** A handler or hook of Fastify. The hook `onRequestAbort` gets no reply. */
-type FastifyFunction = (request: { raw: object }, reply?: { raw?: Output }, ...rest: unknown[]) => unknown
+/** A handler or hook of Fastify. Its arguments include the request, whose `raw` is the server's request. */
+type FastifyFunction = (...args: ({ readonly raw?: object } | undefined)[]) => unknown
 
 /** The parts of the frameworks' diagnostics messages that are used. */
 interface Message {
@@ -48,6 +48,11 @@ export class FrameworkHandlers {
     if (route === undefined || this.#routes.has(route)) return
     this.#routes.add(route)
     route['handler'] = this.#wrap(route['handler'] as FastifyFunction)
+    // Routes share their error handlers, each of which inherits from the next outer one.
+    for (let on = route['errorHandler'] as { func?: FastifyFunction }; on?.func; on = Object.getPrototypeOf(on)) {
+      if (!this.#routes.has(on)) on.func = this.#wrap(on.func)
+      this.#routes.add(on)
+    }
     for (const name of FASTIFY_HOOKS) {
       const hooks = route[name]
       if (Array.isArray(hooks)) route[name] = hooks.map((hook: FastifyFunction) => this.#wrap(hook))
@@ -63,7 +68,7 @@ export class FrameworkHandlers {
     return function (this: unknown, ...args) {
       const result = original.apply(this, args)
       if (!isPromise(result)) return result
-      const end = exchanges.get(args[1]?.raw ?? args[0].raw)?.extend()
+      const end = exchanges.get(args.findLast((arg) => arg?.raw)?.raw ?? {})?.extend()
       if (end !== undefined) result.then(end, end) // Fastify handles a rejection
       return result
     }

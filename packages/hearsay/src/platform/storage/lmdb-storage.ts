@@ -4,6 +4,7 @@ import { fileError } from 'hearsay-common/io'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
+import { LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 
 /** Options for {@link LmdbStorage.open}. */
@@ -98,6 +99,14 @@ export class LmdbStorage implements RecordStorage {
       () => {},
     )
     await committed.catch(async (error: unknown) => Promise.reject(await causeOf(error)))
+  }
+
+  /** Removes all records in one transaction. No write may be pending. */
+  async clear(): Promise<void> {
+    await this.#database.batch(() => {
+      void this.#database.clearAsync()
+      void this.#database.put(LAYOUT_KEY, Buffer.of(LAYOUT))
+    })
   }
 
   /** Flushes pending writes and releases the lock on the folder. */

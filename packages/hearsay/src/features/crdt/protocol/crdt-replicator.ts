@@ -12,6 +12,7 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 import { SignedReplica } from './signed-replica.ts'
 import type { Crdt, CrdtState } from './types/crdt.ts'
 import type { CrdtReplica } from './types/replica.ts'
+import type { ValueSync } from './value-sync.ts'
 
 /**
  * Local deltas are batched for this long, so that a burst of updates becomes one message. The delay is too short to
@@ -96,6 +97,10 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   /** Returns whether a value is open and has finished its first sync. */
   isSynced(name: string): boolean {
     return this.#open.get(name)?.sync.isSynced ?? false
+  }
+
+  syncOf(name: string): ValueSync | undefined {
+    return this.#open.get(name)?.sync
   }
 
   /** Returns the unreachable members that are holding up a value's first sync. */

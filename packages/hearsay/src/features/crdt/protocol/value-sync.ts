@@ -126,6 +126,12 @@ export class ValueSync {
     )
   }
 
+  /** Merges a row of another worker's folder. Returns false if it is rejected. */
+  mergeSaved(delta: Uint8Array): boolean {
+    const merge = (): void => this.#merge(delta)
+    return problemOf(merge, () => {}) === undefined
+  }
+
   /** Starts a round of anti-entropy. */
   compare(peer: PeerId): void {
     if (this.#setup.ports.signatures && ++this.#rounds % ROUNDS_PER_SUMMARY === 0) this.#sendSummary(peer, false)

@@ -64,6 +64,8 @@ export interface RemotePublisher {
   isFinal: boolean
   /** Whether another member has reported that this publisher is gone for good. Used only in strict mode. */
   isRumoredFinal?: boolean
+  /** Whether a member has reported that the publisher may return. Used only in strict mode. */
+  mayReturn?: boolean
   /**
    * True if another instance was already using the publisher's name when this node first heard of the publisher. If so,
    * a later join under that name does not count as a restart of the publisher.
@@ -177,7 +179,11 @@ export class PublisherTable {
       const hasName = publisher.name === node && publisher.wasReplaced !== true
       if (!publisher.isFinal && (hasName || last.peer === peer)) replaced.push([publisher, last.peer])
     })
-    for (const [publisher, lastPeer] of replaced) this.#witness(publisher, lastPeer, true)
+    for (const [publisher, lastPeer] of replaced) {
+      // If all witnesses say that it has left, its successor is no sign that it kept publishing until now.
+      if (lastPeer === undefined && isReportedFinal(publisher)) publisher.isFinal = true
+      else this.#witness(publisher, lastPeer, true)
+    }
     this.#pull(peer)
   }
 
@@ -202,7 +208,9 @@ export class PublisherTable {
     const isNews = [...departures].reverse().map((each) => this.#merge({ ...each, ...doubt }, now, kind === 'rumor'))
     for (const { publisher: instance, isFinal } of doubt ? departures : []) {
       const publisher = this.#all.get(instance)
-      if (isFinal && publisher !== undefined && publisher.peer === undefined) publisher.isRumoredFinal = true
+      if (publisher === undefined || publisher.peer !== undefined) continue
+      if (isFinal) publisher.isRumoredFinal = true
+      else publisher.mayReturn = true
     }
     const oldest = departures.at(-1)
     if (kind !== 'truncated' || oldest === undefined || isNews[0] !== true) return
@@ -297,7 +305,7 @@ export class PublisherTable {
     publisher.peer = peer
     publisher.name = this.#context.peers.nameOf(peer) // another member may have given it a false one
     publisher.isFinal = publisher.isExact
-    publisher.isRumoredFinal = publisher.wasReplaced = false
+    publisher.isRumoredFinal = publisher.mayReturn = publisher.wasReplaced = false
     this.#listener.onReturned(publisher)
   }
 
@@ -335,12 +343,12 @@ export class PublisherTable {
   #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
     const { env, clock } = this.#context
     const now = clock()
-    const departures = publishers
-      .slice(0, MAX_DEPARTURES)
-      .map(({ instance, name = '', topics, endedAt, observation, isExact, isFinal }) => {
-        const idleMs = Math.min(Math.floor(now - endedAt), MAX_IDLE_MS)
-        return { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }
-      })
+    const departures = publishers.slice(0, MAX_DEPARTURES).map((publisher) => {
+      const { instance, name = '', topics, endedAt, observation, isExact } = publisher
+      const isFinal = publisher.isFinal || isReportedFinal(publisher)
+      const idleMs = Math.min(Math.floor(now - endedAt), MAX_IDLE_MS)
+      return { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }
+    })
     const message = (): Departures => ({ tag: TOPIC_TAGS.departures, kind, departures })
     while (departures.length > 1) {
       const share = env.packetBudget / env.sizeOf(message())
@@ -355,6 +363,10 @@ export class PublisherTable {
 /** Returns whether a filter includes a topic. */
 export function matches(filter: TopicFilter, topic: string): boolean {
   return filter?.includes(hashTopic(topic)) ?? true
+}
+
+function isReportedFinal({ isRumoredFinal, mayReturn }: RemotePublisher): boolean {
+  return isRumoredFinal === true && mayReturn !== true
 }
 
 /** Returns true if the publisher has published something, and its departure time is known. */

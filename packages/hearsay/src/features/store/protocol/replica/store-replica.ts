@@ -103,6 +103,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly #conditions = new ConditionWaiters()
   /** The action to run when the flush timer fires. Set by `#deferByTimer`. */
   #deferred = (): void => {}
+  /** The peers that have asked this replica to pull. Nobody else may have their records, so those are pushed on. */
+  readonly #handingOver = new Set<PeerId>()
   #settledAt: number
   #isExpiring = false
   #isLeaving = false
@@ -176,7 +178,11 @@ export class StoreReplica implements Layer<StoreMessage> {
       ...{ records, sampler, regions, bandwidth, wallMs, afterPushes, onInvalidMessage },
       priorities: priorityRanges(priorities),
       timer: TIMER.comparison,
-      merge: (from, received) => this.#merge(from, received),
+      merge: (from, received) => {
+        const merged = this.#merge(from, received)
+        if (this.#handingOver.has(from) && this.isComplete) this.#pusher.publish(merged.changed)
+        return merged
+      },
       onPeerClock: (peer, theirsMs, ageMs) => this.#checkClock(peer, theirsMs, ageMs),
     })
   }
@@ -371,6 +377,21 @@ export class StoreReplica implements Layer<StoreMessage> {
   mergeUnsaved(records: readonly Uint8Array[], hasGap: boolean, onDurable: () => void): void {
     if (hasGap) this.#records.firstSync.onPartial(this.#env.self, this.#wallMs(), true)
     this.#commit(this.#receive(records, this.#wallMs()).changes, onDurable)
+  }
+
+  /**
+   * Merges records from another copy on this node's disk, and pushes the new ones to peers. Returns false if any was
+   * rejected.
+   * @param lacksOlder - Whether this replica is incomplete until it has the whole copy.
+   */
+  mergeCopied(records: readonly Uint8Array[], lacksOlder: boolean, onDurable: (() => void) | undefined): boolean {
+    const { self } = this.#env
+    if (lacksOlder) this.#records.firstSync.onPartial(self, this.#wallMs(), true)
+    const { changes, obsolete, rejected } = this.#receive(records, this.#wallMs())
+    for (const rejection of rejected) this.#emit({ type: 'store-rejected', from: self, ...rejection })
+    if (obsolete.length > 0) this.#setAside(obsolete, [])
+    this.#commitLocal(changes, { onDurable })
+    return rejected.length === 0
   }
 
   /** Records that the first catch-up has ended. */
@@ -626,8 +647,12 @@ export class StoreReplica implements Layer<StoreMessage> {
   #onPullRequest(from: PeerId, requestId: number): void {
     const respond = (isComplete: boolean): void =>
       void this.#bandwidth.send(from, { tag: STORE_TAGS.pulled, requestId, isStored: isComplete && !this.#isLeaving })
-    if (this.#isLeaving || !this.isLoaded) respond(false)
-    else this.compareWith(from, (difference) => respond(difference?.isComplete === true && !difference.hasExpiredEarly))
+    if (this.#isLeaving || !this.isLoaded) return respond(false)
+    this.#handingOver.add(from)
+    this.compareWith(from, (difference) => {
+      this.#handingOver.delete(from)
+      respond(difference?.isComplete === true && !difference.hasExpiredEarly)
+    })
   }
 
   #onObsolete({ keys }: ObsoleteNotice): void {
