@@ -240,3 +240,24 @@ describe('ReplicatedStore.ready', () => {
     expect(await net.settle(Promise.all(sizes))).toEqual([1, 1, 1])
   })
 })
+
+it('keeps the busy replicas of a new store complete, so that one can restart alone', async () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const net = dataNetwork({ seed })
+    const [a, b] = [await net.createNode({ name: 'a' }), await net.createNode({ join: 'a' })]
+    const stores = await Promise.all([a, b].map((node) => node.store('flags', { durable: '/flags' })))
+    await net.settle(Promise.all(stores.map((flags) => flags.ready())))
+    await net.advance(1000)
+    const heal = net.partition([a], [b])
+    const value = new Uint8Array(2000)
+    for (const [i, flags] of stores.entries())
+      await net.settle(Promise.all(Array.from({ length: 1500 }, (_, key) => flags.set(`${key}.${i}`, value))))
+    await net.until(() => a.member(b.name)?.status === 'failed')
+    await net.advance(5000)
+    heal()
+    while (stores.every(({ size }) => size <= 1500)) await net.advance(0.5)
+    for (const node of [a, b]) net.crash(node)
+    await net.settle((await (await net.restart(a)).store('flags', { durable: '/flags' })).ready())
+    await net.settle((await (await net.restart(b)).store('flags', { durable: '/flags' })).ready())
+  }
+})

@@ -9,6 +9,8 @@ import type { PriorityRanges } from './range-queue.ts'
 import type { RecordTable } from './record-table.ts'
 import type { EncodedRecord } from './record.ts'
 import type { RemoteRegions } from './regions.ts'
+import { decodeReceived } from './record-receiver.ts'
+import { latestStamp } from './record.ts'
 
 /**
  * The timeouts for a summary and for a page of records. A page gets more time, because it may be large or delayed by
@@ -267,7 +269,8 @@ export class StoreAntiEntropy {
   #onSummary(running: Running): void {
     const { records, wallMs } = this.#host
     const { peerRecords, options } = running.exchange
-    if (records.totals.count === 0 && peerRecords > 0) records.firstSync.onPartial(options.peer, wallMs(), true)
+    if (records.totals.count === 0 && peerRecords > 0 && records.firstSync.covers(Number.POSITIVE_INFINITY))
+      records.firstSync.onPartial(options.peer, wallMs(), true)
     this.#continue(running)
   }
 
@@ -280,7 +283,14 @@ export class StoreAntiEntropy {
     let isMerged = false
     let isLast = false
     this.#env.clearTimer(running.timer)
-    if (exchange.hasMore) this.#host.records.firstSync.onPartial(exchange.options.peer, this.#host.wallMs(), false)
+    const { firstSync, totals } = this.#host.records
+    const nowMs = this.#host.wallMs()
+    const isOverdue = (bytes: Uint8Array): boolean => {
+      const record = decodeReceived(bytes, nowMs)
+      return typeof record !== 'string' && firstSync.covers(latestStamp(record).wallMs)
+    }
+    if (exchange.hasMore && firstSync.covers(0) && records.some(isOverdue))
+      firstSync.onPartial(exchange.options.peer, nowMs, totals.count === 0)
     this.#host.records.whenFlushed(() => {
       if (isMerged) this.#continue(running)
       else isLast = !this.#sendNext(running)

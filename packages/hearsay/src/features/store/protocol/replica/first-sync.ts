@@ -15,6 +15,7 @@ export class FirstSync {
   /** Whether {@link onComplete} has been called since the replica was opened. */
   #isDone = false
   #isDirty = false
+  #caughtUpAtMs = Number.POSITIVE_INFINITY
   /**
    * The peers with which a sync has begun and not ended. Undefined unless the replica was complete before those syncs.
    */
@@ -24,7 +25,7 @@ export class FirstSync {
     const row = storage.get(METADATA_KEYS.partial)
     this.#tombstoneMs = tombstoneMs
     this.#partialUntilMs = (row && readChecked(row, (from) => from.integer('a time'))) ?? 0
-    if (hasRecords) this.onCaughtUp()
+    if (hasRecords) this.onCaughtUp(Number.POSITIVE_INFINITY)
   }
 
   /**
@@ -36,8 +37,18 @@ export class FirstSync {
   }
 
   /** Records that the replica has caught up, which it may have done without any peer. */
-  onCaughtUp(): void {
-    if (this.#partialUntilMs === 0) this.#unfinished ??= new Set()
+  onCaughtUp(nowMs: number): void {
+    if (this.#partialUntilMs > 0) return
+    this.#unfinished ??= new Set()
+    this.#caughtUpAtMs = Math.min(this.#caughtUpAtMs, nowMs)
+  }
+
+  /**
+   * Returns whether the first sync should have brought a record of this time. Later writes are ordinary replication lag.
+   * If they counted, busy replicas could keep each other incomplete.
+   */
+  covers(writtenAtMs: number): boolean {
+    return !this.#isDone && writtenAtMs <= this.#caughtUpAtMs
   }
 
   /**

@@ -396,7 +396,7 @@ export class StoreReplica implements Layer<StoreMessage> {
 
   /** Records that the first catch-up has ended. */
   onCaughtUp(): void {
-    this.#records.firstSync.onCaughtUp()
+    this.#records.firstSync.onCaughtUp(this.#wallMs())
   }
 
   /** Declares an incomplete replica complete. Its peers follow when they next sync with it. */
