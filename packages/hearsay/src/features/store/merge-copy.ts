@@ -1,20 +1,30 @@
 import { sameBytes } from 'hearsay-common'
 import type { RecordStorage } from '../../core/record-storage.ts'
-import type { OpenStore } from './open-store.ts'
+import type { Context } from '../../plugin-api/context.ts'
 import { DeletionHistory } from './protocol/replica/deletion-history.ts'
+import type { WriteCallbacks } from './protocol/replica/entry.ts'
 import { FirstSync } from './protocol/replica/first-sync.ts'
 import { FIRST_KEY, METADATA_KEYS } from './protocol/replica/keys.ts'
 import { Quarantine } from './protocol/replica/quarantine.ts'
 import { storedKeys } from './protocol/replica/record-table.ts'
+import type { StoreReplica } from './protocol/replica/store-replica.ts'
 
 /** The limits of one step, which keep it to a few milliseconds. A signature takes much longer than a record. */
 const PAGE = { records: 1024, signedRecords: 32, bytes: 262_144 } as const
+
+/** The parts of an open store that a merge needs. */
+interface Target {
+  readonly context: Context
+  readonly replica: StoreReplica
+  save(apply: (callbacks: WriteCallbacks) => void): Promise<void>
+  markComplete(): Promise<void>
+}
 
 /**
  * Merges another worker's copy of a store, like a sync with a peer. Resolves with whether that copy is no longer needed.
  * @param own - The storage of `store`.
  */
-export async function mergeCopy<T>(store: OpenStore<T>, own: RecordStorage, other: RecordStorage): Promise<boolean> {
+export async function mergeCopy(store: Target, own: RecordStorage, other: RecordStorage): Promise<boolean> {
   const { replica, context } = store
   const [ours, theirs] = [own, other].map((storage) => storage.get(METADATA_KEYS.identity))
   if (ours === undefined || theirs === undefined || !sameBytes(ours, theirs)) return theirs === undefined
