@@ -69,6 +69,11 @@ export class ByteReader {
     return this.raw(label, this.integer(`the length of ${label}`)).slice()
   }
 
+  /** Returns a copy of all remaining bytes. */
+  rest(): Uint8Array {
+    return new Uint8Array(this.raw('the rest', this.#length - this.#reader.at))
+  }
+
   /** Reads a length-prefixed UTF-8 string. @throws {DecodeError} */
   text(label: string): string {
     return decodeUtf8(this.raw(label, this.integer(`the length of ${label}`)))

@@ -14,6 +14,7 @@ export type HearsayErrorCode =
   | 'ERR_COMPACTED'
   | 'ERR_CORRUPT'
   | 'ERR_DEADLINE_EXCEEDED'
+  | 'ERR_DEADLOCK'
   | 'ERR_DISCOVERY'
   | 'ERR_DISK_FULL'
   | 'ERR_EMPTY_BACKUP'

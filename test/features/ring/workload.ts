@@ -85,6 +85,7 @@ export class ShardingWorkload {
       merge: (local, received) => new Set([...local, ...received]),
       handle: (key, increment, { signal }) => this.#handle(key, increment, signal),
       requireQuorum,
+      concurrent: host.isNested === true, // keys that call each other would wait for each other
       balance: host.isBalanced === true && { intervalMs: 1000, minLoad: 1 },
     })
     this.ring.on('change', () => {

@@ -48,6 +48,16 @@ export { ring } from '../features/ring/index.ts'
 export type { Singleton, SingletonApi, SingletonOptions, SingletonTask } from '../features/singleton/api.ts'
 export { singleton } from '../features/singleton/index.ts'
 
+// Sharded maps
+export type {
+  ShardedMap,
+  ShardedMapApi,
+  ShardedMapEntry,
+  ShardedMapOptions,
+  ShardedMapSetOptions,
+} from '../features/sharded-map/api.ts'
+export { shardedMap } from '../features/sharded-map/index.ts'
+
 // Strong stores
 export type {
   StrongChange,

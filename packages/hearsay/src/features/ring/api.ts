@@ -32,17 +32,30 @@ export interface RingApi {
 
 /** Options for `node.ring()`. */
 export interface RingOptions<Request = unknown, Response = unknown, State = unknown> {
-  /** Handles the requests for the keys that this node owns. Handlers run concurrently, even for one key. */
+  /**
+   * Handles the requests for the keys that this node owns. The handlers and holds of one key run one at a time, in the
+   * order of their arrival.
+   */
   readonly handle?:
     | ((key: string, request: Request, context: RequestContext) => Response | Promise<Response>)
     | undefined
   /** The per-key state that moves to a key's new owner: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**
+   * The number of other members that keep a copy of each key's state, from 0 to 8. A response waits until they have the
+   * change, so that many members can crash at once without a loss. Backups prefer another zone, and then another host. The
+   * state of a key may then have 1 MiB when encoded. Requires `state`. Default: 0.
+   */
+  readonly backups?: number | undefined
+  /**
+   * Lets the handlers and holds of one key run at the same time. A handler that awaits between reading and writing state
+   * then needs its own lock. Not with `backups`. Default: `false`.
+   */
+  readonly concurrent?: boolean | undefined
+  /**
    * Merges two states of the same key. After a partition or a long pause, two members may each have state for the key.
-   * `merge` may be called again with a state that it has already merged. Without `merge`, the node emits the warning
-   * `ERR_HANDOFF_CONFLICT` and keeps only one state. If the node is serving the key, the local state wins. Otherwise,
-   * the received state wins.
+   * `merge` may be called again with a state that it has already merged. Without `merge`, the state that changed last
+   * wins, and the node emits the warning `ERR_HANDOFF_CONFLICT`.
    */
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
   /**
@@ -72,8 +85,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
    */
   readonly handoffTimeoutMs?: number | undefined
   /**
-   * The maximum number of requests that this node queues while it waits for a handoff. Further requests fail with
-   * `ERR_BUSY`. Default: 10000.
+   * The maximum number of requests that this node queues while it waits for a handoff, and also for any one key.
+   * Further requests fail with `ERR_BUSY`. Default: 10000.
    */
   readonly maxWaiting?: number | undefined
   /**
@@ -139,7 +152,8 @@ export interface BalanceOptions {
 /**
  * A ring that this node has joined.
  *
- * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
+ * `ready()` resolves when this node has heard from every live member and has received its keys. With `backups`, every key
+ * then has all of its copies, so any member can crash. With `requireQuorum`,
  * it also waits for its vote. If this node owns keys, `requireQuorum` also makes it wait for every member that might
  * still hold a lease.
  *
@@ -175,16 +189,27 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    * @param key - At most 1,024 bytes of UTF-8.
    * @param request - At most 15 MiB when encoded. The response has the same limit.
    * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
-   *   lost its lease while the handler ran.
+   *   lost its lease while the handler ran, and `ERR_DEADLOCK` if a handler requests its own key, directly or through
+   *   others. It is `ERR_UNDECODABLE` if the owner cannot decode the key's state. If the new state cannot be encoded, the
+   *   request fails with the codec's error, and the previous state is put back.
    * @throws {HearsayError} These codes mean that the handler did not run: `ERR_EMPTY_RING`, `ERR_NO_HANDLER`,
    *   `ERR_BUSY`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE` and `ERR_BAD_OPTION`. These codes mean that it
    *   may have run: `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` and `ERR_CLOSED`.
    */
   request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
   /**
+   * Deletes a key's state on its owner, even if the owner cannot decode it. Resolves with whether there was one.
+   *
+   * @throws {HearsayError} As {@link request} does.
+   * @example
+   * await node.ring('carts', { state: new Map() }).deleteState('asha')
+   */
+  deleteState(key: string, options?: RequestOptions): Promise<boolean>
+  /**
    * Keeps a key on this node while you work on it outside of `handle`. If this node owns the key, the call waits for
    * any handoff and resolves with a {@link KeyHold}. Release the hold when you have finished. If another member owns
-   * the key, the call resolves with `undefined`. A hold is not a lock: any number of callers can hold one key.
+   * the key, the call resolves with `undefined`. Other holds and requests for the key wait until the release, so do
+   * not await them in between, unless the ring is `concurrent`.
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
@@ -220,8 +245,11 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
 
 /** The result of `ring.acquire()`. */
 export interface KeyHold {
-  /** Lets the key move again. Further calls have no effect. */
-  readonly release: () => void
+  /**
+   * Ends the hold. With `backups`, await the result: it resolves once the backups have the key's new state. It rejects if
+   * that state cannot be encoded or saved. Further calls return the same promise.
+   */
+  readonly release: () => Promise<void>
   /**
    * This signal aborts when the node loses the key. Your work must then stop, and must not report success. The node
    * loses the key if the ring closes or the `requireQuorum` lease ends. If the key has to move, you must release the
@@ -254,6 +282,11 @@ export interface RingEvents extends HandleEvents {
   change: [change: RingChange]
   /** This node has received all of its newly assigned keys, and is serving them. */
   ready: []
+  /**
+   * In a ring with `backups`: all members that had some of the keys are gone, so those keys are now empty. Without
+   * `requireQuorum`, the members may only be behind a partition, and their keys return with them.
+   */
+  loss: [loss: { readonly members: readonly string[] }]
 }
 
 /** The argument of a ring's `change` event. */
@@ -279,7 +312,7 @@ export interface RingStats {
   readonly failed: number
   /** The number of requests that this node has served, including calls of `acquire()`. */
   readonly served: number
-  /** The number of requests on this node that are waiting for a handoff. */
+  /** The number of requests on this node that are waiting for a handoff, or for other work on their key. */
   readonly waiting: number
   /** The number of keys whose state this node has sent to other nodes. */
   readonly keysSent: number
@@ -291,4 +324,16 @@ export interface RingStats {
   readonly handoffTimeouts: number
   /** The number of keys with a conflict: this node received a state for the key, but already held a different state. */
   readonly conflicts: number
+  /** The option `backups`. The fields below are 0 if this node keeps no copies. */
+  readonly backups: number
+  /** The number of keys that this node owns. */
+  readonly keys: number
+  /** The number of other members' keys of which this node has a copy. */
+  readonly backupKeys: number
+  /** The number of this node's keys that have fewer backups than they should. */
+  readonly keysWithoutBackup: number
+  /** The approximate memory of this node's keys and backups, in bytes. */
+  readonly bytes: number
+  /** The number of `loss` events. */
+  readonly losses: number
 }

@@ -2,8 +2,9 @@ import { checkOptions, decodeUtf8, HearsayError, WAIT_RULES } from 'hearsay-comm
 import type { Waiters } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
-import { TRACE_CONTEXT } from '../rpc/index.ts'
+import { RemoteError, TRACE_CONTEXT } from '../rpc/index.ts'
 import type { RingRequestOptions } from './api.ts'
+import { writeChain } from './call-chain.ts'
 import type { RingContext } from './context.ts'
 import { shardOf } from './protocol/placement.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
@@ -17,6 +18,14 @@ const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 /** The rpc error codes that guarantee that the handler did not run. */
 const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
+
+interface Request {
+  readonly key: string
+  readonly method: string
+  readonly payload: Uint8Array
+  readonly options: RingRequestOptions
+  readonly onRetry: (() => void) | undefined
+}
 
 /**
  * Sends each request to the owner of its key. A member that does not own the key redirects the client. Members never
@@ -38,45 +47,61 @@ export class RingClient {
   }
 
   async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
-    const { node, settings, counters } = this.#ring
+    const { settings, isNodeBusy } = this.#ring
     checkKey(key)
     checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean' })
     const writer = writerFor(settings.name)
     writer.text(key)
     writer.bytes(encode(settings, request, 'request'))
+    writeChain(writer)
+    const method = isNodeBusy() ? METHODS.nested : METHODS.request
+    return this.send(key, method, writer.toBytes(), options, (response) => decode(settings, response, 'response'))
+  }
+
+  /**
+   * Calls a method on the owner of a key, and returns what `read` makes of the response.
+   * @param onRetry - Called before the payload is sent again after an attempt that may have run.
+   */
+  async send<T>(
+    key: string,
+    method: string,
+    payload: Uint8Array,
+    options: RingRequestOptions,
+    read: (response: Uint8Array) => T,
+    onRetry?: () => void,
+  ): Promise<T> {
+    const { node, settings, counters } = this.#ring
+    const request = { key, method, payload, options, onRetry }
     counters.requests++
     try {
-      const payload = writer.toBytes()
       const response = REQUESTS.hasSubscribers
-        ? REQUESTS.trace({ node, ring: settings.name, key }, ({ traceContext }) =>
-            this.#route(key, payload, options, traceContext),
-          )
-        : this.#route(key, payload, options)
-      return decode(settings, await response, 'response')
+        ? REQUESTS.trace({ node, ring: settings.name, key }, ({ traceContext }) => this.#route(request, traceContext))
+        : this.#route(request)
+      return read(await response)
     } catch (error) {
       counters.failed++
       throw error
     }
   }
 
-  async #route(
-    key: string,
-    payload: Uint8Array,
-    options: RingRequestOptions,
-    trace?: TraceContext,
-  ): Promise<Uint8Array> {
+  async #route({ key, method, payload, options, onRetry }: Request, trace?: TraceContext): Promise<Uint8Array> {
     const { host, ownership, settings, call } = this.#ring
     const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, signal } = options
     const deadline = host.now() + timeoutMs
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
-      new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
+      new HearsayError(code, `the request for ${settings.describeKey(key)} in ${settings.subject} ${problem}`, {
+        cause,
+      })
     let lost: string | undefined
     /** Returns `ERR_MEMBER_LOST` if an earlier attempt may have run the handler. Otherwise returns `error`. */
     const refusal = (error: HearsayError): HearsayError =>
       lost === undefined
         ? error
         : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
-    const method = this.#ring.isNodeBusy() ? METHODS.nested : METHODS.request
+    const onLost = (member: string): void => {
+      lost = member
+      onRetry?.()
+    }
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
@@ -97,19 +122,31 @@ export class RingClient {
             ...(trace && { [TRACE_CONTEXT]: trace }),
           })
         } catch (error) {
+          if (
+            idempotent &&
+            error instanceof RemoteError &&
+            error.code === 'ERR_MEMBER_LOST' &&
+            settings.backups !== undefined
+          ) {
+            onLost(member)
+            break
+          }
           if (!(error instanceof HearsayError)) throw error
           if (error.code === 'ERR_TIMEOUT')
             throw fail(error.code, `${this.#describeSilence(member, timeoutMs)}; it may or may not have run`, error)
           if (error.code === 'ERR_MEMBER_LOST' && !idempotent)
             throw fail(error.code, `lost contact with ${member}; it may or may not have run`, error)
           if (error.code !== 'ERR_MEMBER_LOST' && !NOT_RUN.has(error.code)) throw error
-          if (error.code === 'ERR_MEMBER_LOST') lost = member
+          if (error.code === 'ERR_MEMBER_LOST') onLost(member)
           obstacle = `${member} is unavailable`
           break
         }
         if (reply[0] === REPLIES.served) return reply.subarray(1)
+        if (reply[0] === REPLIES.interrupted) onLost(member)
         if (reply[0] === REPLIES.busy)
-          throw refusal(fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`))
+          throw refusal(
+            fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff, or for that key`),
+          )
         if (reply[0] === REPLIES.noHandler)
           throw refusal(
             fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`),
@@ -133,12 +170,12 @@ export class RingClient {
 }
 
 /** Returns the error for a ring without owners. */
-export function emptyRing({ settings: { name }, hasQuorum, describeIncompatible }: RingContext): HearsayError {
+export function emptyRing({ settings, hasQuorum, describeIncompatible }: RingContext): HearsayError {
   const advice = hasQuorum()
     ? 'open it on a member with a weight above 0 and matching tags, and await ring.ready()'
     : 'this node has no quorum; await ring.ready(), and see node.findings() if that times out'
   return new HearsayError(
     'ERR_EMPTY_RING',
-    `no member owns keys in ring "${name}": ${describeIncompatible() ?? advice}`,
+    `no member owns keys in ${settings.subject}: ${describeIncompatible() ?? advice}`,
   )
 }

@@ -1,12 +1,19 @@
 import type { Host } from '../../host/host.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { RpcApi } from '../rpc/index.ts'
-import type { RingStats } from './api.ts'
 import type { HookRunner } from './handoff.ts'
 import type { RingSettings } from './options.ts'
 import type { Ownership } from './protocol/ownership.ts'
 
-type Counter = Exclude<keyof RingStats, 'name' | 'owners' | 'weight' | 'waiting' | 'keysToSend'>
+type Counter =
+  | 'requests'
+  | 'failed'
+  | 'served'
+  | 'keysSent'
+  | 'keysReceived'
+  | 'handoffTimeouts'
+  | 'conflicts'
+  | 'losses'
 
 /** The state shared by the parts of one open ring. */
 export interface RingContext {
@@ -27,6 +34,8 @@ export interface RingContext {
    * Runs `action`, then delivers the events that it caused. Wrap every call that changes `ownership` in this function.
    */
   readonly run: <T>(action: () => T) => T
+  /** Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its address refuses connections. */
+  readonly checkExit: (name: string, instance: number, onExited: () => void) => void
   /** Emits a warning about this ring. */
   readonly warn: (code: string, message: string) => void
   /** Writes a line about this ring to the node's logger. */

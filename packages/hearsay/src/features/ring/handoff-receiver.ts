@@ -1,23 +1,33 @@
-import { type ByteReader, errorMessage, sameBytes } from 'hearsay-common'
+import { type ByteReader, errorMessage } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
-import { BATCH_WAIT_MS, isThenable, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
+import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Holds } from './holds.ts'
+import type { KeyStates } from './key-states.ts'
 import { shardOf } from './protocol/placement.ts'
-import { decode, encode } from './wire.ts'
 
 /** Installs the state of each key that a previous owner hands over. Acknowledges a state only after installing it. */
 export class HandoffReceiver {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
+  readonly #states: KeyStates | undefined
+  readonly #onReceived: (key: string) => void
   /**
    * The most recent unfinished state installation for each key. The key's next installation waits for it, so that the
    * key's hooks never overlap.
    */
   readonly #installing = new Map<string, Promise<number>>()
 
-  constructor(ring: RingContext, holds: Holds, sender: HandoffSender) {
+  constructor(
+    ring: RingContext,
+    holds: Holds,
+    sender: HandoffSender,
+    states: KeyStates | undefined,
+    onReceived: (key: string) => void,
+  ) {
+    this.#states = states
+    this.#onReceived = onReceived
     this.#ring = ring
     this.#holds = holds
     this.#sender = sender
@@ -26,7 +36,13 @@ export class HandoffReceiver {
   /** Returns one of `OUTCOMES` per key. */
   async receive(reader: ByteReader, from: string): Promise<Uint8Array> {
     const length = reader.integer('the number of keys', 1, MAX_BATCH_KEYS)
-    const states = Array.from({ length }, () => ({ key: reader.text('a key'), bytes: reader.bytes('a state') }))
+    const readOptional = (label: string): number | undefined => {
+      const number = reader.isAtEnd ? 0 : reader.integer(label)
+      return number === 0 ? undefined : number - 1
+    }
+    const states = Array.from({ length }, () => ({ key: reader.text('a key'), bytes: reader.bytes('a state') })).map(
+      (state) => ({ ...state, ageMs: readOptional('an age'), base: readOptional('a version') }),
+    )
     const outcomes = new Uint8Array(length).fill(OUTCOMES.pending)
     const installs = states.map(async (state, i) => {
       const install = this.#install(state, from, this.#installing.get(state.key))
@@ -47,7 +63,12 @@ export class HandoffReceiver {
     const hold = this.#holds.add(key, false) // eviction would leave the state behind
     const timeout = new AbortController()
     try {
-      await hooks.write(key, () => this.#write(state, from, timeout), hold.release)
+      const install = (): unknown => {
+        if (this.#states === undefined) throw new Error('this member opened the ring without the option "state"')
+        this.#onReceived(key)
+        return this.#states.install(state, from, timeout)
+      }
+      await hooks.write(key, install, hold.release)
       counters.keysReceived++
       return OUTCOMES.installed
     } catch (error) {
@@ -55,32 +76,5 @@ export class HandoffReceiver {
       warn('ERR_HANDOFF_FAILED', `cannot install the state of key "${key}" from ${from}: ${errorMessage(error)}`)
       return OUTCOMES.failed
     }
-  }
-
-  /** Installs a key's state. If the hooks are synchronous, `get` and `set` run in the same tick. */
-  #write({ key, bytes }: KeyState, from: string, timeout: AbortController): unknown {
-    const { settings, ownership, counters, warn } = this.#ring
-    const { state, merge } = settings
-    if (state === undefined) throw new Error('this member opened the ring without the option "state"')
-    const received = decode(settings, bytes, 'state')
-    const set = (value: unknown): unknown =>
-      state.set(key, value, {
-        get signal() {
-          return timeout.signal // created on first use
-        },
-      })
-    const write = (local: unknown): unknown => {
-      if (local === undefined) return set(received)
-      if (sameBytes(encode(settings, local, 'state'), bytes)) return undefined
-      counters.conflicts++
-      if (merge !== undefined) return set(merge(local, received, key))
-      const keepsLocal = ownership.serves(shardOf(key))
-      const discarded = keepsLocal ? `the one from ${from}` : 'the local one'
-      const advice = 'set the option "merge" to keep both'
-      warn('ERR_HANDOFF_CONFLICT', `key "${key}" has two states, and ${discarded} was discarded: ${advice}`)
-      return keepsLocal ? undefined : set(received)
-    }
-    const local = state.get(key)
-    return isThenable(local) ? local.then(write) : write(local)
   }
 }

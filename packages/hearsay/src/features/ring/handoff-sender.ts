@@ -1,11 +1,11 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
+import type { KeyStates } from './key-states.ts'
 import { Loans } from './loans.ts'
 import { shardOf } from './protocol/placement.ts'
-import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
+import { METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024
 /** The number of keys that a scan examines in one turn of the event loop. */
@@ -22,9 +22,13 @@ interface Batch {
   readonly outcomes: Promise<Uint8Array>
 }
 
-/** Controls the eviction of work that keeps a key from moving. */
-interface Eviction {
-  /** Returns the time that the work has left, in milliseconds, if `handoffTimeoutMs` does not apply. */
+/** What a {@link HandoffSender} needs from its ring. */
+interface SenderOwner {
+  readonly states: KeyStates | undefined
+  onProgress(): void
+  /** Returns whether a shard's state may be outdated. Its keys are enqueued again once that is decided. */
+  isInDoubt(shard: number): boolean
+  /** Returns the time that work which keeps a key from moving has left, in milliseconds, if `handoffTimeoutMs` does not apply. */
   delayMs(): number | undefined
   onEvicted(key: string): void
 }
@@ -37,8 +41,7 @@ export class HandoffSender {
   readonly loans: Loans
   readonly #ring: RingContext
   readonly #holds: Holds
-  readonly #onProgress: () => void
-  readonly #eviction: Eviction
+  readonly #owner: SenderOwner
   /** Maps each outgoing key to its shard. A key is outgoing until this node has handed it over to its new owner. */
   readonly #outgoing = new Map<string, number>()
   /** The number of outgoing keys in each shard. */
@@ -52,12 +55,11 @@ export class HandoffSender {
   readonly #cancelEvictions = new Map<string, () => void>()
   #isClosed = false
 
-  constructor(ring: RingContext, holds: Holds, onProgress: () => void, eviction: Eviction) {
+  constructor(ring: RingContext, holds: Holds, owner: SenderOwner) {
     this.loans = new Loans(ring.host)
     this.#ring = ring
     this.#holds = holds
-    this.#onProgress = onProgress
-    this.#eviction = eviction
+    this.#owner = owner
   }
 
   /** The keys that remain to be handed over, with their shards. */
@@ -93,16 +95,18 @@ export class HandoffSender {
    * request can be admitted now. See {@link Loans}.
    */
   lend(key: string): Hold | undefined {
-    const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
+    const { ownership, hooks, settings } = this.#ring
+    const isLent =
+      this.loans.isOpen(key) && ownership.isInTerm && !hooks.isWriting(key) && settings.backups === undefined
     return isLent && this.#holds.has(key) ? this.#holds.add(key) : undefined
   }
 
   /** Finds the keys that now belong to other members. Yields regularly, and rethrows errors from the `keys` hook. */
   *scan(): Generator<void, void> {
-    const { ownership, settings } = this.#ring
+    const { ownership } = this.#ring
     let count = 0
     for (const queue of this.#queues.values()) queue.clear()
-    for (const key of [...(settings.state?.keys() ?? []), ...this.#holds.keys()]) {
+    for (const key of [...(this.#owner.states?.keys() ?? []), ...this.#holds.keys()]) {
       if (++count % KEYS_PER_STEP === 0) yield
       const untyped: unknown = key // a Map from JavaScript may have other keys, which fail later with a warning
       const shard = shardOf(String(untyped))
@@ -118,16 +122,17 @@ export class HandoffSender {
 
   /** Starts or continues the handoff of `key`, if the key has to move to another member. */
   enqueue(key: string): void {
-    const { ownership, settings } = this.#ring
+    const { ownership } = this.#ring
+    const { states } = this.#owner
     const shard = this.#outgoing.get(key)
     if (shard === undefined || this.#sending.has(key) || this.#isClosed) return
     if (ownership.isOwner(shard)) return this.#finish(key)
     if (this.#holds.has(key)) return this.#scheduleEviction(key)
-    if (settings.state === undefined) return this.#finish(key)
+    if (states === undefined) return this.#finish(key)
     const owner = ownership.placement.owner(shard)?.name
-    if (owner === undefined) return this.#onProgress()
+    if (owner === undefined || this.#owner.isInDoubt(shard)) return this.#owner.onProgress()
     const queue = this.#queues.get(owner)
-    if (queue === undefined) void this.#drain(owner, new Set([key]), settings.state)
+    if (queue === undefined) void this.#drain(owner, new Set([key]), states)
     else queue.add(key)
   }
 
@@ -151,7 +156,7 @@ export class HandoffSender {
     this.loans.end(key)
     this.#cancelEvictions.get(key)?.()
     this.#cancelEvictions.delete(key)
-    this.#onProgress()
+    this.#owner.onProgress()
   }
 
   /** Sets a deadline for the requests that are using a key, so that a slow request cannot stall the handoff. */
@@ -159,15 +164,15 @@ export class HandoffSender {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return
     const usualMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
-    const specialMs = this.#eviction.delayMs()
+    const specialMs = this.#owner.delayMs()
     const delayMs = specialMs ?? usualMs
     const option = specialMs === undefined ? 'handoffTimeoutMs' : "the shutdown's timeoutMs"
     const holds = this.#holds.evictable(key)
     const evict = (): void => {
-      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise ${option}`
+      const message = `${settings.describeKey(key)} had to move, but was still in use after ${delayMs} ms: finish sooner, or raise ${option}`
       for (const hold of this.#holds.evictable(key).filter((other) => holds.includes(other))) {
         warn('ERR_HANDOFF_TIMEOUT', message)
-        this.#eviction.onEvicted(key)
+        this.#owner.onEvicted(key)
         hold.onEvict?.(new HearsayError('ERR_TIMEOUT', message))
         hold.release()
       }
@@ -178,13 +183,13 @@ export class HandoffSender {
     this.#cancelEvictions.set(key, host.schedule(delayMs, evict))
   }
 
-  async #drain(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<void> {
+  async #drain(owner: string, queue: Set<string>, states: KeyStates): Promise<void> {
     const { host } = this.#ring
     this.#queues.set(owner, queue)
     let backoffMs = 0
     do {
       await new Promise<void>((resolve) => host.schedule(backoffMs, resolve))
-      const isAccepted = await this.#sendBatch(owner, queue, state)
+      const isAccepted = await this.#sendBatch(owner, queue, states)
       backoffMs = isAccepted ? 0 : Math.min(Math.max(2 * backoffMs, MIN_BACKOFF_MS), MAX_BACKOFF_MS)
     } while (queue.size > 0 || backoffMs > 0)
     this.#queues.delete(owner)
@@ -194,7 +199,7 @@ export class HandoffSender {
    * Sends one batch of keys to `owner`. Returns false if the owner refused a key. Also returns false if too many keys
    * are already in transit to the owner.
    */
-  async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
+  async #sendBatch(owner: string, queue: Set<string>, states: KeyStates): Promise<boolean> {
     const { host, ownership } = this.#ring
     const room = MAX_BATCH_KEYS - [...this.#sending.values()].filter((recipient) => recipient === owner).length
     if (room === 0 && queue.size > 0) return false
@@ -207,13 +212,13 @@ export class HandoffSender {
       queue.delete(key)
       const shard = this.#outgoing.get(key)
       if (shard === undefined || this.#sending.has(key)) continue
-      if (this.#holds.has(key) || ownership.placement.owner(shard)?.name !== owner) {
+      if (this.#holds.has(key) || ownership.placement.owner(shard)?.name !== owner || this.#owner.isInDoubt(shard)) {
         this.enqueue(key)
         continue
       }
       this.#sending.set(key, owner)
-      const read = this.#ring.hooks.call(() => state.get(key))
-      void this.#move(key, read, owner, batch, state)
+      const read = this.#ring.hooks.call(() => states.outgoing(key, owner))
+      void this.#move(key, read, owner, batch, states)
       reads.push(read)
     }
     await settledWithin(host, BATCH_WAIT_MS, reads)
@@ -222,27 +227,19 @@ export class HandoffSender {
     return !(await outcomes).includes(OUTCOMES.refused)
   }
 
-  async #move(
-    key: string,
-    read: Promise<unknown>,
-    owner: string,
-    batch: Batch,
-    state: RingState<unknown>,
-  ): Promise<void> {
-    const { host, settings, counters, warn } = this.#ring
+  async #move(key: string, read: Promise<unknown>, owner: string, batch: Batch, states: KeyStates): Promise<void> {
+    const { host, counters, warn } = this.#ring
     let outcome: number | undefined = OUTCOMES.installed
     try {
-      const value = await read
-      if (value !== undefined) {
-        checkWellFormed(key)
-        const entry = { key, bytes: encode(settings, value, 'state') }
+      const entry = (await read) as KeyState | undefined
+      if (entry !== undefined) {
         outcome = await this.#addTo(batch, entry)
         if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
       }
       if (this.#isClosed) return // the key was reported as unconfirmed, and a reopened ring may be using its state
       if (outcome === OUTCOMES.installed) {
-        await this.#ring.hooks.write(key, () => state.delete(key))
-        if (value !== undefined) counters.keysSent++
+        await this.#ring.hooks.write(key, () => states.remove(key))
+        if (entry !== undefined) counters.keysSent++
       }
     } catch (error) {
       outcome = OUTCOMES.failed
@@ -250,7 +247,7 @@ export class HandoffSender {
     }
     this.#sending.delete(key)
     if (outcome === OUTCOMES.installed) return this.#finish(key)
-    this.#onProgress()
+    this.#owner.onProgress()
     const isPaced = outcome === OUTCOMES.refused && (await batch.outcomes).includes(OUTCOMES.refused)
     if (isPaced)
       this.enqueue(key) // its queue backs off
@@ -279,6 +276,8 @@ export class HandoffSender {
       writer.text(key)
       writer.bytes(bytes)
     }
+    for (const { ageMs, base } of states)
+      for (const number of [ageMs, base]) writer.integer(Math.ceil(number ?? -1) + 1)
     const options = { timeoutMs: settings.handoffTimeoutMs }
     const outcomes = await call(owner, METHODS.handoff, writer.toBytes(), options).catch(() => refused)
     return outcomes.length === states.length ? outcomes : refused

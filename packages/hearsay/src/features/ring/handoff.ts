@@ -16,6 +16,10 @@ export const OUTCOMES = { installed: 0, refused: 1, pending: 2, failed: 3 } as c
 export interface KeyState {
   readonly key: string
   readonly bytes: Uint8Array
+  /** The time since its last change, if that is known. */
+  readonly ageMs: number | undefined
+  /** In a ring with backups: the version of the saved state that it is based on, or 0. */
+  readonly base?: number | undefined
 }
 
 /** Returns whether a hook's result has to be awaited. */

@@ -5,6 +5,8 @@ export interface Hold {
   readonly isEvictable: boolean
   /** Releases the hold. Further calls have no effect. */
   readonly release: () => void
+  isReleased: boolean
+  onRelease?: () => void
   /** Called if this node loses the key before the hold is released. */
   onEvict?: (error: HearsayError) => void
 }
@@ -35,10 +37,15 @@ export class Holds {
     const holds = this.#byKey.get(key) ?? new Set<Hold>()
     const hold: Hold = {
       isEvictable,
+      isReleased: false,
       release: () => {
-        if (!holds.delete(hold) || holds.size > 0) return
-        this.#byKey.delete(key)
-        this.#onFree(key)
+        if (!holds.delete(hold)) return
+        hold.isReleased = true
+        if (holds.size === 0) {
+          this.#byKey.delete(key)
+          this.#onFree(key)
+        }
+        hold.onRelease?.()
       },
     }
     this.#byKey.set(key, holds.add(hold))

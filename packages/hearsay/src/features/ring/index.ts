@@ -3,23 +3,31 @@ import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { log, nameOf, watchIncompatible } from '../../plugin-api/context.ts'
-import { alreadyOpen, checkOpening, subjectOf } from '../../plugin-api/handle.ts'
+import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
-import { type RequestContext, rpc } from '../rpc/index.ts'
+import { type RequestContext, rpc, WHILE_LEAVING } from '../rpc/index.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
+import { ANSWERS } from './backups/backups.ts'
 import { DESCRIBE_METHOD } from './describe.ts'
 import { HookRunner } from './handoff.ts'
 import { OpenRing } from './open-ring.ts'
-import { RING_RULES, ringSettings } from './options.ts'
+import { RING_RULES, ringSettings, SERVICE, type Service } from './options.ts'
 import { RING_PROTOCOL } from './protocol/protocol.ts'
 import { RingLayer } from './protocol/ring-layer.ts'
-import { reply } from './server.ts'
-import { METHODS, REPLIES } from './wire.ts'
+import { AWAITED_ADVICE } from './server.ts'
+import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
+export { type Backups, tooLarge, type Update } from './backups/backups.ts'
+export { RESULT_MS } from './backups/shard-table.ts'
+export { DEFAULT_TIMEOUT_MS, emptyRing } from './client.ts'
 export { OpenRing } from './open-ring.ts'
+export { RING_RULES, SERVICE, type Service } from './options.ts'
+export { SHARD_COUNT, shardOf } from './protocol/placement.ts'
+export { type Dot, Entry, MAX_COPIED_BYTES, type ShardCopy } from './protocol/shard-copy.ts'
+export { checkKey, METHODS, REPLIES, writerFor } from './wire.ts'
 
 const OVERDUE_ADVICE = 'check the link to that member and its warnings, or stop it'
 
@@ -57,6 +65,13 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           ? undefined
           : `members of another version may serve its keys; upgrade or stop them: ${names}`
       }
+      const checkExit = (name: string, instance: number, onExited: () => void): void => {
+        const member = node.member(name)
+        const peer = context.membership.peerOf(name)
+        if (member === undefined || peer === undefined) return
+        if (member.status === 'left' || Number.parseInt(member.instance ?? '', 16) !== instance) host.defer(onExited)
+        else run(() => context.membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
+      }
       /** Whether the node has joined a cluster. */
       let hasJoined = false
       void context.joined.then(() => (hasJoined = true))
@@ -71,16 +86,36 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         method: string,
         ifClosed: Uint8Array,
         action: (open: OpenRing, reader: ByteReader, request: RequestContext) => Uint8Array | Promise<Uint8Array>,
-      ): unknown =>
-        calls.handle(method, (payload, request) => {
+        options: object = {},
+      ): unknown => {
+        const handle = (payload: Uint8Array, request: RequestContext): Uint8Array | Promise<Uint8Array> => {
           const reader = new ByteReader(payload)
           const open = rings.get(reader.text('a ring name'))
           return open === undefined ? ifClosed : action(open, reader, request)
-        })
+        }
+        return calls.handle(method, handle, options)
+      }
       for (const method of [METHODS.request, METHODS.nested])
         serve(method, reply(REPLIES.moved), (open, reader, request) =>
           open.server.handle(reader, request, method === METHODS.nested),
         )
+      serve(METHODS.deleteState, reply(REPLIES.moved), (open, reader, request) =>
+        open.server.onDeleteState(reader, request),
+      )
+      // A leaving member keeps its copies until their owners have replaced them.
+      const whileLeaving = { [WHILE_LEAVING]: true }
+      const nothing = new Uint8Array(0)
+      for (const method of [METHODS.collect, METHODS.synced, METHODS.copy]) {
+        const answer = ({ backups }: OpenRing, reader: ByteReader, { from }: RequestContext): Uint8Array =>
+          backups?.answer(method, reader, from) ?? Uint8Array.of(ANSWERS.noCopies)
+        serve(method, nothing, answer, whileLeaving)
+      }
+      serve(
+        METHODS.served,
+        nothing,
+        ({ standIns }, reader, { from }) => standIns?.answer(reader, from) ?? nothing,
+        whileLeaving,
+      )
       serve(METHODS.borrow, Uint8Array.of(0), (open, reader) => open.server.onBorrow(reader))
       serve(METHODS.handoff, new Uint8Array(0), (open, reader, { from }) => open.receiver.receive(reader, from))
       serve(METHODS.claim, Uint8Array.of(0), async (open, reader, request) =>
@@ -113,13 +148,15 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           .filter(({ context: { ownership } }) => hasJoined && ownership.awaited.some(({ isOverdue }) => isOverdue))
           .map((open) => ({
             code: 'ERR_HANDOFF_TIMEOUT',
-            message: `ring "${open.name}": ${describeOverdue(open)}`,
+            message: `${open.context.settings.subject}: ${describeOverdue(open)}`,
             advice: OVERDUE_ADVICE,
           })),
       )
       const lease = quorum?.watchLease(() => rings.forEach((open) => open.onLease()))
       quorum?.watchVote(() => rings.forEach((open) => open.updateWeight()))
-      context.diagnose(() => [...rings.values()].flatMap(describeUnleased))
+      context.diagnose(() =>
+        [...rings.values()].flatMap((open) => [...describeUnleased(open), ...describeBackups(open)]),
+      )
       const updateLease = (): void => {
         if (!isAbandoned) quorum?.setLeaseWanted([...rings.values()].some((open) => open.needsLease))
       }
@@ -145,10 +182,10 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
 
       return {
-        ring(name: string, options: object & Pick<RingOptions, 'signal'> = {}) {
-          checkOpening(context, { kind: 'ring', name }, options, RING_RULES)
+        ring(name: string, options: Pick<RingOptions, 'signal'> & { readonly [SERVICE]?: Service } = {}) {
+          checkOpening<RingOptions>(context, { kind: 'ring', name }, options, RING_RULES)
           if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
-          const settings = ringSettings(node, name, options)
+          const settings = ringSettings(node, name, options, options[SERVICE])
           if (rings.has(name)) throw alreadyOpen('ring', name)
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
@@ -163,9 +200,11 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
             keysReceived: 0,
             handoffTimeouts: 0,
             conflicts: 0,
+            losses: 0,
           }
+          const { subject } = settings
           const warn = (code: string, message: string): void =>
-            context.warn({ code, message: `ring "${name}": ${message}`, subject: subjectOf('ring', name) })
+            context.warn({ code, message: `${subject}: ${message}`, subject })
           const hasQuorum = (): boolean => !settings.requireQuorum || quorum?.view.quorumStatus === 'majority'
           const open: OpenRing = new OpenRing(
             context,
@@ -181,6 +220,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               hasQuorum,
               describeIncompatible,
               run,
+              checkExit,
               warn,
               log: (fields, message) => log(context, { ring: name, ...fields }, message),
             },
@@ -219,6 +259,21 @@ function describeUnleased({ name, context }: OpenRing): Finding[] {
   const names = escapeForTerminal(context.ownership.unleased.slice(0, 5).join(', '))
   const message = `ring "${name}" has requireQuorum, but not on ${names}, so a partition can give a key two owners`
   return names === '' ? [] : [{ code: 'ERR_BAD_OPTION', message, advice: 'set requireQuorum on every member' }]
+}
+
+function describeBackups({ backups, context: { settings, ownership } }: OpenRing): Finding[] {
+  const { holders = Number.POSITIVE_INFINITY, awaited = [] } = backups ?? {}
+  const { subject, backups: count = 0 } = settings
+  const findings: Finding[] = []
+  if (ownership.self.weight > 0 && holders <= count) {
+    const message = `${subject} needs ${count + 1} members for its backups, but has ${holders}, so a crash can lose keys`
+    findings.push({ code: 'ERR_NO_BACKUP', message, advice: 'start more members that own keys and have backups' })
+  }
+  if (awaited.length > 0) {
+    const message = `${subject} has keys whose only copies are on failed members: ${escapeForTerminal(awaited.slice(0, 5).join(', '))}`
+    findings.push({ code: 'ERR_UNAVAILABLE', message, advice: AWAITED_ADVICE })
+  }
+  return findings
 }
 
 /** Finishes this node's handoff when it leaves, and reports the keys that it could not hand over. */

@@ -5,6 +5,7 @@ import {
   checkString,
   checkValue,
   errorMessage,
+  escapeForTerminal,
   HearsayError,
   integers,
   WAIT_RULES,
@@ -18,21 +19,27 @@ import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
+import { BackedStates } from './backups/backed-states.ts'
+import { Backups } from './backups/backups.ts'
 import { Balancer } from './balancer.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, RingClient } from './client.ts'
 import type { RingContext } from './context.ts'
 import { HandoffReceiver } from './handoff-receiver.ts'
 import { HandoffSender } from './handoff-sender.ts'
-import { Holds } from './holds.ts'
+import { type Hold, Holds } from './holds.ts'
+import { KeyStates } from './key-states.ts'
 import { RING_RULES } from './options.ts'
 import { type Candidate, Placement, SHARD_COUNT, shardOf } from './protocol/placement.ts'
 import { MAX_CLAIMS } from './protocol/protocol.ts'
 import { leaseLost, RingServer } from './server.ts'
+import { StandIns } from './stand-ins.ts'
 import { checkKey, METHODS, writerFor } from './wire.ts'
 
 /** How long a leaving member waits for its peers to learn that it no longer serves requests. */
 const ANNOUNCE_MS = 1000
 const SCAN_RETRY_MS = 500
+/** The most keys that a report lists for the copies that a leaving member could not hand over. */
+const MAX_REPORTED_KEYS = 10_000
 
 /** The interface that an open ring needs from its plugin. */
 export interface RingOwner {
@@ -55,7 +62,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly context: RingContext
   readonly server: RingServer
   readonly receiver: HandoffReceiver
+  readonly client: RingClient
   readonly balancer: Balancer | undefined
+  readonly backups: Backups | undefined
+  readonly standIns: StandIns | undefined
   /** The error message of the last call to the `keys` hook. Undefined if that call did not throw. */
   scanFailure: string | undefined
   /**
@@ -63,10 +73,12 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
    * report names the feature instead of the ring.
    */
   reportAs: UnconfirmedState | undefined
+  /** Called when the ring has stopped, before its `close` event. */
+  onStopped: (() => unknown) | undefined
   readonly #owner: RingOwner
   readonly #holds = new Holds((key) => this.#sender.enqueue(key))
   readonly #sender: HandoffSender
-  readonly #client: RingClient
+  readonly #states: KeyStates | undefined
   readonly #waiters: Waiters
   #weight: number
   /** The shard placement as of the last completed handoff scan. */
@@ -94,20 +106,48 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   constructor(plugin: Context, context: RingContext, owner: RingOwner, signal: AbortSignal | undefined) {
     super(plugin, 'ring', context.settings.name, signal)
-    const { weight, balance } = context.settings
+    const { weight, balance, state, backups: count, merge } = context.settings
     const holds = this.#holds
     this.context = context
     this.#owner = owner
     this.#weight = weight
     this.#waiters = new Waiters(context.host)
     const lifecycle = lifecycleOf(context.node)
-    this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress(), {
+    const backups =
+      count === undefined
+        ? undefined
+        : new Backups(context, {
+            hold: (key) => holds.add(key, false).release,
+            onProgress: () => this.onProgress(),
+            onLoss: (members) => this.#onLoss(members),
+            reconcile: async (isCurrent) => backed?.reconcile(isCurrent),
+            merge: merge && ((...conflict) => backed?.merge(...conflict)),
+          })
+    const backed: BackedStates | undefined =
+      state && backups && new BackedStates(context, state, backups, (key) => this.#touch(key))
+    const states = backed ?? (state && new KeyStates(context, state))
+    const standIns = states && new StandIns(context, states, () => this.#onDoubtResolved())
+    const sender = new HandoffSender(context, holds, {
+      states,
+      onProgress: () => this.onHandoffProgress(),
+      isInDoubt: (shard) => standIns?.doubts(shard) === true,
       delayMs: () => (this.reportAs === undefined ? lifecycle.handlerTimeMs?.() : undefined), // a singleton has its own limit
-      onEvicted: (key) => void ((this.#isClosing || lifecycle.isStopping) && this.#cutOff.add(key)),
+      onEvicted: (key) => {
+        this.server.abandon(key)
+        if (this.#isClosing || lifecycle.isStopping) this.#cutOff.add(key)
+      },
     })
-    this.#client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
-    this.receiver = new HandoffReceiver(context, holds, this.#sender)
-    this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
+    const onServe = (shard: number): void => {
+      this.balancer?.count(shard)
+      standIns?.onServed(shard)
+    }
+    this.backups = backups
+    this.standIns = standIns
+    this.#states = states
+    this.#sender = sender
+    this.client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
+    this.receiver = new HandoffReceiver(context, holds, sender, states, (key) => standIns?.onReceived(key))
+    this.server = new RingServer(context, { holds, sender, states, standIns, backups, onServe })
     this.balancer =
       balance &&
       new Balancer(context, balance, {
@@ -155,7 +195,9 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   owns(key: string): boolean {
     this.context.host.reportLag()
-    return this.server.serves(checkString('a key', key)) && !this.#isStopped
+    if (!this.server.serves(checkString('a key', key)) || this.#isStopped) return false
+    this.standIns?.onServed(shardOf(key))
+    return this.#states?.isCurrent(key) !== false
   }
 
   members(): RingMember[] {
@@ -169,7 +211,17 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   async request(key: string, request?: unknown, options: RingRequestOptions = {}): Promise<unknown> {
     this.#assertRunning()
-    return this.#client.request(key, request, options)
+    return this.client.request(key, request, options)
+  }
+
+  async deleteState(key: string, options: RequestOptions = {}): Promise<boolean> {
+    this.#assertRunning()
+    checkKey(key)
+    checkOptions(options, WAIT_RULES)
+    const writer = writerFor(this.name)
+    writer.text(key)
+    const read = (response: Uint8Array): boolean => response[0] === 1
+    return this.client.send(key, METHODS.deleteState, writer.toBytes(), { ...options, idempotent: true }, read)
   }
 
   async acquire(key: string, options: RequestOptions = {}): Promise<KeyHold | undefined> {
@@ -193,18 +245,67 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertRunning()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
-    if (typeof hold === 'object') {
-      if ('lender' in hold) return this.context.node.member(hold.lender)
-      const controller = new AbortController()
-      hold.onEvict = (error) => controller.abort(error)
-      return { release: hold.release, signal: controller.signal }
-    }
+    if (typeof hold === 'object')
+      return 'lender' in hold ? this.context.node.member(hold.lender) : this.#begin(key, hold)
     if (hold === 'busy')
-      throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
+      throw new HearsayError(
+        'ERR_BUSY',
+        `too many requests wait for a handoff, or for key "${key}", in ring "${this.name}"`,
+      )
     if (hold !== 'moved')
-      throw new HearsayError('ERR_TIMEOUT', `key "${key}" of ring "${this.name}" did not arrive within ${timeoutMs} ms`)
+      throw new HearsayError(
+        'ERR_TIMEOUT',
+        `key "${key}" of ring "${this.name}" did not arrive, or stayed in use, for ${timeoutMs} ms`,
+      )
     if (!hasOwners()) throw emptyRing(this.context)
     return undefined
+  }
+
+  /** Prepares a held key's state, and returns the hold as the application sees it. */
+  async #begin(key: string, hold: Hold): Promise<KeyHold> {
+    const controller = new AbortController()
+    hold.onEvict = (error) => controller.abort(error)
+    try {
+      const commit = await this.#states?.begin(key)
+      let releasing: Promise<void> | undefined
+      const release = async (): Promise<void> => {
+        try {
+          const saving = hold.isReleased ? this.server.abandon(key) : commit?.()
+          if (saving !== undefined) await saving
+        } finally {
+          hold.release()
+        }
+      }
+      return { release: () => (releasing ??= release()), signal: controller.signal }
+    } catch (error) {
+      hold.release()
+      throw error
+    }
+  }
+
+  /** Installs or saves a key's state. If the key is in use, that work does so. */
+  async #touch(key: string): Promise<void> {
+    if (this.server.queue.holderOf(key) !== undefined || !this.server.serves(key)) return
+    const { counters } = this.context
+    const { served } = counters
+    const admission = this.server.admit(key, {})
+    counters.served = served
+    const hold = await admission
+    if (typeof hold === 'object' && 'release' in hold) await (await this.#begin(key, hold)).release()
+  }
+
+  #onLoss(members: readonly string[]): void {
+    const { counters, settings, warn } = this.context
+    const cause = settings.requireQuorum ? 'are gone' : 'are gone or unreachable'
+    const names = escapeForTerminal(members.slice(0, 5).join(', '))
+    counters.losses++
+    warn('ERR_KEYS_LOST', `the keys that only ${names} had are now empty, because those members ${cause}`)
+    this.dispatch('loss', { members })
+  }
+
+  #onDoubtResolved(): void {
+    for (const key of this.#sender.outgoing.keys()) this.#sender.enqueue(key)
+    this.onProgress()
   }
 
   async move(key: string, member: string | { readonly name: string }, options: RequestOptions = {}): Promise<void> {
@@ -233,18 +334,22 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const cutOff = [...this.#cutOff]
     if (keys.length + cutOff.length === 0 && this.scanFailure === undefined) return []
     if (this.reportAs !== undefined) return [this.reportAs]
-    const reason = this.stats().owners === 0 && (keys.length > 0 || cutOff.length === 0) ? 'no-peer' : 'timeout'
+    const { service, subject } = this.context.settings
+    const example = ([key = '']: readonly string[]): string => (service === undefined ? `, such as "${key}"` : '')
+    const reason =
+      this.context.ownership.placement.candidates.length === 0 && (keys.length > 0 || cutOff.length === 0)
+        ? 'no-peer'
+        : 'timeout'
     const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the time ran out'
     const problems = [
       this.scanFailure ??
-        (keys.length > 0 && `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`),
+        (keys.length > 0 && `it could not hand over ${keys.length} key(s)${example(keys)}, because ${cause}`),
       cutOff.length > 0 &&
-        `it cut off the work on ${cutOff.length} key(s), such as "${cutOff[0]}", which did not finish in time`,
+        `it cut off the work on ${cutOff.length} key(s)${example(cutOff)}, which did not finish in time`,
     ]
-    const message = `ring "${this.name}": ${problems.filter(Boolean).join('; ')}`
-    return [
-      { kind: 'ring', name: this.name, reason, isOnDisk: false, keys: [...new Set([...keys, ...cutOff])], message },
-    ]
+    const { kind, name } = service?.report ?? { kind: 'ring', name: this.name }
+    const message = `${subject}: ${problems.filter(Boolean).join('; ')}`
+    return [{ kind, name, reason, isOnDisk: false, keys: [...new Set([...keys, ...cutOff])], message }]
   }
 
   /** Like `ready()`, but does not wait for this node's vote. Resolves to false on a timeout. */
@@ -267,6 +372,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     return unconfirmed
   }
 
+  protected override closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `${this.context.settings.subject} is closed`)
+  }
+
   protected override get closeTimeoutMs(): number {
     return Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs)
   }
@@ -277,7 +386,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
     const isDone = (): boolean =>
       this.#scanned === ownership.placement &&
-      (this.#sender.outgoing.size === 0 || (hasNoOwner() && !this.#sender.isBusy))
+      ((this.#sender.outgoing.size === 0 && this.#isSettled) || (hasNoOwner() && !this.#sender.isBusy))
     const wasLeaving = this.#isLeaving
     this.#isLeaving = true
     this.updateWeight()
@@ -290,7 +399,17 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       // aborted or closed: the result says what remains
     }
     while (this.#scan !== undefined && !this.#isStopped) this.flush()
-    return [...this.#sender.outgoing.keys()]
+    const keys = new Set(this.#sender.outgoing.keys())
+    const now = this.context.host.elapsed()
+    for (const { copy } of this.#isSettled ? [] : (this.backups?.table ?? []))
+      for (const [key, { isTombstone, expiresAt }] of copy.entries)
+        if (!isTombstone && expiresAt > now && keys.size < MAX_REPORTED_KEYS) keys.add(key)
+    return [...keys]
+  }
+
+  /** Resolves after the next change of the ownership, or after a delay. */
+  nextChange(options: WaitOptions): Promise<void> {
+    return this.#waiters.next(options)
   }
 
   /** Ends the ring without a handoff. */
@@ -300,10 +419,14 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const error = this.closedError()
     this.#waiters.close(error)
     this.server.waiters.close(error)
+    this.server.queue.rejectAll(error)
     this.#sender.close()
+    this.backups?.close()
+    this.standIns?.close()
     this.#holds.abortAll(error)
     this.balancer?.close()
     this.#owner.onClose()
+    this.onStopped?.()
     void this.close()
   }
 
@@ -332,6 +455,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     })
     if (this.#lacksMajority()) waits.push(NO_MAJORITY)
     else if (!this.#owner.hasVote()) waits.push('this node has no vote yet')
+    else if (ownership.isReady && !this.#isSettled) waits.push('the members are still copying keys')
     return (
       describeIncompatible() ??
       (waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys')
@@ -360,6 +484,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** Resumes any work that was waiting for an ownership change. */
   onProgress(): void {
     const { ownership } = this.context
+    this.backups?.onProgress()
+    this.standIns?.onProgress()
     this.#owner.updateLease()
     this.server.waiters.notify()
     this.#waiters.notify()
@@ -407,15 +533,23 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   stats(): RingStats {
     const { ownership, counters } = this.context
-    const { name, server } = this
+    const { name, server, backups } = this
     const owners = ownership.placement.candidates.length
     const keysToSend = this.#sender.outgoing.size
-    return { name, owners, weight: ownership.self.weight, waiting: server.waiters.size, keysToSend, ...counters }
+    const waiting = server.waiters.size + server.queue.waiting + (backups?.waiting ?? 0)
+    const copies = backups?.stats() ?? { backups: 0, keys: 0, backupKeys: 0, keysWithoutBackup: 0, bytes: 0 }
+    return { name, owners, weight: ownership.self.weight, waiting, keysToSend, ...counters, ...copies }
+  }
+
+  /** Whether all shards have their backups. A ring without owners has none, so its copies are not settled. */
+  get #isSettled(): boolean {
+    return this.backups?.isSettled !== false
   }
 
   #isReady(): boolean {
     const { ownership, hasQuorum, describeIncompatible } = this.context
-    return ownership.isReady && !this.#sender.isSendingOwnKey && hasQuorum() && describeIncompatible() === undefined
+    const hasKeys = !this.#sender.isSendingOwnKey && this.standIns?.isInDoubt !== true && this.#isSettled
+    return ownership.isReady && hasKeys && hasQuorum() && describeIncompatible() === undefined
   }
 
   #lacksMajority(): boolean {

@@ -1,5 +1,6 @@
 import {
   badOption,
+  type ByteReader,
   checkOptions,
   integers,
   numbers,
@@ -12,13 +13,29 @@ import {
 } from 'hearsay-common'
 import { bindCallbacks, bindContext } from 'hearsay-common/io'
 import type { BaseNode } from '../../node/base-node.ts'
-import { type Codec, CODEC, type CodecOption, resolveCodec } from '../../plugin-api/codec.ts'
+import type { UnconfirmedState } from '../../node/leave.ts'
+import { type Codec, CODEC, type CodecOption, resolveCodec, SchemaCodec } from '../../plugin-api/codec.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
-import { hasParts } from '../rpc/index.ts'
+import { hasParts, type RequestContext } from '../rpc/index.ts'
 import type { BalanceOptions, RingOptions, RingState } from './api.ts'
+import { MAX_BACKUPS } from './backups/view.ts'
+import { type Call, withChain } from './call-chain.ts'
 import { MAX_WEIGHT } from './protocol/protocol.ts'
 
 type Handler = NonNullable<RingOptions['handle']>
+
+/** The option by which a feature that is built on a ring, such as the sharded map, gives its own {@link Service}. */
+export const SERVICE: unique symbol = Symbol('service')
+
+/** Serves a ring's requests from its encoded copies, instead of `handle` and `state`. */
+export interface Service {
+  /** What the application has opened, such as `sharded map "sessions"`. */
+  readonly subject: string
+  readonly report: Pick<UnconfirmedState, 'kind' | 'name'>
+  readonly maxBytes: number
+  /** Returns the response, or `undefined` if the caller must send the request again. */
+  serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined>
+}
 
 const HANDLERS = new OperationChannel('hearsay:ring-handle')
 
@@ -30,6 +47,8 @@ export const RING_RULES: Rules<RingOptions> = {
   handle: 'function',
   state: withMethods('a Map, or an object with keys(), get(), set() and delete()', 'keys', 'get', 'set', 'delete'),
   merge: 'function',
+  backups: integers(0, MAX_BACKUPS),
+  concurrent: 'boolean',
   weight: numbers(0, MAX_WEIGHT),
   tags: STRING_RECORD,
   requireQuorum: 'boolean',
@@ -41,8 +60,22 @@ export const RING_RULES: Rules<RingOptions> = {
 }
 
 /** The validated options of a ring, with their defaults. */
-export interface RingSettings extends Pick<RingOptions, 'handle' | 'state' | 'merge'> {
+export interface RingSettings extends Pick<RingOptions, 'state' | 'merge'> {
   readonly name: string
+  /** What messages call the ring. */
+  readonly subject: string
+  /** Names a key in a message. The keys of a service may be secrets, such as session ids. */
+  describeKey(key: string): string
+  readonly handle:
+    | ((chain: readonly Call[], key: string, request: unknown, context: RequestContext) => unknown)
+    | undefined
+  readonly service: Service | undefined
+  /** Undefined if this node keeps no copies. A service keeps them even without backups. */
+  readonly backups: number | undefined
+  readonly maxBytes: number
+  readonly concurrent: boolean
+  /** Whether a ring without backups encodes a key's state around each request. Custom hooks may be too slow for that. */
+  readonly checksState: boolean
   readonly weight: number
   readonly tags: Readonly<Record<string, string>>
   readonly requireQuorum: boolean
@@ -53,23 +86,51 @@ export interface RingSettings extends Pick<RingOptions, 'handle' | 'state' | 'me
 }
 
 /** Applies the defaults. `options` must already satisfy {@link RING_RULES}. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function ringSettings(node: BaseNode, name: string, options: RingOptions): RingSettings {
-  const handle = options.handle && bindContext(traced(node, name, options.handle))
-  const merge = options.merge && bindContext(options.merge)
-  const { state, weight = 1, tags = {}, requireQuorum = false, balance = false } = options
-  const { handoffTimeoutMs = 10_000, maxWaiting = 10_000, codec = 'structured' } = options
+export function ringSettings(node: BaseNode, name: string, options: RingOptions, service?: Service): RingSettings {
+  const {
+    state,
+    weight = 1,
+    tags = {},
+    requireQuorum = false,
+    balance = false,
+    backups = 0,
+    concurrent = false,
+  } = options
+  const { handle, merge, handoffTimeoutMs = 10_000, maxWaiting = 10_000, codec = 'structured' } = options
   if (merge !== undefined && state === undefined) throw badOption('option "merge" requires the option "state"')
+  if (backups > 0 && service === undefined) {
+    if (state === undefined) throw badOption('option "backups" requires the option "state"')
+    if (concurrent) throw badOption('option "backups" saves each operation by itself, so it excludes "concurrent"')
+  }
   const parts = hasParts(codec) && checkOptions(codec, { request: CODEC, response: CODEC, state: CODEC }, 'codec')
   const codecOf = (part: 'request' | 'response' | 'state'): Codec<unknown> =>
     resolveCodec(parts ? (parts[part] ?? 'structured') : (codec as CodecOption))
+  const codecs = { request: codecOf('request'), response: codecOf('response'), state: codecOf('state') }
+  const isAsync = Object.prototype.toString.call(handle) === '[object AsyncFunction]'
   return {
-    ...{ name, handle, merge, requireQuorum, handoffTimeoutMs, maxWaiting },
+    name,
+    subject: service?.subject ?? `ring "${name}"`,
+    describeKey: (key) => (service === undefined ? `key "${key}"` : 'a key'),
+    handle: handle && bindContext(withChain(traced(node, name, handle), isAsync)),
+    service,
     state: state && bindState(state),
+    merge: merge && bindContext(merge),
+    backups: backups > 0 || service !== undefined ? backups : undefined,
+    maxBytes: service?.maxBytes ?? Number.POSITIVE_INFINITY,
+    concurrent,
+    checksState: codecs.state instanceof SchemaCodec || (state !== undefined && isPlainMap(state)),
+    requireQuorum,
+    handoffTimeoutMs,
+    maxWaiting,
     weight,
     tags: { ...tags },
     balance: balance === false ? undefined : balanceSettings(balance === true ? {} : balance),
-    codecs: { request: codecOf('request'), response: codecOf('response'), state: codecOf('state') },
+    codecs,
   }
+}
+
+function isPlainMap(state: RingState<unknown>): boolean {
+  return Object.getPrototypeOf(state) === Map.prototype
 }
 
 function traced(node: BaseNode, ring: string, handle: Handler): Handler {
@@ -83,7 +144,7 @@ function traced(node: BaseNode, ring: string, handle: Handler): Handler {
 
 /** Wraps the state hooks with `bindCallbacks`. A plain `Map` is not wrapped, because it runs no application code. */
 function bindState(state: RingState<unknown>): RingState<unknown> {
-  if (Object.getPrototypeOf(state) === Map.prototype) return state
+  if (isPlainMap(state)) return state
   return bindCallbacks<RingState<unknown>>({
     keys: () => state.keys(),
     get: (key) => state.get(key),

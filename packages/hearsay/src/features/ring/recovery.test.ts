@@ -13,6 +13,7 @@ describe('ring: handlers that call each other', () => {
     const cluster = new CounterRing({ seed: 3 })
     const { net } = cluster
     const transfers = (counts: Map<string, number>): CounterOptions => ({
+      concurrent: true,
       async handle(key, to) {
         await net.sleep(20)
         counts.set(key, (counts.get(key) ?? 0) + (to === undefined ? 1 : -1))

@@ -3,15 +3,23 @@ import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { trackHandler } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
+import type { Backups } from './backups/backups.ts'
+import { BackedStates } from './backups/backed-states.ts'
+import { assertNoCycle, type Call, readChain } from './call-chain.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { isThenable } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
+import { KeyQueue } from './key-queue.ts'
+import { type Commit, type Eventual, type KeyStates, then } from './key-states.ts'
 import { shardOf } from './protocol/placement.ts'
-import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
+import type { StandIns } from './stand-ins.ts'
+import { decode, encode, METHODS, REPLIES, reply, writerFor } from './wire.ts'
 
 /** While a key is moving, its new owner asks the old owner to serve a request at this interval. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
+/** What to do about keys whose holders have all failed. */
+export const AWAITED_ADVICE = 'repair the network, or give their keys up with node.remove(name) or "hearsay remove"'
 
 /** The old owner of a key that is being moved. This owner has agreed to serve one more request for the key. */
 interface Lender {
@@ -28,6 +36,16 @@ interface Borrowers {
 }
 
 type Admission = Hold | Lender | 'moved' | 'busy' | undefined
+
+/** The parts of a ring that its server uses. */
+export interface ServerParts {
+  readonly holds: Holds
+  readonly sender: HandoffSender
+  readonly states: KeyStates | undefined
+  readonly standIns: StandIns | undefined
+  readonly backups: Backups | undefined
+  onServe(shard: number): void
+}
 
 /**
  * The context that is passed to a ring's handler. `signal` is created on first use. The signal aborts when the request
@@ -67,42 +85,82 @@ class HandlerContext implements RequestContext {
 export class RingServer {
   /** The work that waits for a handoff. */
   readonly waiters: Waiters
+  /** The work that waits for other work on its key. */
+  readonly queue: KeyQueue<string, Call | true>
   readonly #ring: RingContext
   readonly #borrowers = new Map<string, Borrowers>()
-  readonly #holds: Holds
-  readonly #sender: HandoffSender
-  readonly #onServe: (shard: number) => void
+  readonly #parts: ServerParts
+  #lastCall = 0
 
-  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (shard: number) => void) {
+  constructor(ring: RingContext, parts: ServerParts) {
     this.waiters = new Waiters(ring.host)
+    this.queue = new KeyQueue(ring.host)
     this.#ring = ring
-    this.#holds = holds
-    this.#sender = sender
-    this.#onServe = onServe
+    this.#parts = parts
   }
 
   serves(key: string, shard: number = shardOf(key)): boolean {
-    return this.#ring.ownership.serves(shard) && !this.#sender.isSending(key) && !this.#ring.hooks.isWriting(key)
+    const { ownership, hooks } = this.#ring
+    const { sender, standIns, backups } = this.#parts
+    if (!ownership.serves(shard) || sender.isSending(key) || hooks.isWriting(key)) return false
+    return backups === undefined ? standIns?.doubts(shard) !== true : backups.stateOf(shard) === 'serving'
   }
 
   /**
-   * Acquires a hold on a key, which lets the caller work on that key. If the key has not been handed to this node yet,
-   * returns a promise. The promise resolves with `undefined` on timeout.
+   * Acquires a hold on a key, which lets the caller work on that key. If the key is in use, or has not been handed to this
+   * node yet, returns a promise. The promise resolves with `undefined` on timeout. A request that is waiting for its turn
+   * has no hold, so it does not keep the key from moving.
    * @param borrowAfterMs - Allows the key's old owner to serve the request during a handoff. The new owner waits this
    *   long for the key, and then redirects the request to the old owner. The old owner does not wait.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if all copies of the key are on members that are gone.
    */
-  admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
-    const { host, ownership, counters, settings } = this.#ring
+  admit(key: string, limits: WaitOptions, borrowAfterMs?: number, call?: Call): Eventual<Admission> {
+    const { host, ownership, settings } = this.#ring
+    const { queue } = this
+    if (settings.concurrent) return this.#admitNow(key, limits, borrowAfterMs)
+    if (!ownership.isOwner(shardOf(key))) return 'moved'
+    if (queue.holderOf(key) !== undefined && queue.waitingFor(key) >= settings.maxWaiting - this.#isAwaited(key))
+      return 'busy'
+    const { timeoutMs } = limits
+    const deadline = host.now() + (timeoutMs ?? 0)
+    const withTurn = (admission: Admission): Admission => {
+      if (typeof admission === 'object' && 'release' in admission) admission.onRelease = () => queue.leave(key)
+      else queue.leave(key)
+      return admission
+    }
+    const fail = (error: unknown): never => {
+      queue.leave(key)
+      throw error
+    }
+    const turn = queue.enter(key, call ?? true, limits)
+    return then(turn, (hasTurn) => {
+      if (hasTurn === undefined) return undefined
+      const left = turn === true || timeoutMs === undefined ? limits : { ...limits, timeoutMs: deadline - host.now() }
+      try {
+        const admission = this.#admitNow(key, left, borrowAfterMs)
+        return isThenable(admission) ? admission.then(withTurn as () => Admission, fail) : withTurn(admission)
+      } catch (error) {
+        return fail(error)
+      }
+    })
+  }
+
+  /** Returns 1 if the operation that has a key's turn is itself waiting, and else 0. */
+  #isAwaited(key: string): number {
+    return Number(!this.#parts.holds.has(key))
+  }
+
+  #admitNow(key: string, limits: WaitOptions, borrowAfterMs: number | undefined): Admission | Promise<Admission> {
+    const { host, ownership, settings } = this.#ring
+    const { holds, sender } = this.#parts
     host.reportLag()
     const shard = shardOf(key)
     const tryToHold = (): Hold | 'moved' | undefined => {
-      if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
-      counters.served++
-      this.#onServe(shard)
-      return this.#holds.add(key)
+      if (this.#tryToServe(key, shard)) return holds.add(key)
+      return ownership.isOwner(shard) ? undefined : 'moved'
     }
     const hold = tryToHold()
-    if (hold === 'moved' && borrowAfterMs !== undefined) return this.#sender.lend(key) ?? hold
+    if (hold === 'moved' && borrowAfterMs !== undefined) return sender.lend(key) ?? hold
     if (hold !== undefined || this.waiters.size >= settings.maxWaiting) return hold ?? 'busy'
     if (borrowAfterMs === undefined || borrowAfterMs === Number.POSITIVE_INFINITY)
       return this.waiters.wait(tryToHold, limits)
@@ -115,10 +173,26 @@ export class RingServer {
       .finally(() => borrowers.count--)
   }
 
+  /** Counts a request if this node serves its key. Otherwise asks for the key's shard to be fetched first. */
+  #tryToServe(key: string, shard: number): boolean {
+    const { counters, ownership, settings } = this.#ring
+    const { backups } = this.#parts
+    if (this.serves(key, shard)) {
+      counters.served++
+      this.#parts.onServe(shard)
+      return true
+    }
+    if (backups === undefined || !ownership.serves(shard)) return false
+    backups.prioritize(shard)
+    if (backups.stateOf(shard) !== 'unavailable') return false
+    const problem = `all copies of ${settings.describeKey(key)} in ${settings.subject} are on members that have failed`
+    throw new HearsayError('ERR_UNAVAILABLE', `${problem} (${backups.awaited.join(', ')}): ${AWAITED_ADVICE}`)
+  }
+
   /** Handles a call of `METHODS.borrow`. */
   onBorrow(reader: ByteReader): Uint8Array {
     const key = reader.text('a key')
-    return this.#holds.has(key) ? Uint8Array.of(Number(this.#sender.loans.ask(key))) : new Uint8Array(0)
+    return this.#parts.holds.has(key) ? Uint8Array.of(Number(this.#parts.sender.loans.ask(key))) : new Uint8Array(0)
   }
 
   /** Repeatedly asks a key's old owner to serve the requests that are waiting for the handoff. */
@@ -143,29 +217,114 @@ export class RingServer {
   }
 
   /** Handles a call of `METHODS.request` or `METHODS.nested`. */
-  async handle(reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
-    const { settings, ownership } = this.#ring
+  handle(reader: ByteReader, call: RequestContext, isNested: boolean): Uint8Array | Promise<Uint8Array> {
     const key = reader.text('a key')
-    const request = decode(settings, reader.bytes('a request'), 'request')
-    let hold: Admission
-    const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY)
-    if (isThenable(admission)) hold = await admission.catch(() => undefined)
-    else hold = admission
-    if (hold === 'busy') return reply(REPLIES.busy)
-    if (typeof hold !== 'object')
-      return reply(REPLIES.moved, encodeUtf8(ownership.placement.owner(shardOf(key))?.name ?? ''))
-    if ('lender' in hold) return reply(REPLIES.lent, encodeUtf8(hold.lender))
+    return this.#ring.settings.service === undefined
+      ? this.#run(key, reader, call, isNested)
+      : this.#serve(key, reader, call)
+  }
+
+  /** Handles a call of `METHODS.deleteState`. */
+  async onDeleteState(reader: ByteReader, call: RequestContext): Promise<Uint8Array> {
+    const key = reader.text('a key')
+    const hold = await this.#admitCall(this.admit(key, call))
+    if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
     try {
-      if (settings.handle === undefined) return reply(REPLIES.noHandler)
-      const context = new HandlerContext(call)
-      const { term } = ownership
-      const result = settings.handle(key, request, context)
-      const response = isThenable(result) ? await this.#track(untilEvicted(result, hold, context)) : result
-      if (ownership.term !== term) throw leaseLost(settings.name)
-      return reply(REPLIES.served, encode(settings, response, 'response'))
+      return reply(REPLIES.served, Uint8Array.of(Number((await this.#parts.states?.discard(key)) === true)))
     } finally {
       hold.release()
     }
+  }
+
+  /** A service needs no hold, because each of its writes takes one. */
+  #serve(key: string, request: ByteReader, call: RequestContext): Uint8Array | Promise<Uint8Array> {
+    const { host, settings } = this.#ring
+    const shard = shardOf(key)
+    const answer = (response: Uint8Array | undefined): Uint8Array =>
+      reply(response === undefined ? REPLIES.interrupted : REPLIES.served, response)
+    const serve = () => then(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
+    host.reportLag()
+    if (this.#tryToServe(key, shard)) return serve()
+    return this.#admitCall(this.#admitNow(key, call, undefined)).then((hold) => {
+      if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
+      try {
+        return serve()
+      } finally {
+        hold.release()
+      }
+    })
+  }
+
+  async #run(key: string, reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
+    const { settings, ownership, node } = this.#ring
+    const request = decode(settings, reader.bytes('a request'), 'request')
+    const chain = readChain(reader)
+    const holder = this.queue.holderOf(key)
+    assertNoCycle(chain, holder === true ? undefined : holder)
+    const own = { ring: settings.name, key, instance: node.instance, id: ++this.#lastCall }
+    const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY, own)
+    const hold = isThenable(admission) ? await this.#admitCall(admission) : admission
+    if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
+    try {
+      const { handle } = settings
+      if (handle === undefined) return reply(REPLIES.noHandler)
+      const context = new HandlerContext(call)
+      const { term } = ownership
+      const work = this.#work(key, () => handle([...chain, own], key, request, context), hold)
+      const response = isThenable(work) ? await this.#track(untilEvicted(work, hold, context)) : work
+      if (ownership.term !== term) throw leaseLost(settings.name)
+      return reply(REPLIES.served, response as Uint8Array)
+    } finally {
+      hold.release()
+    }
+  }
+
+  /** Runs a handler between `KeyStates.begin()` and its commit, and returns the encoded response. */
+  #work(key: string, handler: () => unknown, hold: Hold): Eventual<Uint8Array> {
+    const { settings } = this.#ring
+    const run = (commit: Commit | undefined): Eventual<Uint8Array> => {
+      const end = (): Eventual<void> => (hold.isReleased ? this.abandon(key) : commit?.())
+      // The response may be the state itself, which the next request changes.
+      const succeed = (response: unknown): Eventual<Uint8Array> => {
+        let bytes: Uint8Array
+        try {
+          bytes = encode(settings, response, 'response')
+        } catch (error) {
+          return fail(error)
+        }
+        return then(end(), () => bytes)
+      }
+      const fail = (error: unknown): Eventual<never> => then(end(), () => Promise.reject(error))
+      let result: unknown
+      try {
+        result = handler()
+      } catch (error) {
+        return fail(error)
+      }
+      return isThenable(result) ? result.then(succeed, fail) : succeed(result)
+    }
+    return then(this.#parts.states?.begin(key), run)
+  }
+
+  /** Called when work ends that has lost its key. Its changes must not be saved. */
+  abandon(key: string): void {
+    if (this.#parts.states instanceof BackedStates) this.#parts.states.invalidate(key)
+  }
+
+  /** A closed ring and a caller that has gone are no errors of the request. */
+  async #admitCall(admission: Eventual<Admission>): Promise<Admission> {
+    try {
+      return await admission
+    } catch (error) {
+      if (error instanceof HearsayError && error.code === 'ERR_UNAVAILABLE') throw error
+      return undefined
+    }
+  }
+
+  #refuse(key: string, admission: Exclude<Admission, Hold>): Uint8Array {
+    if (admission === 'busy') return reply(REPLIES.busy)
+    if (typeof admission === 'object') return reply(REPLIES.lent, encodeUtf8(admission.lender))
+    return reply(REPLIES.moved, encodeUtf8(this.#ring.ownership.placement.owner(shardOf(key))?.name ?? ''))
   }
 
   /** Makes a shutdown wait for a handler before the leave begins, while the handler can still use the node. */
@@ -180,14 +339,6 @@ export class RingServer {
 export function leaseLost(ring: string): HearsayError {
   const problem = 'a majority of the voters did not renew its lease, because of a partition or a pause'
   return new HearsayError('ERR_NO_QUORUM', `the owner stopped serving ring "${ring}" during this work: ${problem}`)
-}
-
-/** Returns the reply to a request. */
-export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
-  const bytes = new Uint8Array(1 + body.length)
-  bytes[0] = kind
-  bytes.set(body, 1)
-  return bytes
 }
 
 /**

@@ -15,18 +15,36 @@ export const METHODS = {
   borrow: 'hearsay.ring.borrow',
   handoff: 'hearsay.ring.handoff',
   claim: 'hearsay.ring.claim',
+  deleteState: 'hearsay.ring.delete',
+  /** Asks which shards a member has served lately. See `StandIns`. */
+  served: 'hearsay.ring.served',
+  /** Asks a member for the versions of its copies of the caller's shards. See `Backups`. */
+  collect: 'hearsay.ring.collect',
+  /** Asks an owner whether all of its shards have their backups. */
+  synced: 'hearsay.ring.synced',
+  /** Carries a batch of changes and copies. */
+  copy: 'hearsay.ring.copy',
 } as const
 
 /**
  * The reply types, stored in a reply's first byte. In a `served` reply, the response follows that byte. In a `moved` or
- * `lent` reply, the name of the next member to ask follows it.
+ * `lent` reply, the name of the next member to ask follows it. `interrupted` is for a service, whose operations can be
+ * repeated.
  */
-export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
+export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4, interrupted: 5 } as const
 
-/** Starts the payload of a call. */
-export function writerFor(ring: string): ByteWriter {
+/** Returns the reply to a request. */
+export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
+  const bytes = new Uint8Array(1 + body.length)
+  bytes[0] = kind
+  bytes.set(body, 1)
+  return bytes
+}
+
+/** Starts the payload of a call, or without a ring that of a response. */
+export function writerFor(ring?: string): ByteWriter {
   const writer = new ByteWriter()
-  writer.text(ring)
+  if (ring !== undefined) writer.text(ring)
   return writer
 }
 

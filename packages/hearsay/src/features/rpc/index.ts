@@ -36,6 +36,9 @@ export { checkedPayload, describeError } from './server.ts'
 /** The key under which request options carry a trace context. Used by features that trace their own operations. */
 export const TRACE_CONTEXT: unique symbol = Symbol('traceContext')
 
+/** The option of a handler that keeps getting requests until the node has left. */
+export const WHILE_LEAVING: unique symbol = Symbol('whileLeaving')
+
 type CallOptions = RequestOptions & { readonly codec?: CallCodec | undefined }
 
 const REQUEST_RULES: Rules<CallOptions> = { ...WAIT_RULES, codec: CODEC }
@@ -69,11 +72,11 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       const outbox = new Outbox(context, mounted)
       const client = new RpcClient(context, mounted, outbox)
       const responses = new RecentResponses(context.host, outbox)
-      const server = new RpcServer(
+      const server: RpcServer = new RpcServer(
         node.name,
         outbox,
         () => context.countDrop('ERR_OVERLOADED'),
-        (peer, method) => responses.add(peer, method),
+        (peer, method): unknown => server.servedWhileLeaving.has(method) || responses.add(peer, method),
       )
       const onLost = (peer: PeerId, reason: string): void => {
         client.onLost(peer, reason, membership.swim.layer.find(context.node.name)?.state === 'left')
@@ -129,7 +132,10 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
             : handler(value, call)
       }
       const handle = (name: string, handler: RequestHandler<never, unknown>, options: HandlerOptions = {}): Handle =>
-        openHandler(context, name, traced(name, handler), options, (onRequest) => server.handle(name, onRequest))
+        openHandler(context, name, traced(name, handler), options, (onRequest) => {
+          if (WHILE_LEAVING in options) server.servedWhileLeaving.add(name)
+          return server.handle(name, onRequest)
+        })
       const request = async (
         to: unknown,
         method: string,

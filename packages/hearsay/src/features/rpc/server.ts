@@ -54,6 +54,8 @@ export class RpcServer {
   readonly #onOverload: () => void
   readonly #onResponse: (peer: PeerId, method: string) => void
   readonly #handlers = new Map<string, BytesHandler>()
+  /** The methods that are still served while the node is leaving. */
+  readonly servedWhileLeaving: Set<string> = new Set()
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
@@ -99,7 +101,8 @@ export class RpcServer {
   onRequest(peer: PeerId, from: string, request: RpcRequest): void {
     const { id, method, payload } = request
     if (this.#outbox.waitingResponseBytes(peer) > 2 * MAX_RUNNING_BYTES) return this.#onOverload() // even refusals pile up
-    if (this.#isLeaving) return this.#refuse(peer, id, 'ERR_UNAVAILABLE', 'is leaving the cluster')
+    if (this.#isLeaving && !this.servedWhileLeaving.has(method))
+      return this.#refuse(peer, id, 'ERR_UNAVAILABLE', 'is leaving the cluster')
     const handler = this.#handlers.get(method)
     if (handler === undefined) return this.#refuse(peer, id, 'ERR_NO_HANDLER', `has no handler for "${cut(method)}"`)
     const caller: Caller = this.#callers.get(peer) ?? { requests: new Map(), methods: new Map(), bytes: 0 }

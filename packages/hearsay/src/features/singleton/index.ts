@@ -102,7 +102,7 @@ export function singleton(
           const election = isStrict
             ? new LeaseElection(context, name, { ...(options as StrictSingletonOptions), handoffTimeoutMs })
             : ringElection(
-                rings.ring(`singleton:${name}`, { ...rest, handoffTimeoutMs }) as OpenRing,
+                rings.ring(`singleton:${name}`, { ...rest, handoffTimeoutMs, concurrent: true }) as OpenRing,
                 name,
                 context.node.name,
               )

@@ -40,7 +40,7 @@ class View extends EventEmitter {
     if (this.ownerPort !== 'self') return undefined
     this.held++
     this.eviction = new AbortController()
-    return { release: () => void this.held--, signal: this.eviction.signal }
+    return { release: async () => void this.held--, signal: this.eviction.signal }
   }
   members(): RingMember[] {
     return [{ member: this.owner(), weight: 1, movedShards: 0 }]

@@ -119,8 +119,9 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
           if ('hijack' in reply) reply.hijack()
           return await relayResponse(result, response, timeoutMs)
         }
-        if (response.destroyed) return result.release()
-        response.once('close', () => void handlerFinished(response).then(result.release))
+        const release = (): Promise<void> => result.release().catch((error: HearsayError) => onError?.(error, incoming))
+        if (response.destroyed) return await release()
+        response.once('close', () => void handlerFinished(response).then(release))
         // The handler's later writes do not move with the key, so it must not report success.
         result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())
       }
@@ -239,6 +240,8 @@ function isPort(port: number): boolean {
 
 function checkArguments<Request>(ring: Owners | undefined, options: ForwardOptions<Request>): void {
   if (typeof ring?.acquire !== 'function') throw badOption('the first argument must be the result of node.ring()')
+  if (((ring as Partial<OpenRing>).context?.settings.backups ?? 0) > 0)
+    throw badOption('a response would be sent before the backups have its change: use ring.request(), or a sharded map')
   checkOptions(options, {
     key: 'function',
     port: ['number', 'string'],

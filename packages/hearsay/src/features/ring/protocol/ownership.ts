@@ -112,6 +112,8 @@ interface History {
  */
 export class Ownership {
   readonly ring: string
+  /** The number of calls of {@link reset}. */
+  resets = 0
   readonly #context: RingContext
   readonly #timerKey: number
   readonly #timeoutMs: number
@@ -174,6 +176,22 @@ export class Ownership {
   /** The current assignment of shards. The object is replaced whenever the owners may have changed. */
   get placement(): Placement {
     return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
+  }
+
+  /** The version of this node's weight and claims. */
+  get version(): number {
+    return this.#version
+  }
+
+  /** The other members that have the ring open. */
+  get members(): (MemberVersion & { readonly candidate: Candidate })[] {
+    const open = [...this.#peers.values()].filter(({ candidate: rival }) => rival !== undefined)
+    return open.map(({ instance, version, candidate: rival }) => ({ instance, version, candidate: rival as Candidate }))
+  }
+
+  /** The shards that this node owns, and that a peer has not handed over yet. */
+  get heldShards(): number[] {
+    return this.#holders.flatMap(({ held }) => [...held].filter((shard) => this.isOwner(shard)))
   }
 
   /** True if this node knows all ring members, and they have all confirmed its current weight and claims. */
@@ -245,9 +263,19 @@ export class Ownership {
     return this.#holders.find(({ held }) => held.has(shard))?.candidate?.name
   }
 
+  /** Returns whether a peer has yet to hand a shard over to this node. */
+  isHeld(shard: number): boolean {
+    return this.#holders.some(({ held }) => held.has(shard))
+  }
+
+  /** Returns whether an instance has gone without leaving. */
+  hasFailed(instance: number): boolean {
+    return this.#context.gone.has(instance) && !this.#context.left.has(instance) && !this.#byInstance.has(instance)
+  }
+
   /** Returns whether this node may serve a shard now. */
   serves(shard: number): boolean {
-    if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
+    if (!this.isOwner(shard) || this.isHeld(shard)) return false
     if (!this.isInTerm) return false
     if (this.#isConfirmed) return true
     if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
@@ -302,6 +330,7 @@ export class Ownership {
    * shards.
    */
   reset(): void {
+    this.resets++
     this.#history = undefined
     this.#announce({ ...this.#self, claims: new Map() }, true)
   }
@@ -335,7 +364,7 @@ export class Ownership {
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
     const members = [...this.#peers.values()].filter(isListed)
-    const total = members.reduce((sum, member) => (sum + hashOf(member)) % DIGEST_RANGE, 0)
+    const total = digestOf(members)
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
@@ -548,7 +577,12 @@ function isListed(peer: Peer): boolean {
   return peer.candidate !== undefined || peer.version === 0
 }
 
-/** Hashes a `MemberVersion` to a number below `DIGEST_RANGE`. A digest is the sum of these hashes. */
+/** Returns a 48-bit digest of some members' versions. It does not depend on their order. */
+export function digestOf(members: readonly MemberVersion[]): number {
+  return members.reduce((sum, member) => (sum + hashOf(member)) % DIGEST_RANGE, 0)
+}
+
+/** Hashes a `MemberVersion` to a number below `DIGEST_RANGE`. */
 function hashOf({ instance, version }: MemberVersion): number {
   const high = avalanche(avalanche(avalanche(instance) ^ (instance / 0x1_0000_0000)) ^ version)
   const low = avalanche(avalanche(avalanche(instance / 0x1_0000_0000) ^ version) ^ instance)

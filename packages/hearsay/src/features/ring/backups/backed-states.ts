@@ -1,0 +1,209 @@
+import { errorMessage, HearsayError } from 'hearsay-common'
+import type { RingState } from '../api.ts'
+import type { RingContext } from '../context.ts'
+import type { KeyState } from '../handoff.ts'
+import { badState, type Commit, type Eventual, isSame, KeyStates, then } from '../key-states.ts'
+import { shardOf } from '../protocol/placement.ts'
+import { type Dot, Entry, type ShardCopy } from '../protocol/shard-copy.ts'
+import { decode, encode } from '../wire.ts'
+import type { Backups, Update } from './backups.ts'
+
+/** The version of a state that may differ from every entry. It is replaced before the key is used again. */
+const INVALID = -1
+const KEYS_PER_STEP = 256
+const RETRY_MS = 500
+
+/**
+ * The application's `state` in a ring with backups. The encoded copies are the truth, and `state` holds the decoded
+ * entries of the shards that this node serves.
+ */
+export class BackedStates extends KeyStates {
+  readonly #backups: Backups
+  readonly #touch: (key: string) => Promise<unknown>
+  /** The version of the entry that `state` has for each key. A key that is not listed was added by the application. */
+  readonly #installed = new Map<string, number>()
+  /**
+   * The states that arrived in a handoff, because they were never saved. Each has the version of the entry that it was
+   * based on, or undefined if the sender keeps no copies.
+   */
+  readonly #received = new Map<string, number | undefined>()
+
+  /** @param touch - Takes a key's turn, and does nothing with it. Does not wait for a key that is in use. */
+  constructor(
+    ring: RingContext,
+    state: RingState<unknown>,
+    backups: Backups,
+    touch: (key: string) => Promise<unknown>,
+  ) {
+    super(ring, state)
+    this.#backups = backups
+    this.#touch = touch
+  }
+
+  override isCurrent(key: string): boolean {
+    return super.isCurrent(key) && !this.#needsEntry(key)
+  }
+
+  override begin(key: string): Eventual<Commit> {
+    const { generation } = this.#backups
+    return then(this.#load(key), () => {
+      this.assertDecodable(key)
+      if (this.#installed.has(key) && !this.#received.has(key)) return () => this.#save(key, generation, false)
+      return then(this.state.get(key), (unsaved) => () => this.#save(key, generation, unsaved !== undefined))
+    })
+  }
+
+  override async discard(key: string): Promise<boolean> {
+    const { generation } = this.#backups
+    await this.#load(key)
+    const existed = await super.discard(key)
+    await this.#save(key, generation, false)
+    return existed
+  }
+
+  /** A member with copies collects them, so it needs only a state that differs from its entry. */
+  override async outgoing(key: string, to: string): Promise<KeyState | undefined> {
+    const entry = this.#backups.get(key)
+    const version = this.#installed.get(key)
+    const isOutdated = this.#needsEntry(key) || version === INVALID
+    const bytes = isOutdated ? entry?.value : await this.read(key)
+    if (!(await this.#backups.keepsCopies(to))) return bytes && this.withAge(key, bytes)
+    if (bytes === undefined || isOutdated || isSame(bytes, entry?.value)) return undefined
+    return { ...this.withAge(key, bytes), base: this.#received.has(key) ? this.#received.get(key) : (version ?? 0) }
+  }
+
+  override remove(key: string): unknown {
+    return then(super.remove(key), () => {
+      this.#installed.delete(key)
+      this.#received.delete(key)
+    })
+  }
+
+  override install(state: KeyState, from: string, timeout: AbortController): unknown {
+    const { key, base } = state
+    return then(super.install(state, from, timeout), () => {
+      this.#received.set(key, base)
+      if (this.#isServed(key)) this.ring.host.defer(() => void this.#touch(key).catch(() => {}))
+    })
+  }
+
+  /** Marks a key whose state may have been changed by work that was cut off. */
+  invalidate(key: string): void {
+    this.#installed.set(key, INVALID)
+    this.#received.delete(key)
+  }
+
+  /** Combines two encoded states with the option `merge`. Returns undefined if that fails. */
+  merge(key: string, ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined {
+    const { settings, warn } = this.ring
+    try {
+      const [local, received] = [ours, theirs].map((bytes) => decode(settings, bytes, 'state'))
+      return encode(settings, settings.merge?.(local, received, key), 'state')
+    } catch (error) {
+      return void warn('ERR_HANDOFF_FAILED', `cannot merge the states of key "${key}": ${errorMessage(error)}`)
+    }
+  }
+
+  /** Installs the entries of all served shards in `state`, and saves the states that have no entry yet. */
+  async reconcile(isCurrent: () => boolean): Promise<void> {
+    const { host, warn } = this.ring
+    for (let hasFailed = true; hasFailed && isCurrent(); ) {
+      const onError = (key: string, error: unknown): void => {
+        // A bad state has been reported, and must not hold up the others.
+        if (error instanceof HearsayError && error.code === 'ERR_UNDECODABLE') return
+        hasFailed ||= this.#needsEntry(key)
+        warn('ERR_HANDOFF_FAILED', `cannot install or save the state of key "${key}": ${errorMessage(error)}`)
+      }
+      let work: Promise<unknown>[] = []
+      let count = 0
+      hasFailed = false
+      try {
+        for (const key of this.#allKeys()) {
+          const isSaved = this.#installed.has(key) && !this.#received.has(key) && !this.#needsEntry(key)
+          if (!isSaved && this.#isServed(key))
+            work.push(this.#touch(key).catch((error: unknown) => onError(key, error)))
+          if (work.length < KEYS_PER_STEP && ++count % (32 * KEYS_PER_STEP) !== 0) continue
+          await Promise.all([...work, new Promise<void>((resolve) => host.defer(resolve))])
+          if (!isCurrent()) return
+          work = []
+        }
+      } catch {
+        hasFailed = true // the scan for a handoff reports that keys() has thrown
+      }
+      await Promise.all(work)
+      if (hasFailed) await new Promise<void>((resolve) => host.schedule(RETRY_MS, resolve))
+    }
+  }
+
+  *#allKeys(): Generator<string> {
+    for (const key of this.keys()) if (typeof key === 'string' && this.#backups.get(key) === undefined) yield key
+    for (const { id, copy } of this.#backups.table)
+      if (this.#backups.stateOf(id) === 'serving') for (const [key] of copy.entries) yield key
+  }
+
+  #isServed(key: string): boolean {
+    return this.#backups.stateOf(shardOf(key)) === 'serving'
+  }
+
+  #versionOf(key: string): number {
+    const entry = this.#backups.get(key)
+    return entry === undefined || entry.isTombstone ? 0 : entry.version
+  }
+
+  /** Returns whether the key's state must be replaced by its entry. */
+  #needsEntry(key: string): boolean {
+    const version = this.#versionOf(key)
+    return (
+      version !== (this.#received.has(key) ? (this.#received.get(key) ?? version) : (this.#installed.get(key) ?? 0))
+    )
+  }
+
+  #load(key: string): Eventual<unknown> {
+    if (!this.#needsEntry(key)) return undefined
+    const version = this.#versionOf(key)
+    const timeout = new AbortController()
+    this.invalidate(key)
+    return this.ring.hooks
+      .write(key, () => this.put(key, this.#backups.get(key)?.value, timeout))
+      .then(
+        () => this.#setVersion(key, version),
+        (error: unknown) => {
+          timeout.abort(error)
+          throw error
+        },
+      )
+  }
+
+  #setVersion(key: string, version: number): void {
+    this.#received.delete(key)
+    if (version === 0) this.#installed.delete(key)
+    else this.#installed.set(key, version)
+  }
+
+  /** @param wasUnsaved - Whether the key had a state without an entry. After a failure, nothing could replace that one. */
+  async #save(key: string, generation: number, wasUnsaved: boolean): Promise<void> {
+    const backups = this.#backups
+    let version = this.#versionOf(key)
+    let problem: unknown
+    try {
+      const bytes = await this.read(key)
+      const build = (copy: ShardCopy, dot: Dot): Update | undefined => {
+        if (isSame(bytes, copy.get(key)?.value)) return undefined
+        const entry = bytes === undefined ? backups.tombstone(dot) : new Entry(dot, bytes, Number.POSITIVE_INFINITY)
+        version = bytes === undefined ? 0 : dot.version
+        this.onChanged(key)
+        return { entries: [[key, entry]], result: undefined }
+      }
+      const isSaved = isSame(bytes, backups.get(key)?.value) && generation === backups.generation
+      if (isSaved) return this.#setVersion(key, this.#versionOf(key))
+      if (await backups.update(key, generation, build)) return this.#setVersion(key, version)
+      const message = `this node lost key "${key}" before its backups had confirmed the change; it may or may not be saved`
+      problem = new HearsayError(this.ring.settings.requireQuorum ? 'ERR_NO_QUORUM' : 'ERR_MEMBER_LOST', message)
+    } catch (error) {
+      problem = badState(key, error)
+    }
+    if (!wasUnsaved) this.invalidate(key)
+    if (this.#isServed(key)) await Promise.resolve(this.#load(key)).catch(() => {}) // the next request tries again
+    throw problem
+  }
+}

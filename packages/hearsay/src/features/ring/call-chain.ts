@@ -1,0 +1,74 @@
+import { type ByteReader, type ByteWriter, HearsayError } from 'hearsay-common'
+import { isThenable } from './handoff.ts'
+
+/** A longer chain loses its oldest calls. */
+const MAX_CALLS = 32
+
+/** One run of a ring's handler. */
+export interface Call {
+  readonly ring: string
+  readonly key: string
+  /** The instance of the member that runs the handler, and the number of the run on that member. */
+  readonly instance: string
+  readonly id: number
+}
+
+/** Undefined in a browser. */
+const AsyncLocalStorage = globalThis.process?.getBuiltinModule?.('async_hooks')?.AsyncLocalStorage
+const storage = AsyncLocalStorage && new AsyncLocalStorage<readonly Call[]>()
+/** The chain of the handler whose synchronous part is running. */
+let running: readonly Call[] | undefined
+
+/**
+ * Returns a function that runs `handle` with the chain of the handlers that wait for it. Requests that `handle` makes then
+ * carry the chain. `AsyncLocalStorage` slows down every promise of the process, so it is used only once a handler is known
+ * to be asynchronous.
+ */
+export function withChain<Args extends unknown[]>(
+  handle: (...args: Args) => unknown,
+  isAsync: boolean,
+): (chain: readonly Call[], ...args: Args) => unknown {
+  let needsStorage = isAsync
+  return (chain, ...args) => {
+    const outer = running
+    running = chain
+    try {
+      const result = needsStorage && storage !== undefined ? storage.run(chain, handle, ...args) : handle(...args)
+      needsStorage ||= isThenable(result)
+      return result
+    } finally {
+      running = outer
+    }
+  }
+}
+
+/** Appends the chain of the current handler to a request, if there is one. */
+export function writeChain(into: ByteWriter): void {
+  for (const { ring, key, instance, id } of (running ?? storage?.getStore())?.slice(-MAX_CALLS) ?? []) {
+    for (const text of [ring, key, instance]) into.text(text)
+    into.integer(id)
+  }
+}
+
+/** @throws {DecodeError} */
+export function readChain(from: ByteReader): Call[] {
+  const chain: Call[] = []
+  while (!from.isAtEnd && chain.length < MAX_CALLS)
+    chain.push({
+      ring: from.text('a ring name'),
+      key: from.text('a key'),
+      instance: from.text('an instance'),
+      id: from.integer('a call id'),
+    })
+  return chain
+}
+
+/** @throws {HearsayError} `ERR_DEADLOCK` if `holder`, the call that has the requested key, is in the chain. */
+export function assertNoCycle(chain: readonly Call[], holder: Call | undefined): void {
+  const start = chain.findIndex(({ instance, id }) => id === holder?.id && instance === holder.instance)
+  if (start < 0 || holder === undefined) return
+  const names = [...chain.slice(start), holder].map(({ ring, key }) => `"${key}" of ring "${ring}"`)
+  const advice =
+    'use the state directly, send the request after the handler has returned, or set the option "concurrent"'
+  throw new HearsayError('ERR_DEADLOCK', `a handler has requested its own key (${names.join(' → ')}): ${advice}`)
+}

@@ -1,0 +1,189 @@
+import { BoundedMap, errorMessage, HearsayError, sameBytes } from 'hearsay-common'
+import type { RingState } from './api.ts'
+import type { RingContext } from './context.ts'
+import { isThenable, type KeyState } from './handoff.ts'
+import { shardOf } from './protocol/placement.ts'
+import { checkWellFormed, decode, encode } from './wire.ts'
+
+/** A value, or a promise of it. The usual case, a `Map` and a synchronous handler, needs no promise. */
+export type Eventual<T> = T | PromiseLike<T>
+
+/** Ends the work on a key: checks its new state, and saves it. */
+export type Commit = () => Eventual<void>
+
+/** A larger state is not encoded around each request, unless the ring has backups. */
+const MAX_CHECKED_BYTES = 65_536
+/** The number of keys whose latest change is remembered. */
+const MAX_CHANGES = 100_000
+
+/** Calls `next` with a value, at once if it is not a promise. */
+export function then<T, R>(value: Eventual<T>, next: (value: T) => Eventual<R>): Eventual<R> {
+  return isThenable(value) ? value.then(next as (value: unknown) => Eventual<R>) : next(value)
+}
+
+/** The application's `state`, with what the ring knows about each key. */
+export class KeyStates {
+  protected readonly ring: RingContext
+  protected readonly state: RingState<unknown>
+  /** The states that this node's codec rejects. They stay encoded, and move on like any other. */
+  protected readonly undecodable: Map<string, { readonly bytes: Uint8Array; readonly error: Error }> = new Map()
+  /** When keys were last changed, on this node's clock. The later change wins a conflict. */
+  readonly #changedAt = new BoundedMap<string, number>(MAX_CHANGES)
+  readonly #large = new Set<string>()
+
+  constructor(ring: RingContext, state: RingState<unknown>) {
+    this.ring = ring
+    this.state = state
+  }
+
+  keys(): string[] {
+    return [...this.state.keys(), ...this.undecodable.keys()]
+  }
+
+  /** Returns whether `state` has the key's current state. */
+  isCurrent(key: string): boolean {
+    return !this.undecodable.has(key)
+  }
+
+  /**
+   * Prepares a key for a handler or a hold. The result must be called when that work has ended. It rejects a state that
+   * cannot be encoded, and puts the previous one back.
+   * @throws {HearsayError} `ERR_UNDECODABLE`
+   */
+  begin(key: string): Eventual<Commit> {
+    const { settings } = this.ring
+    this.assertDecodable(key)
+    if (!settings.checksState || this.#large.has(key)) return () => this.onChanged(key)
+    const check = (before: Uint8Array | undefined | Error): Eventual<void> =>
+      then(this.#tryRead(key), (after) => {
+        if (after instanceof Error) {
+          const isRestorable = !(before instanceof Error || settings.concurrent)
+          return then(isRestorable ? this.put(key, before) : undefined, () => Promise.reject(after))
+        }
+        if ((after?.length ?? 0) > MAX_CHECKED_BYTES) this.#large.add(key)
+        return before instanceof Error || !isSame(before, after) ? this.onChanged(key) : undefined
+      })
+    return then(this.#tryRead(key), (before) => () => check(before))
+  }
+
+  /** Deletes a key's state, even if it cannot be decoded. Returns whether there was one. */
+  async discard(key: string): Promise<boolean> {
+    const existed = this.undecodable.has(key) || (await this.ring.hooks.call(() => this.state.get(key))) !== undefined
+    await this.ring.hooks.write(key, () => this.remove(key))
+    return existed
+  }
+
+  /** Returns what a key's next owner needs, or undefined if it needs nothing. */
+  outgoing(key: string, _to: string): Eventual<KeyState | undefined> {
+    return then(this.read(key), (bytes) => bytes && this.withAge(key, bytes))
+  }
+
+  /** Removes a key from this node. */
+  remove(key: string): unknown {
+    this.#changedAt.delete(key)
+    this.#large.delete(key)
+    return this.undecodable.delete(key) || this.state.delete(key)
+  }
+
+  /** Installs a state from a key's previous owner. If the hooks are synchronous, `get` and `set` run in the same tick. */
+  install({ key, bytes, ageMs }: KeyState, from: string, timeout: AbortController): unknown {
+    const { settings, ownership, counters, host, warn } = this.ring
+    const changedAt = ageMs === undefined ? undefined : host.elapsed() - ageMs
+    const accept = (): unknown => {
+      if (changedAt === undefined) this.#changedAt.delete(key)
+      else this.onChanged(key, changedAt)
+      return this.put(key, bytes, timeout)
+    }
+    return then(this.state.get(key), (local) => {
+      if (local === undefined) return accept()
+      if (sameBytes(encode(settings, local, 'state'), bytes)) return undefined
+      counters.conflicts++
+      const received = settings.merge && this.#tryDecode(bytes)
+      if (received !== undefined && !(received instanceof Error))
+        return this.#set(key, settings.merge?.(local, received.value, key), timeout)
+      const [ours = -Infinity, theirs = -Infinity] = [this.#changedAt.get(key), changedAt]
+      const keepsLocal = changedAt === undefined ? ownership.serves(shardOf(key)) : ours > theirs
+      const discarded = keepsLocal ? `the one from ${from}` : 'the local one'
+      const advice = 'set the option "merge" to keep both'
+      warn('ERR_HANDOFF_CONFLICT', `key "${key}" has two states, and ${discarded} was discarded: ${advice}`)
+      return keepsLocal ? undefined : accept()
+    })
+  }
+
+  /** Returns a key's encoded state. @throws {HearsayError} If the codec rejects it. */
+  protected read(key: string): Eventual<Uint8Array | undefined> {
+    const kept = this.undecodable.get(key)
+    if (kept !== undefined) return kept.bytes
+    return then(this.state.get(key), (value) => {
+      if (value === undefined) return undefined
+      checkWellFormed(key)
+      return encode(this.ring.settings, value, 'state')
+    })
+  }
+
+  /** Replaces a key's state with an encoded one, or with none. */
+  protected put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
+    const decoded = bytes && this.#tryDecode(bytes)
+    this.undecodable.delete(key)
+    if (bytes === undefined || decoded === undefined) return this.state.delete(key)
+    if (!(decoded instanceof Error)) return this.#set(key, decoded.value, timeout)
+    const advice = 'Requests for that key fail until a member can decode it, or you call ring.deleteState()'
+    this.ring.warn('ERR_UNDECODABLE', `key "${key}": ${decoded.message}. ${advice}`)
+    this.undecodable.set(key, { bytes, error: decoded })
+    return this.state.delete(key)
+  }
+
+  protected withAge(key: string, bytes: Uint8Array): KeyState {
+    const changedAt = this.#changedAt.get(key)
+    return { key, bytes, ageMs: changedAt === undefined ? undefined : this.ring.host.elapsed() - changedAt }
+  }
+
+  protected onChanged(key: string, at: number = this.ring.host.elapsed()): void {
+    if (this.ring.settings.merge !== undefined) return
+    this.#changedAt.delete(key)
+    this.#changedAt.set(key, at)
+  }
+
+  protected assertDecodable(key: string): void {
+    const cause = this.undecodable.get(key)?.error
+    if (cause === undefined) return
+    const message = `key "${key}": ${cause.message}, or delete the state with ring.deleteState()`
+    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+  }
+
+  #set(key: string, value: unknown, timeout: AbortController): unknown {
+    return this.state.set(key, value, {
+      get signal() {
+        return timeout.signal // created on first use
+      },
+    })
+  }
+
+  #tryDecode(bytes: Uint8Array): { readonly value: unknown } | Error {
+    try {
+      return { value: decode(this.ring.settings, bytes, 'state') }
+    } catch (error) {
+      return error as Error
+    }
+  }
+
+  #tryRead(key: string): Eventual<Uint8Array | undefined | Error> {
+    try {
+      const read = this.read(key)
+      return isThenable(read) ? Promise.resolve(read).catch((error: unknown) => badState(key, error)) : read
+    } catch (error) {
+      return badState(key, error)
+    }
+  }
+}
+
+/** Returns whether two encoded states are equal. */
+export function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : sameBytes(a, b)
+}
+
+/** Returns the error for a state that a handler has left, and that cannot be sent to another member. */
+export function badState(key: string, cause: unknown): HearsayError {
+  const code = cause instanceof HearsayError ? cause.code : 'ERR_BAD_OPTION'
+  return new HearsayError(code, `the state of key "${key}" was rejected: ${errorMessage(cause)}`, { cause })
+}

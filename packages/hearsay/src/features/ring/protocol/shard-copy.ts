@@ -1,0 +1,294 @@
+import { type ByteReader, type ByteWriter } from 'hearsay-common'
+
+/** The largest value that a copy holds, in bytes. */
+export const MAX_COPIED_BYTES: number = 1024 * 1024
+/** The size up to which a shard accepts writes. Two such copies, merged after a partition, still fit in one message. */
+export const MAX_SHARD_BYTES: number = 7 * 1024 * 1024
+/** The highest version. Versions are microseconds since the Unix epoch, so this is in the year 2223. */
+export const MAX_VERSION = 8e15
+/** The highest writer id. V8 stores smaller integers without an allocation. */
+export const MAX_WRITER: number = (1 << 30) - 1
+/** The approximate memory that an entry needs besides its key and value. */
+const ENTRY_BYTES = 200
+/** A copy remembers this many writers, and those that have written one of its entries. */
+const RECENT_WRITERS = 8
+/** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
+const MAX_PACKED_BYTES = 2048
+const MAX_TTL_MS = 1e15
+
+/** Identifies one change: the owner's writer id, and a version that is higher than all that the owner has seen. */
+export interface Dot {
+  readonly writer: number
+  readonly version: number
+}
+
+/** The encoded value of a key, and the change that wrote it. */
+export class Entry implements Dot {
+  readonly writer: number
+  readonly version: number
+  /** When the owner removes the entry, on this member's monotonic clock. */
+  readonly expiresAt: number
+  readonly #value: string | Uint8Array | undefined
+
+  /** @param value - Undefined for a tombstone. A large value is not copied. */
+  constructor({ writer, version }: Dot, value: Uint8Array | undefined, expiresAt: number) {
+    this.writer = writer
+    this.version = version
+    this.expiresAt = expiresAt
+    this.#value =
+      value === undefined || value.length > MAX_PACKED_BYTES
+        ? value
+        : (Reflect.apply(String.fromCharCode, undefined, value) as string)
+  }
+
+  get isTombstone(): boolean {
+    return this.#value === undefined
+  }
+
+  /** The length of the value, in bytes. */
+  get length(): number {
+    return this.#value?.length ?? 0
+  }
+
+  /** The value, which must not be modified. Undefined for a tombstone. */
+  get value(): Uint8Array | undefined {
+    const packed = this.#value
+    if (typeof packed !== 'string') return packed
+    const bytes = new Uint8Array(packed.length)
+    for (let i = 0; i < bytes.length; i++) bytes[i] = packed.charCodeAt(i)
+    return bytes
+  }
+}
+
+/**
+ * The response to the latest operation in one slot of a client. A client has one operation per slot, so a higher sequence
+ * number shows that it no longer needs the earlier result.
+ */
+export interface Result {
+  readonly slot: number
+  readonly sequence: number
+  readonly response: Uint8Array
+}
+
+/** One atomic change of a shard. An undefined entry removes its key. */
+export interface Change extends Dot {
+  readonly entries: readonly (readonly [key: string, entry: Entry | undefined])[]
+  readonly result: Result | undefined
+}
+
+/** Chooses or builds the entry of a key that two copies have changed independently. */
+export type Resolve = (key: string, ours: Entry, theirs: Entry) => Entry
+
+/**
+ * A member's copy of one shard. A version vector records which changes it has seen, so a key that it lacks was deleted if
+ * the vector covers the key's entry (Bieniusa et al., "An optimized conflict-free replicated set", 2012).
+ */
+export class ShardCopy implements Dot {
+  /** The approximate memory of the entries, in bytes. */
+  bytes = 0
+  /** No entry expires earlier than this. */
+  nextExpiry: number = Number.POSITIVE_INFINITY
+  /** The results of the operations that have changed this shard, and that a client may still ask for again. */
+  results: Result[] | undefined
+  #entries: Map<string, Entry> | undefined
+  /** Pairs of a writer and its highest version. The last pair is the latest change, which identifies the whole copy. */
+  #vector: number[] = []
+
+  get writer(): number {
+    return this.#vector[this.#vector.length - 2] ?? 0
+  }
+
+  /** The version of the latest change, or 0 if there was none. */
+  get version(): number {
+    return this.#vector[this.#vector.length - 1] ?? 0
+  }
+
+  get entries(): Iterable<[string, Entry]> {
+    return this.#entries ?? []
+  }
+
+  /** The number of entries, with tombstones. */
+  get size(): number {
+    return this.#entries?.size ?? 0
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#entries?.get(key)
+  }
+
+  /** Returns whether this copy has seen a change, and so also all that came before it. */
+  covers({ writer, version }: Dot): boolean {
+    const at = this.#indexOf(writer)
+    return version === 0 || (at >= 0 && (this.#vector[at + 1] as number) >= version)
+  }
+
+  isAt({ writer, version }: Dot): boolean {
+    return this.version === version && this.writer === writer
+  }
+
+  apply(change: Change): void {
+    for (const [key, entry] of change.entries) {
+      const old = this.get(key)
+      if (old !== undefined && old.writer !== change.writer) this.#record(old) // an older copy may still have it
+      this.#set(key, entry)
+    }
+    if (change.result !== undefined) (this.results ??= []).push(change.result)
+    this.#record(change)
+  }
+
+  /** Returns a copy that has the changes of both this one and `other`, and whose latest change is `dot`. */
+  merged(other: ShardCopy, dot: Dot, resolve: Resolve): ShardCopy {
+    const copy = new ShardCopy()
+    for (const [key, ours] of this.entries) {
+      const theirs = other.get(key)
+      if (!other.covers(ours))
+        copy.#set(key, theirs === undefined || this.covers(theirs) ? ours : resolve(key, ours, theirs))
+      else if (theirs !== undefined) copy.#set(key, theirs)
+    }
+    for (const [key, theirs] of other.entries)
+      if (this.get(key) === undefined && !this.covers(theirs)) copy.#set(key, theirs)
+    for (const vector of [other.#vector, this.#vector])
+      for (let i = 0; i < vector.length; i += 2)
+        copy.#record({ writer: vector[i] as number, version: vector[i + 1] as number })
+    copy.#record(dot)
+    copy.results = [...(this.results ?? []), ...(other.results ?? [])]
+    return copy
+  }
+
+  /** Returns the keys that have expired, and updates {@link nextExpiry}. */
+  expired(now: number): string[] {
+    const keys: string[] = []
+    this.nextExpiry = Number.POSITIVE_INFINITY
+    for (const [key, { expiresAt }] of this.entries) {
+      if (expiresAt <= now) keys.push(key)
+      this.nextExpiry = Math.min(this.nextExpiry, expiresAt)
+    }
+    return keys
+  }
+
+  /** Expiry times are sent as the time that is left after `now`, so the members' clocks need not agree. */
+  write(into: ByteWriter, now: number): void {
+    into.integer(this.#vector.length / 2)
+    for (const number of this.#vector) into.integer(number)
+    into.integer(this.size)
+    for (const [key, entry] of this.entries) {
+      writeDot(into, entry)
+      into.text(key)
+      writeValue(into, entry, now)
+    }
+    into.integer(this.results?.length ?? 0)
+    for (const result of this.results ?? []) writeResult(into, result)
+  }
+
+  /** @throws {DecodeError} */
+  static read(from: ByteReader, now: number): ShardCopy {
+    const copy = new ShardCopy()
+    for (let left = from.integer('the number of writers', 0, 4096); left > 0; left--) {
+      const { writer, version } = readDot(from)
+      copy.#vector.push(writer, version)
+    }
+    for (let left = from.count('entries'); left > 0; left--) {
+      const dot = readDot(from)
+      copy.#set(from.text('a key'), readValue(from, dot, now))
+    }
+    for (let left = from.count('results'); left > 0; left--) (copy.results ??= []).push(readResult(from))
+    return copy
+  }
+
+  #set(key: string, entry: Entry | undefined): void {
+    const old = this.get(key)
+    this.bytes += sizeOf(key, entry) - sizeOf(key, old)
+    if (entry !== undefined) {
+      ;(this.#entries ??= new Map()).set(key, entry)
+      this.nextExpiry = Math.min(this.nextExpiry, entry.expiresAt)
+    } else if (this.#entries?.delete(key) === true && this.#entries.size === 0) this.#entries = undefined
+  }
+
+  /** Makes a writer the most recent one, and raises its version. */
+  #record({ writer, version }: Dot): void {
+    const at = this.#indexOf(writer)
+    const highest = Math.max(version, this.#vector[at + 1] ?? 0)
+    if (at >= 0 && at === this.#vector.length - 2) return void (this.#vector[at + 1] = highest)
+    const excess = this.#vector.length - 2 * RECENT_WRITERS
+    const inUse = excess > 0 ? new Set(Array.from(this.entries, ([, entry]) => entry.writer)) : undefined
+    const isKept = (i: number): boolean => i !== at && (i >= excess || inUse?.has(this.#vector[i] as number) === true)
+    this.#vector = this.#vector.filter((_, i) => isKept(i - (i % 2))).concat(writer, highest)
+  }
+
+  /** Returns the index of a writer's pair, or -2. */
+  #indexOf(writer: number): number {
+    let at = this.#vector.length - 2
+    while (at >= 0 && this.#vector[at] !== writer) at -= 2
+    return at
+  }
+}
+
+/** Returns the approximate memory of an entry, in bytes. */
+export function sizeOf(key: string, entry: { readonly length: number } | undefined): number {
+  return entry === undefined ? 0 : ENTRY_BYTES + key.length + entry.length
+}
+
+export function writeDot(into: ByteWriter, { writer, version }: Dot): void {
+  into.integer(writer)
+  into.integer(version)
+}
+
+/** @throws {DecodeError} */
+export function readDot(from: ByteReader): Dot {
+  return { writer: from.integer('a writer', 0, MAX_WRITER), version: from.integer('a version', 0, MAX_VERSION) }
+}
+
+export function writeChange(into: ByteWriter, change: Change, now: number): void {
+  writeDot(into, change)
+  into.integer(change.entries.length)
+  for (const [key, entry] of change.entries) {
+    into.text(key)
+    writeValue(into, entry, now)
+  }
+  into.integer(Number(change.result !== undefined))
+  if (change.result !== undefined) writeResult(into, change.result)
+}
+
+/** @throws {DecodeError} */
+export function readChange(from: ByteReader, now: number): Change {
+  const dot = readDot(from)
+  const entries: [string, Entry | undefined][] = []
+  for (let left = from.count('entries'); left > 0; left--) entries.push([from.text('a key'), readValue(from, dot, now)])
+  const result = from.integer('a flag', 0, 1) === 1 ? readResult(from) : undefined
+  return { writer: dot.writer, version: dot.version, entries, result }
+}
+
+/** Writes 0 for no entry, 1 for a tombstone, or else the length plus 2. An entry continues with its TTL plus 1, or 0. */
+function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
+  const value = entry?.value
+  into.integer(value === undefined ? Number(entry !== undefined) : 2 + value.length)
+  if (entry === undefined) return
+  const ttlMs = entry.expiresAt - now
+  into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
+  if (value !== undefined) into.raw(value)
+}
+
+function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
+  const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
+  if (kind === 0) return undefined
+  const ttl = from.integer('a TTL')
+  const value = kind === 1 ? undefined : from.raw('a value', kind - 2)
+  const own = value !== undefined && value.length > MAX_PACKED_BYTES ? new Uint8Array(value) : value
+  return new Entry(dot, own, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1)
+}
+
+function writeResult(into: ByteWriter, { slot, sequence, response }: Result): void {
+  into.integer(slot)
+  into.integer(sequence)
+  into.bytes(response)
+}
+
+function readResult(from: ByteReader): Result {
+  const slot = from.integer('a slot')
+  const sequence = from.integer('a sequence number')
+  return {
+    slot,
+    sequence,
+    response: new Uint8Array(from.raw('a result', from.integer('the length of a result', 0, 64))),
+  }
+}

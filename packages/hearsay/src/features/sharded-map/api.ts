@@ -1,0 +1,126 @@
+import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
+import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
+import type { RingEvents, RingOptions } from '../ring/index.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+
+/** The method that the `shardedMap` plugin adds to a node. */
+export interface ShardedMapApi {
+  /** Opens a sharded map of strings or of bytes. */
+  shardedMap<C extends 'text' | 'bytes'>(
+    name: string,
+    options: ShardedMapOptions<Decoded<C>> & { readonly codec: C },
+  ): ShardedMap<Decoded<C>>
+  /**
+   * Opens a sharded map. All members that open the same name share its keys.
+   *
+   * @param name - 1 to 100 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BUSY` if this node already has the map open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
+   * const sessions = node.shardedMap<{ user: string }>('sessions')
+   * await sessions.set('4f1c', { user: 'asha' }, { ttlMs: 3_600_000 })
+   * console.log(await sessions.get('4f1c'))
+   */
+  shardedMap<T = unknown>(name: string, options?: ShardedMapOptions<T>): ShardedMap<T>
+}
+
+/** Options for `node.shardedMap()`. `weight`, `tags` and `requireQuorum` mean the same as for a ring. */
+export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weight' | 'tags' | 'requireQuorum'> {
+  /** The codec of the values. Default: `'structured'`. */
+  readonly codec?: CodecOption<T> | undefined
+  /**
+   * The number of other members that keep a copy of each key, from 0 to 8. That many members can crash at once without a
+   * loss. Default: 1.
+   */
+  readonly backups?: number | undefined
+  /**
+   * The memory that this node gives to the map's keys and backups, in bytes. Each key counts with its value and 200 bytes.
+   * Writes that need more fail with `ERR_STORE_FULL`, and nothing is evicted. A failover may exceed the limit. Default: 512
+   * MiB.
+   */
+  readonly maxBytes?: number | undefined
+  /** Closes the map when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * A map whose keys are divided among the members, and that survives the crash of a member. Each operation runs on the
+ * key's owner, and a write resolves once the backups have it. If the owner fails, the operation is sent to the next one,
+ * and takes effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are
+ * only in memory, so they are lost when all members stop.
+ *
+ * A key is a string of at most 1,024 bytes, and a value has at most 1 MiB when encoded. `timeoutMs` defaults to 30,000,
+ * and may be up to 300,000.
+ *
+ * An operation that fails with `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_CLOSED` or `ERR_MEMBER_LOST` may have taken effect. With
+ * any other code it has changed nothing: `ERR_BAD_OPTION`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_BUSY`,
+ * `ERR_UNDECODABLE`, `ERR_EMPTY_RING`, or `ERR_UNAVAILABLE`.
+ *
+ * `ready()` resolves when this node has its share of the keys, and every key has its backups. `close()` and `node.leave()`
+ * hand both over.
+ */
+export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
+  /** Resolves with a key's value, or with `undefined` if it has none. */
+  get(key: string, options?: RequestOptions): Promise<T | undefined>
+  /**
+   * Like {@link get}, but also gives the version and the TTL.
+   *
+   * @example
+   * const stock = node.shardedMap<number>('stock')
+   * const entry = await stock.getEntry('tea')
+   * const isSold = entry !== undefined && (await stock.set('tea', entry.value - 1, { if: entry.version }))
+   */
+  getEntry(key: string, options?: RequestOptions): Promise<ShardedMapEntry<T> | undefined>
+  /** Replaces a key's value and TTL. Resolves with `false` if the condition `if` does not hold. */
+  set(key: string, value: T, options?: ShardedMapSetOptions): Promise<boolean>
+  /** Deletes a key, even if its value cannot be decoded. Resolves with whether the key was deleted. */
+  delete(key: string, options?: RequestOptions & { readonly if?: number | undefined }): Promise<boolean>
+  /**
+   * Gives a key a new TTL, or with `Infinity` none. Resolves with `false` if the key is gone, so it never brings one back.
+   */
+  expire(key: string, ttlMs: number, options?: RequestOptions): Promise<boolean>
+  /**
+   * Adds to a key's number, and resolves with the sum and the time that the key has left. A missing key starts at 0, and
+   * only then does `ttlMs` apply.
+   *
+   * @param amount - Any finite number. Default: 1.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the value is not a number, or the codec rejects the sum.
+   * @example
+   * const { value, ttlMs } = await node.shardedMap('limits').increment('10.0.0.7', 1, { ttlMs: 60_000 })
+   * if (value > 100) console.log(`try again in ${ttlMs} ms`)
+   */
+  increment(
+    key: string,
+    amount?: number,
+    options?: Omit<ShardedMapSetOptions, 'if'>,
+  ): Promise<Omit<ShardedMapEntry<number>, 'version'>>
+  /**
+   * Lists the keys, in no particular order. A key that exists throughout is listed once, even if it moves. `timeoutMs`
+   * applies to each page of about 1,000 keys.
+   */
+  keys(options?: RequestOptions): AsyncIterableIterator<string>
+  /** Resolves with the number of keys. It asks every owner. */
+  size(options?: RequestOptions): Promise<number>
+  /** Deletes all keys, page by page. A key that is written meanwhile may remain. `timeoutMs` applies to each page. */
+  clear(options?: RequestOptions): Promise<void>
+}
+
+/** Options for `set()` on a sharded map. */
+export interface ShardedMapSetOptions extends RequestOptions {
+  /** How long the key exists, in milliseconds. It does not depend on the members' wall clocks. Default: `Infinity`. */
+  readonly ttlMs?: number | undefined
+  /** Writes only if the key is absent, is present, or still has the version that `getEntry()` has returned. */
+  readonly if?: 'absent' | 'present' | number | undefined
+}
+
+/** The result of `getEntry()` on a sharded map. */
+export interface ShardedMapEntry<T = unknown> {
+  readonly value: T
+  /** A number that increases with every change of the key. */
+  readonly version: number
+  /** The time until the key expires, in milliseconds, or `Infinity`. */
+  readonly ttlMs: number
+}
+
+/** The events of a sharded map. */
+export interface ShardedMapEvents extends HandleEvents, Pick<RingEvents, 'loss'> {}

@@ -1,0 +1,275 @@
+import * as v from 'valibot'
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../../index.ts'
+import { type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+import { type ShardedMap, type ShardedMapOptions, shardedMap } from './index.ts'
+
+interface Member {
+  readonly node: HearsayNode<[ReturnType<typeof shardedMap>]>
+  readonly map: ShardedMap
+  /** The codes of the node's warnings. */
+  readonly warnings: string[]
+}
+
+const KEYS = Array.from({ length: 200 }, (_, i) => `key-${i}`)
+
+async function start(size: number, options: ShardedMapOptions = {}, seed = 1) {
+  const net = virtualNetwork({ seed, plugins: [shardedMap()] })
+  const members: Member[] = []
+  const add = async (own: ShardedMapOptions = options, more: VirtualNodeOptions = {}): Promise<Member> => {
+    const join = members.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
+    const quorum = options.requireQuorum === true && { partition: { expected: size } }
+    const node = await net.createNode({ name: `n${members.length}`, join, ...quorum, ...more })
+    const member = { node, map: node.shardedMap('m', own), warnings: [] as string[] }
+    node.on('warning', ({ code }) => member.warnings.push(code))
+    members.push(member)
+    return member
+  }
+  for (let i = 0; i < size; i++) await add()
+  await net.settle(Promise.all(members.map(({ map }) => map.ready())))
+  await net.advance(1000)
+  const all = <R>(action: (key: string) => Promise<R>): Promise<R[]> => net.settle(Promise.all(KEYS.map(action)))
+  const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
+    net.settle(promise.then(String, (error: { code: string }) => error.code))
+  return { net, members: members as [Member, Member, Member, Member, Member], add, all, codeOf }
+}
+
+const statsOf = ({ node }: Member) => (node.stats() as unknown as { rings: [Record<string, number>] }).rings[0]
+const total = (members: readonly Member[], field: string): number =>
+  members.reduce((sum, member) => sum + (member.node.isClosed ? 0 : (statsOf(member)[field] ?? 0)), 0)
+
+describe('a sharded map', () => {
+  it('shows every write on all members at once', async () => {
+    const { net, members } = await start(3)
+    const [{ map: a }, { map: b }] = members
+    const steps = async (): Promise<void> => {
+      expect(await a.get('k')).toBeUndefined()
+      expect(await a.set('k', 1, { if: 'present' })).toBe(false)
+      expect(await a.set('k', { at: new Date(5) }, { if: 'absent' })).toBe(true)
+      expect(await b.set('k', 2, { if: 'absent' })).toBe(false)
+      const { value, version = 0, ttlMs } = (await b.getEntry('k')) ?? {}
+      expect([value, ttlMs]).toEqual([{ at: new Date(5) }, Infinity])
+      expect([await a.set('k', 3, { if: version }), await a.set('k', 4, { if: version })]).toEqual([true, false])
+      expect(await b.increment('k', -0.5)).toEqual({ value: 2.5, ttlMs: Infinity })
+      expect([await a.delete('k', { if: version }), await a.delete('k'), await b.delete('k')]).toEqual([false, true, false])
+      expect(await b.expire('k', 1000)).toBe(false)
+    }
+    await net.settle(steps())
+  })
+
+  it('expires keys on time and frees them unread, although the wall clocks differ', async () => {
+    const { net, members, all } = await start(3)
+    const [{ map }, second, third] = members
+    net.jumpClock(second.node, 86_400_000)
+    await all((key) => map.increment(key, 1, { ttlMs: 20_000 }))
+    await net.advance(5000)
+    expect((await net.settle(map.increment('key-0', 1, { ttlMs: 99_000 }))).ttlMs).toBeCloseTo(15_000, -3)
+    await net.settle(map.expire('key-1', Infinity))
+    net.crash(third.node)
+    await net.advance(14_000)
+    expect(await net.settle(map.size())).toBe(KEYS.length)
+    await net.advance(3000)
+    expect([total(members, 'keys'), total(members, 'backupKeys')]).toEqual([1, 1])
+  })
+
+  it('lists, counts and clears its keys while members join and leave', async () => {
+    const { net, members, add } = await start(3)
+    const [{ map }, leaving] = members
+    const keys = Array.from({ length: 5000 }, (_, i) => `k${i}`)
+    await net.settle(Promise.all(keys.map((key) => map.set(key, 0))))
+    const list = async (): Promise<string[]> => {
+      const listed: string[] = []
+      for await (const key of map.keys())
+        if (listed.push(key) === 1500) await Promise.all([add(), leaving.node.leave()])
+      return listed
+    }
+    expect((await net.settle(list())).sort()).toEqual(keys.sort())
+    expect(await net.settle(map.size())).toBe(5000)
+    await net.settle(map.clear())
+    expect([await net.settle(map.size()), total(members, 'bytes')]).toEqual([0, 0])
+  })
+
+  it('rejects bad input with a code, and changes nothing', async () => {
+    const { net, members, codeOf } = await start(2, { codec: v.union([v.string(), v.pipe(v.number(), v.maxValue(9))]) })
+    const [{ map }] = members
+    await net.settle(Promise.all([map.set('text', 'a'), map.set('nine', 9)]))
+    expect(await codeOf(map.set('k'.repeat(1025), 1))).toBe('ERR_TOO_LARGE')
+    expect(await codeOf(map.set('text', 'x'.repeat(1 << 20)))).toBe('ERR_TOO_LARGE')
+    for (const call of [
+      () => map.set('text', true),
+      () => map.set('text', undefined),
+      () => map.set('text', 'b', { ttlMs: 0 }),
+      () => map.expire('text', Number.NaN),
+      () => map.increment('text'),
+      () => map.increment('nine'),
+      () => map.increment('nine', Infinity),
+      () => map.get('text', { timeoutMs: 3_600_000 }),
+    ])
+      expect(await codeOf(call()), String(call)).toBe('ERR_BAD_OPTION')
+    expect(await net.settle(Promise.all([map.get('text'), map.get('nine')]))).toEqual(['a', 9])
+  })
+
+  it.for(['owner', 'backup'])('rejects writes while the %s is full, and evicts nothing', async (role) => {
+    const { net, members, add, codeOf } = await start(1, role === 'owner' ? { maxBytes: 20_000 } : {})
+    const [{ map }] = members
+    await net.settle((await add({ weight: 1e-6, ...(role === 'backup' && { maxBytes: 20_000 }) })).map.ready())
+    let count = 0
+    while ((await codeOf(map.set(`k${count}`, 'x'.repeat(800)))) === 'true') count++
+    expect(count).toBeCloseTo(20, -0.5)
+    expect(await codeOf(map.set('more', 'x'.repeat(800)))).toBe('ERR_STORE_FULL')
+    expect(await net.settle(map.size())).toBe(count)
+    await net.settle(Promise.all([map.delete('k0'), map.delete('k1')]))
+    expect(await codeOf(map.set('more', 'x'.repeat(800)))).toBe('true')
+  })
+})
+
+describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum) => {
+  it.for([1, 2, 3])('counts each increment once while every member crashes in turn (%i)', async (seed) => {
+    const { net, members, add } = await start(3, { requireQuorum }, seed)
+    const { map: client } = await add({ weight: 0, requireQuorum })
+    await net.settle(client.ready())
+    const counts = KEYS.slice(0, 20).map(() => 0)
+    let isRunning = true
+    const loops = counts.map(async (_, i) => {
+      while (isRunning) {
+        expect((await client.increment(`key-${i}`)).value).toBe(++(counts[i] as number))
+        await net.sleep(i % 4 === 0 ? 0 : 40)
+      }
+    })
+    for (const { node } of members.slice(0, 3)) {
+      await net.advance(30 + 7.3 * seed)
+      net.crash(node)
+      await net.settle((await add()).map.ready())
+    }
+    isRunning = false
+    await net.settle(Promise.all(loops))
+    await net.advance(1000)
+    expect([total(members, 'keys'), total(members, 'backupKeys'), total(members, 'keysWithoutBackup')]).toEqual([20, 20, 0])
+    expect(members.flatMap(({ warnings }) => warnings)).not.toContain('ERR_KEYS_LOST')
+  })
+
+  it('loses no write when an owner pauses, and accepts none from it that its backup has refused', async () => {
+    const { net, members, all } = await start(3, { requireQuorum })
+    const [paused, { map }] = members
+    await all((key) => map.set(key, 1))
+    const late = Promise.all(KEYS.map((key) => paused.map.increment(key, 100, { timeoutMs: 60_000 })))
+    await net.advance(0.5)
+    net.pause(paused.node)
+    await all((key) => map.increment(key, 10))
+    await net.advance(5000)
+    net.resume(paused.node)
+    await net.settle(late)
+    expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([111]))
+  })
+
+  it('reports the loss of all holders once, and then serves their keys as empty', async () => {
+    const { net, members, all } = await start(5, { requireQuorum })
+    const [{ map, warnings }, , , ...victims] = members
+    const losses: unknown[] = []
+    map.on('loss', ({ members: names }) => losses.push([...names].sort()))
+    await all((key) => map.set(key, 1))
+    for (const { node } of victims) net.crash(node)
+    await net.advance(20_000)
+    const lost = (await all((key) => map.get(key))).filter((value) => value === undefined)
+    expect(lost.length / KEYS.length).toBeCloseTo(0.1, 1)
+    expect([losses, statsOf(members[0])['losses']]).toEqual([[['n3', 'n4']], 1])
+    expect(warnings).toContain('ERR_KEYS_LOST')
+  })
+})
+
+describe('a sharded map in a partition', () => {
+  it('keeps the later change of each key, which may be a deletion', async () => {
+    const { net, members, all } = await start(3)
+    const [lone, { map }] = members
+    await all((key) => map.set(key, 'old'))
+    net.partition([lone.node], [members[1].node, members[2].node])
+    await net.advance(15_000)
+    /** What the lone side and then the other side do to a key, and the result. */
+    const cases = [
+      [undefined, undefined, 'old'],
+      ['set', undefined, 'first'],
+      [undefined, 'set', 'second'],
+      ['set', 'set', 'second'],
+      ['delete', undefined, undefined],
+      [undefined, 'delete', undefined],
+      ['set', 'delete', undefined],
+      ['delete', 'set', 'second'],
+    ] as const
+    const caseOf = (key: string) => cases[KEYS.indexOf(key) % cases.length] as (typeof cases)[number]
+    for (const [i, side] of [lone.map, map].entries()) {
+      const change = (key: string): Promise<unknown> =>
+        caseOf(key)[i] === 'set' ? side.set(key, ['first', 'second'][i]) : caseOf(key)[i] ? side.delete(key) : side.get(key)
+      await all(change)
+      await net.advance(1000)
+    }
+    net.heal()
+    await net.advance(30_000)
+    expect(await all((key) => lone.map.get(key))).toEqual(KEYS.map((key) => caseOf(key)[2]))
+  })
+
+  it('with requireQuorum, fails a key whose copies are all in the minority, even for a new member', async () => {
+    const { net, members, add, all, codeOf } = await start(5, { requireQuorum: true })
+    const [{ map, node }] = members
+    const nodes = members.map((member) => member.node)
+    await all((key) => map.set(key, 1))
+    net.partition(nodes.slice(0, 3), nodes.slice(3))
+    await net.advance(30_000)
+    await net.settle((await add(undefined, { join: node.address })).map.ready())
+    const outcomes = async (): Promise<Set<unknown>> => {
+      const seen = new Set()
+      for (const key of KEYS) seen.add(await codeOf(map.get(key)))
+      return seen
+    }
+    expect(await outcomes()).toEqual(new Set(['1', 'ERR_UNAVAILABLE']))
+    expect(node.findings().map(({ code }) => code)).toContain('ERR_UNAVAILABLE')
+    net.heal()
+    await net.advance(30_000)
+    expect(await outcomes()).toEqual(new Set(['1']))
+  })
+})
+
+describe('the backups of a sharded map', () => {
+  it('survive as many crashes at once, while members with another number join', async () => {
+    const { net, members, add, all } = await start(3, { backups: 0 })
+    await all((key) => members[0].map.set(key, key))
+    for (const old of members.slice(0, 3)) {
+      await net.settle((await add({ backups: 2 })).map.ready())
+      expect(await net.settle(old.node.leave())).toEqual({ unconfirmed: [] })
+    }
+    const last = await add({ backups: 2 })
+    await net.settle(last.map.ready())
+    for (const { node } of members.slice(3, 5)) net.crash(node)
+    expect(await all((key) => last.map.get(key))).toEqual(KEYS)
+  })
+
+  it('are on another host, so that the workers of one machine can crash together', async () => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const nodes = []
+    for (const bind of ['10.0.0.1:7946', '10.0.0.1:7947', '10.0.0.2:7946', '10.0.0.2:7947'])
+      nodes.push(await net.createNode({ bind, join: '10.0.0.1:7946' }))
+    const maps = nodes.map((node) => node.shardedMap('m'))
+    await net.settle(Promise.all(maps.map((map) => map.ready())))
+    await net.settle(Promise.all(KEYS.map((key) => maps[0]?.set(key, key))))
+    for (const node of nodes.slice(2)) net.crash(node)
+    expect(await net.settle(Promise.all(KEYS.map((key) => maps[0]?.get(key))))).toEqual(KEYS)
+  })
+
+  it('are reported as missing on a lone member, whose leave reports the keys', async () => {
+    const { net, members } = await start(1)
+    const [{ node, map }] = members
+    await net.settle(map.set('secret', 1))
+    expect([node.findings().map(({ code }) => code), total(members, 'keysWithoutBackup')]).toEqual([['ERR_NO_BACKUP'], 1])
+    const { unconfirmed } = await net.settle(node.leave())
+    expect(unconfirmed).toMatchObject([{ kind: 'sharded map', name: 'm', reason: 'no-peer', keys: ['secret'] }])
+    expect(unconfirmed[0]?.message).not.toContain('secret')
+  })
+
+  it('cost no packet while nothing happens', async () => {
+    const { net, members, all } = await start(3)
+    await all((key) => members[0].map.set(key, 1))
+    const requests = (): number => members.reduce((sum, { node }) => sum + node.stats().rpc.requests, 0)
+    const before = requests()
+    await net.advance(60_000)
+    expect(requests()).toBe(before)
+  })
+})
