@@ -5,17 +5,19 @@ import {
   type Probes,
   type ReplicatedStore,
 } from '../../../packages/hearsay/src/index.ts'
-import { store } from '../../../packages/hearsay/src/plugins/index.ts'
+import { shardedMap, store } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { Entry, Observation } from '../../features/ring/history.ts'
 import { ShardingWorkload, shardingPlugins } from '../../features/ring/workload.ts'
+import type { MapHistory } from '../../features/sharded-map/history.ts'
+import { MapWorkload } from '../../features/sharded-map/workload.ts'
 import { SECOND } from '../whole-node/plan.ts'
 import type { Layout } from './layout.ts'
 
-type Plugins = [ReturnType<typeof store>, ...ReturnType<typeof shardingPlugins>]
+type Plugins = [ReturnType<typeof store>, ReturnType<typeof shardedMap>, ...ReturnType<typeof shardingPlugins>]
 
 /** Returns the plugins that the application needs. */
-export const applicationPlugins = (): Plugins => [store(), ...shardingPlugins()]
+export const applicationPlugins = (): Plugins => [store(), shardedMap(), ...shardingPlugins()]
 
 export type ApplicationNode = HearsayNode<Plugins>
 
@@ -25,6 +27,7 @@ export interface History {
   /** The keys of the acknowledged writes, each with the time of its acknowledgment. */
   readonly writes: Map<string, number>
   readonly sharding: Entry[]
+  readonly map: MapHistory | undefined
   readonly violations: string[]
 }
 
@@ -40,6 +43,7 @@ export class Application {
   readonly node: ApplicationNode
   readonly client: number
   readonly sharding: ShardingWorkload
+  readonly map: MapWorkload | undefined
   state: 'running' | 'stopping' | 'ended' = 'running'
   isStoreReady = false
   readonly #net: VirtualNetwork
@@ -81,7 +85,10 @@ export class Application {
       sleep: (ms) => net.sleep(ms),
       record: (observation) => this.#record(observation),
     })
-    this.#probes = createProbes(node, { waitFor: [flags, ...this.sharding.handles] })
+    this.map = history.map && new MapWorkload(node, history.map, this.client, () => net.now)
+    this.#probes = createProbes(node, {
+      waitFor: [flags, ...this.sharding.handles, ...(this.map ? [this.map.handle] : [])],
+    })
     const before = net.now - CONCURRENT_MS
     const onReady = (): void => {
       this.isStoreReady = true
@@ -124,7 +131,9 @@ export class Application {
     const cached = this.sharding.cache.act(random).catch((error: unknown) => {
       if (this.state !== 'ended') this.#violation(`the cache failed: ${String(error)}`)
     })
-    const all = Promise.all([write, cached, this.sharding.request(random)]).finally(() => this.#requests.delete(all))
+    const all = Promise.all([write, cached, this.sharding.request(random), this.map?.act(random, 4)]).finally(() =>
+      this.#requests.delete(all),
+    )
     this.#requests.add(all)
   }
 
@@ -132,7 +141,8 @@ export class Application {
   async terminate(): Promise<string[]> {
     this.state = 'stopping'
     await Promise.race([Promise.all(this.#requests), this.#net.sleep(DRAIN_MS)])
-    const { unconfirmed } = await this.sharding.leave(() => this.node.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
+    const leave = () => this.sharding.leave(() => this.node.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
+    const { unconfirmed } = await (this.map?.leave(leave) ?? leave())
     this.state = 'ended'
     return unconfirmed.map(({ kind, name, reason }) => `${kind} "${name}" (${reason})`)
   }
@@ -140,6 +150,7 @@ export class Application {
   /** Records that the process will never run again. */
   onKilled(): void {
     this.#record({ type: 'killed' })
+    this.map?.onKilled()
     this.state = 'ended'
   }
 

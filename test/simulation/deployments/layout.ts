@@ -1,4 +1,5 @@
 import { randomInt } from 'hearsay-common'
+import type { MapSetup } from '../../features/sharded-map/history.ts'
 import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 
 /** The platforms of the guides, each with the kinds of seeds that it can have. See README.md. */
@@ -34,6 +35,8 @@ export interface Layout {
   /** Whether the steps are all {@link OPERATIONS}. */
   readonly isGraceful: boolean
   readonly steps: readonly Step[]
+  /** If set, each process has a sharded map too. */
+  readonly map?: MapSetup
 }
 
 const KINDS = (Object.keys(SEEDS) as Platform[]).flatMap((platform) =>

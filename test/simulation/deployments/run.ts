@@ -1,6 +1,8 @@
 import { randomInt, sampleItems } from 'hearsay-common'
 import { SHARDING_CHECKERS } from '../../features/ring/checkers.ts'
 import type { Disturbance } from '../../features/ring/history.ts'
+import { mapViolations } from '../../features/sharded-map/checker.ts'
+import { type Fault, MapHistory } from '../../features/sharded-map/history.ts'
 import { entriesOf } from '../../support/history-file.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { HOUR, MINUTE, pick, randomStream, SECOND } from '../whole-node/plan.ts'
@@ -17,6 +19,7 @@ export interface Outcome extends RunOutcome {
   readonly ringAnswers: number
   readonly singletonRuns: number
   readonly cacheReads: number
+  readonly mapOperations: number
   readonly startsWithoutAMachine: number
 }
 
@@ -43,7 +46,7 @@ function advises({ application }: Slot, words: string): boolean {
 
 class Run {
   readonly #layout: Layout
-  readonly #history: History = { applications: [], writes: new Map(), sharding: [], violations: [] }
+  readonly #history: History
   readonly #platform: Orchestrator
   readonly #random: () => number
   readonly #applied: Step[] = []
@@ -52,7 +55,9 @@ class Run {
   #startsWithoutAMachine = 0
 
   constructor(layout: Layout) {
+    const map = layout.map && new MapHistory(layout.map)
     this.#layout = layout
+    this.#history = { applications: [], writes: new Map(), sharding: [], map, violations: [] }
     this.#platform = new Orchestrator(layout, this.#history)
     this.#random = randomStream(layout.seed, 'steps')
   }
@@ -77,7 +82,7 @@ class Run {
     } catch (error) {
       violations.push(`at ${(net.now / SECOND).toFixed(3)} s: ${(error as Error).message}`)
     }
-    violations.push(...this.#shardingViolations(false))
+    violations.push(...this.#shardingViolations(false), ...this.#mapViolations())
   }
 
   outcome(): Outcome {
@@ -95,6 +100,7 @@ class Run {
       ringAnswers: entriesOf(sharding, 'answered').length,
       singletonRuns: entriesOf(sharding, 'task started').length,
       cacheReads: entriesOf(sharding, 'read').length,
+      mapOperations: this.#history.map?.operations.length ?? 0,
       startsWithoutAMachine: this.#startsWithoutAMachine,
     }
   }
@@ -258,6 +264,11 @@ class Run {
   async #fault(victim: Slot, action: () => Promise<void>): Promise<void> {
     const { net, used } = this.#platform
     const { applications } = this.#history
+    if (this.#layout.map !== undefined) {
+      // The fault falls into the other members' operations.
+      for (const { map } of this.#applications()) void map?.act(this.#random, 8)
+      await net.sleep(randomInt(this.#random, 100) / 10)
+    }
     const from = net.now
     const firstVictims = [victim.application as Application]
     const known = applications.length
@@ -330,6 +341,18 @@ class Run {
       return application.isReady ? [] : `${name} is no longer ready`
     })
     return [...own, ...this.#shardingViolations(true)]
+  }
+
+  /** Each fault comes when all probes pass, so no two count as simultaneous. Only a cluster that stops entirely loses keys. */
+  #mapViolations(): string[] {
+    const { map } = this.#history
+    const killed = (map?.members ?? []).flatMap(({ end, endedAt = 0, readyAt = Infinity }, client): Fault[] =>
+      end === 'killed' && readyAt <= endedAt ? [{ kind: 'crash', client, from: endedAt, to: endedAt }] : [],
+    )
+    const faults = this.#disturbances.map(
+      ({ kind, from, to }): Fault => ({ kind: kind === 'crash' ? 'reset' : 'minority', from, to }),
+    )
+    return map === undefined ? [] : [...mapViolations(map, [...killed, ...faults], this.#platform.net.now)].slice(0, 1)
   }
 
   #shardingViolations(areEventual: boolean): string[] {

@@ -231,6 +231,11 @@ export class Cluster {
     const { ledger } = this.history
     for (const { node, state } of this.live) if (!node.isClosed) state.inspect()
     const random = this.#lastWrites
+    if (this.#plan.map !== undefined) {
+      // The end falls into the other members' operations.
+      for (const { sharding } of [...this.running, ...this.running]) sharding.act(random)
+      await this.net.sleep((this.#plan.latencyMs * randomInt(random, 100)) / 10)
+    }
     for (let left = randomInt(random, MAX_LAST_WRITES + 1); left > 0; left--) {
       application.state.act(random)
       application.sharding.act(random)

@@ -1,4 +1,5 @@
 import type { Entry } from '../../features/ring/history.ts'
+import { MapHistory } from '../../features/sharded-map/history.ts'
 import type { Plan } from './plan.ts'
 import { Ledger } from './state/ledger.ts'
 import type { Timeline } from './timeline.ts'
@@ -38,6 +39,7 @@ export class History {
   readonly limits: LimitTrial[] = []
   /** The events of the ring, the singleton and the cache. A client is a position in `processes`. */
   readonly sharding: Entry[] = []
+  readonly map: MapHistory | undefined
   /** The times in which a process may have lacked a majority. Without `to`, that lasts until the round's recovery. */
   readonly minorities: { readonly process: Process; readonly from: number; readonly to?: number }[] = []
   readonly mail: Mail[] = []
@@ -52,6 +54,7 @@ export class History {
 
   constructor(plan: Plan, timeline: Timeline) {
     this.plan = plan
+    this.map = plan.map && new MapHistory(plan.map)
     this.timeline = timeline
   }
 

@@ -1,4 +1,5 @@
 import { namedSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
+import type { MapSetup } from '../../features/sharded-map/history.ts'
 import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
 import { sampleTunables } from './sample-tunables.ts'
 import { TUNABLES } from './tunables.ts'
@@ -111,6 +112,8 @@ export interface Plan {
   readonly workload: keyof typeof WORKLOADS
   /** Whether the nodes have the `partition` option, and the ring and the singleton have `requireQuorum`. */
   readonly hasQuorum?: boolean
+  /** If set, a `sharding` run uses a sharded map instead of the ring, the singleton and the cache. */
+  readonly map?: MapSetup
   /** Whether each node has other settings than the next. */
   readonly hasMixedSettings?: boolean
   /** The settings that have extreme values on all nodes. Only a run without a workload has any. */
@@ -352,7 +355,7 @@ function statePlanOf(seed: number, random: () => number): Plan {
 }
 
 /** Half of these runs require a quorum. Planned changes overlap the other faults. */
-function shardingPlanOf(seed: number, random: () => number): Plan {
+export function shardingPlanOf(seed: number, random: () => number): Plan {
   const hasQuorum = randomInt(random, 2) === 0
   const nodes = pick([hasQuorum ? 3 : 2, 3, 3, 3, 4, 4, 5, 5, 7], random)
   const faults = (nodes > 5 ? [0] : [0, 1]).flatMap((round) => {

@@ -82,8 +82,12 @@ const TAIL_MS = 30 * SECOND
 const OVERTIME_MS = 10 * MINUTE
 
 /** Runs a plan and judges its history. The same plan always gives the same outcome. */
-export async function runPlan(plan: Plan, sabotage: Sabotage = {}): Promise<Outcome> {
-  const run = new Run(plan, sabotage)
+export async function runPlan(
+  plan: Plan,
+  sabotage: Sabotage = {},
+  checkers: readonly Checker[] = CHECKERS,
+): Promise<Outcome> {
+  const run = new Run(plan, sabotage, checkers)
   const restore = sabotage.patch?.()
   await run.play()
   restore?.()
@@ -95,6 +99,7 @@ class Run {
   readonly cluster: Cluster
   readonly #plan: Plan
   readonly #history: History
+  readonly #checkers: readonly Checker[]
   readonly #applied: Fault[] = []
   readonly #violations: Violation[] = []
   readonly #recoveryMs: Record<string, number> = {}
@@ -105,7 +110,8 @@ class Run {
   /** A fault's request to fast-forward. Only the code that advances time can do that. */
   #skip: { readonly ms: number; readonly onDone: () => void } | undefined
 
-  constructor(plan: Plan, sabotage: Sabotage) {
+  constructor(plan: Plan, sabotage: Sabotage, checkers: readonly Checker[]) {
+    this.#checkers = checkers
     this.#plan = plan
     this.cluster = new Cluster(plan, sabotage)
     this.#history = this.cluster.history
@@ -301,7 +307,7 @@ class Run {
   /** Waits until the checkers with a deadline are satisfied at the same time or out of time, and then applies the others. */
   async #judge(healedAt: number): Promise<void> {
     const { net } = this.cluster
-    const waiting = new Set(CHECKERS.filter(({ withinMs }) => withinMs !== undefined))
+    const waiting = new Set(this.#checkers.filter(({ withinMs }) => withinMs !== undefined))
     for (let isRecovered = false; !isRecovered; ) {
       await net.advance(INSPECTION_MS)
       if (this.#hasOperator && net.now - healedAt > OPERATOR_MS) this.cluster.followAdvice()
@@ -317,7 +323,7 @@ class Run {
         else if (waiting.delete(checker)) this.#violations.push({ checker: name, text })
       }
     }
-    for (const checker of CHECKERS) {
+    for (const checker of this.#checkers) {
       const text = checker.withinMs === undefined ? this.#firstViolation(checker) : undefined
       if (text !== undefined) this.#violations.push({ checker: checker.name, text })
     }

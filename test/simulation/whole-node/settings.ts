@@ -1,6 +1,6 @@
 import { randomInt } from 'hearsay-common'
 import { mailbox } from 'hearsay-extras'
-import { cache, catalog, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
+import { cache, catalog, ring, shardedMap, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNodeOptions } from '../../../packages/hearsay/src/testing/index.ts'
 import { pick, type Plan, SECOND, uses } from './plan.ts'
 import { nodeTunables } from './tunables.ts'
@@ -24,7 +24,7 @@ const MIXED_SETTINGS: readonly VirtualNodeOptions[] = [
 export function settingsOf(plan: Plan, random: () => number): VirtualNodeOptions {
   const { isEncrypted, regions, hasQuorum, hasMixedSettings, tunables = {} } = plan
   const plugins = [
-    ...(uses(plan, 'sharding') ? [ring(), singleton(), cache()] : []),
+    ...(uses(plan, 'sharding') ? [ring(), singleton(), cache(), ...(plan.map ? [shardedMap()] : [])] : []),
     ...(uses(plan, 'catalog') ? [catalog()] : []),
     ...(uses(plan, 'mailbox') ? [mailbox()] : []),
   ]

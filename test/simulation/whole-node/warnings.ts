@@ -110,6 +110,9 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
   ERR_EXPECTED_TOO_LOW: hasGrown,
+  ERR_NO_BACKUP: ({ map, live }) => live.length <= (map?.setup.backups ?? 0),
+  ERR_UNAVAILABLE: ({ map, processes }) =>
+    processes.filter(({ end }) => (end?.how ?? 'leave') !== 'leave').length > (map?.setup.backups ?? Infinity),
   ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,

@@ -3,6 +3,7 @@ import type { HearsayNode } from '../../../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../../../packages/hearsay/src/testing/index.ts'
 import type { Observation, Snapshot } from '../../../features/ring/history.ts'
 import { type ShardingNode, ShardingWorkload } from '../../../features/ring/workload.ts'
+import { type MapNode, MapWorkload } from '../../../features/sharded-map/workload.ts'
 import type { History, Process, Track } from '../history.ts'
 import { pick, type Plan, randomStream, uses } from '../plan.ts'
 
@@ -21,6 +22,7 @@ export class ShardingApplication {
   readonly #track: Track
   #isOpen = false
   #workload: ShardingWorkload | undefined
+  #map: MapWorkload | undefined
   /** While the process is paused, the sleepers that are due. */
   #sleepers: (() => void)[] | undefined
 
@@ -34,6 +36,11 @@ export class ShardingApplication {
   }
 
   open({ seed, hasQuorum = false }: Plan): void {
+    const onReady = (): void => void (this.#process.syncedAt = this.#net.now)
+    if (this.#history.map !== undefined) {
+      this.#map = new MapWorkload(this.#node as MapNode, this.#history.map, this.#client, () => this.#net.now)
+      return void this.#map.handle.ready({ timeoutMs: Infinity }).then(onReady, () => {})
+    }
     this.#isOpen = true
     this.#workload = new ShardingWorkload(this.#node as ShardingNode, {
       client: this.#client,
@@ -47,13 +54,13 @@ export class ShardingApplication {
       record: (observation) => this.record(observation),
     })
     if (uses(this.#history.plan, 'some state')) return
-    const onReady = (): void => void (this.#process.syncedAt = this.#net.now)
     this.#workload.ring.ready().then(onReady, () => {})
   }
 
   /** Makes some requests, and sometimes moves keys. */
   act(random: () => number): void {
     const workload = this.#workload
+    void this.#map?.act(random, 1 + randomInt(random, MAX_BURST))
     if (workload === undefined) return
     for (let left = 1 + randomInt(random, MAX_BURST); left > 0; left--) {
       this.#track('ring.request', () => workload.request(random))
@@ -72,6 +79,7 @@ export class ShardingApplication {
 
   /** A process that has crashed records nothing more, although its promises settle. */
   record(observation: Observation): void {
+    if (observation.type === 'killed') this.#map?.onKilled()
     if (!this.#isOpen || (this.#process.end?.how ?? 'leave') !== 'leave') return
     this.#history.sharding.push({ ...observation, client: this.#client, at: this.#net.now })
   }
@@ -84,7 +92,7 @@ export class ShardingApplication {
   }
 
   leave(): ReturnType<HearsayNode['leave']> {
-    return this.#workload?.leave(() => this.#node.leave()) ?? this.#node.leave()
+    return (this.#workload ?? this.#map)?.leave(() => this.#node.leave()) ?? this.#node.leave()
   }
 
   inspect(): Snapshot | undefined {

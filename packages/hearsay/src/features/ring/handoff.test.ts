@@ -475,7 +475,7 @@ describe('ring: handoff', () => {
       await cluster.increment(b, [key, key, key])
       heal()
       await cluster.net.until(() => b.counts.size === 0, 120_000, 100)
-      expect(a.counts.get(key)).toBe(merge === undefined ? 1 : 3)
+      expect(a.counts.get(key)).toBe(3) // the later change
       expect(a.warnings.includes('ERR_HANDOFF_CONFLICT')).toBe(merge === undefined)
     }
   })

@@ -51,7 +51,11 @@ describe('a sharded map', () => {
       expect([value, ttlMs]).toEqual([{ at: new Date(5) }, Infinity])
       expect([await a.set('k', 3, { if: version }), await a.set('k', 4, { if: version })]).toEqual([true, false])
       expect(await b.increment('k', -0.5)).toEqual({ value: 2.5, ttlMs: Infinity })
-      expect([await a.delete('k', { if: version }), await a.delete('k'), await b.delete('k')]).toEqual([false, true, false])
+      expect([await a.delete('k', { if: version }), await a.delete('k'), await b.delete('k')]).toEqual([
+        false,
+        true,
+        false,
+      ])
       expect(await b.expire('k', 1000)).toBe(false)
     }
     await net.settle(steps())
@@ -144,7 +148,9 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
     isRunning = false
     await net.settle(Promise.all(loops))
     await net.advance(1000)
-    expect([total(members, 'keys'), total(members, 'backupKeys'), total(members, 'keysWithoutBackup')]).toEqual([20, 20, 0])
+    expect([total(members, 'keys'), total(members, 'backupKeys'), total(members, 'keysWithoutBackup')]).toEqual([
+      20, 20, 0,
+    ])
     expect(members.flatMap(({ warnings }) => warnings)).not.toContain('ERR_KEYS_LOST')
   })
 
@@ -198,7 +204,11 @@ describe('a sharded map in a partition', () => {
     const caseOf = (key: string) => cases[KEYS.indexOf(key) % cases.length] as (typeof cases)[number]
     for (const [i, side] of [lone.map, map].entries()) {
       const change = (key: string): Promise<unknown> =>
-        caseOf(key)[i] === 'set' ? side.set(key, ['first', 'second'][i]) : caseOf(key)[i] ? side.delete(key) : side.get(key)
+        caseOf(key)[i] === 'set'
+          ? side.set(key, ['first', 'second'][i])
+          : caseOf(key)[i]
+            ? side.delete(key)
+            : side.get(key)
       await all(change)
       await net.advance(1000)
     }
@@ -242,23 +252,23 @@ describe('the backups of a sharded map', () => {
     expect(await all((key) => last.map.get(key))).toEqual(KEYS)
   })
 
-  it('are on another host, so that the workers of one machine can crash together', async () => {
-    const net = virtualNetwork({ plugins: [shardedMap()] })
-    const nodes = []
-    for (const bind of ['10.0.0.1:7946', '10.0.0.1:7947', '10.0.0.2:7946', '10.0.0.2:7947'])
-      nodes.push(await net.createNode({ bind, join: '10.0.0.1:7946' }))
-    const maps = nodes.map((node) => node.shardedMap('m'))
-    await net.settle(Promise.all(maps.map((map) => map.ready())))
-    await net.settle(Promise.all(KEYS.map((key) => maps[0]?.set(key, key))))
-    for (const node of nodes.slice(2)) net.crash(node)
-    expect(await net.settle(Promise.all(KEYS.map((key) => maps[0]?.get(key))))).toEqual(KEYS)
+  it('are in another zone, so that a whole zone can fail', async () => {
+    const { net, members, add, all } = await start(0)
+    for (const zone of ['a', 'a', 'b', 'b']) await add({}, { zone })
+    await net.settle(Promise.all(members.map(({ map }) => map.ready())))
+    await all((key) => members[0].map.set(key, key))
+    for (const { node } of members.slice(2)) net.cutPower(node)
+    expect(await all((key) => members[0].map.get(key))).toEqual(KEYS)
   })
 
   it('are reported as missing on a lone member, whose leave reports the keys', async () => {
     const { net, members } = await start(1)
     const [{ node, map }] = members
     await net.settle(map.set('secret', 1))
-    expect([node.findings().map(({ code }) => code), total(members, 'keysWithoutBackup')]).toEqual([['ERR_NO_BACKUP'], 1])
+    expect([node.findings().map(({ code }) => code), total(members, 'keysWithoutBackup')]).toEqual([
+      ['ERR_NO_BACKUP'],
+      1,
+    ])
     const { unconfirmed } = await net.settle(node.leave())
     expect(unconfirmed).toMatchObject([{ kind: 'sharded map', name: 'm', reason: 'no-peer', keys: ['secret'] }])
     expect(unconfirmed[0]?.message).not.toContain('secret')

@@ -39,6 +39,7 @@ const SWEEP = { intervalMs: 1000, busyIntervalMs: 10, maxShards: 1000 } as const
 /** The limits on tombstones, which are written only after a member has failed. */
 const TOMBSTONES = { ttlMs: 3_600_000, max: 100_000 } as const
 const EXIT_CHECK_MS = 1000
+const MINUTE_MS = 60_000
 
 /**
  * The state of a shard on this node. An owned shard passes through them in this order, and skips those that it does not
@@ -117,8 +118,8 @@ export class Backups {
   /** The ring's clock minus this member's. The members adopt the fastest clock, so that versions are ordered by time. */
   #clockOffsetUs: number
   #lastVersion = 0
-  /** The failed members that may still serve on the other side of a partition, with the times of their failure. */
-  readonly #failed = new Map<string, number>()
+  /** Until when deletions leave tombstones, because a failed member may be serving on the other side of a partition. */
+  #tombstonesUntil = 0
   #tombstones = 0
   #cancelSweep: (() => void) | undefined
   #cancelExitCheck: (() => void) | undefined
@@ -225,9 +226,8 @@ export class Backups {
   /** Returns the entry that marks a deletion. It is needed only if another member may be changing the key too. */
   tombstone(dot: Dot): Entry | undefined {
     const now = this.#ring.host.elapsed()
-    for (const [name, at] of this.#failed) if (now - at > TOMBSTONES.ttlMs) this.#failed.delete(name)
-    if (this.#failed.size === 0) this.#tombstones = 0
-    if (this.#failed.size === 0 || this.#tombstones++ >= TOMBSTONES.max) return undefined
+    if (now >= this.#tombstonesUntil) this.#tombstones = 0
+    if (now >= this.#tombstonesUntil || this.#tombstones++ >= TOMBSTONES.max) return undefined
     return new Entry(dot, undefined, now + TOMBSTONES.ttlMs)
   }
 
@@ -341,6 +341,7 @@ export class Backups {
     into.integer(this.#now)
     into.integer(backups as number)
     into.integer(Number(this.table.bytes >= maxBytes))
+    into.integer(Math.max(0, Math.floor((this.#tombstonesUntil - this.#ring.host.elapsed()) / MINUTE_MS)))
   }
 
   #readHeader(from: ByteReader, link: Link): void {
@@ -348,9 +349,15 @@ export class Backups {
     this.#clockOffsetUs += Math.max(0, from.integer('a time', 0, MAX_VERSION / 2) - this.#now)
     this.#learn(link, from.integer('the number of backups', 0, MAX_BACKUPS))
     link.isFull = from.integer('a flag', 0, 1) === 1
+    this.#keepTombstones(MINUTE_MS * from.integer('a number of minutes', 0, TOMBSTONES.ttlMs / MINUTE_MS))
     const wasDropped = link.remoteId !== 0 && link.remoteId !== remoteId
     link.remoteId = remoteId
     if (wasDropped) this.#onDropped()
+  }
+
+  #keepTombstones(forMs: number): void {
+    const { host, settings } = this.#ring
+    if (!settings.requireQuorum) this.#tombstonesUntil = Math.max(this.#tombstonesUntil, host.elapsed() + forMs)
   }
 
   #learn(link: Link, backups: number | 'none'): void {
@@ -391,7 +398,7 @@ export class Backups {
   }
 
   #updateView(): void {
-    const { ownership, host, node, settings } = this.#ring
+    const { ownership, host, node } = this.#ring
     const { members } = ownership
     const digest = digestOf([...members, { instance: this.#self.instance, version: ownership.version }])
     if (digest === this.#view.digest) return
@@ -402,7 +409,7 @@ export class Backups {
       this.#links.delete(link.name)
       link.close()
       if (hasFailed || link.weight > 0) this.#outages.onAbsent(link.instance, !hasFailed)
-      if (hasFailed && !settings.requireQuorum) this.#failed.set(link.name, host.elapsed())
+      if (hasFailed) this.#keepTombstones(TOMBSTONES.ttlMs)
     }
     for (const { candidate, instance } of members) {
       const { name, weight } = candidate
@@ -410,7 +417,6 @@ export class Backups {
       const link = this.#links.get(name) ?? new Link(this.#linkHost, 1 + host.random(), member)
       link.weight = weight
       this.#links.set(name, link)
-      this.#failed.delete(name)
       this.#outages.onReturned(instance)
     }
     this.#view = new View(digest, this.#now, ownership.placement, [this.#self, ...this.#links.values()])

@@ -114,7 +114,8 @@ export class Outages {
       if (!this.#waitsForExit || isObsolete) continue
       listed.add(view.digest)
       for (const [i, { name, instance }] of view.holders.entries())
-        if (states[i] !== 0 && current.members.get(name)?.instance !== instance) this.onAbsent(instance, states[i] === 2)
+        if (states[i] !== 0 && current.members.get(name)?.instance !== instance)
+          this.onAbsent(instance, states[i] === 2)
       if (this.#views.some((own) => own.digest === view.digest)) continue
       this.onView(view)
       if (openedAt < view.since && view.members.get(self.name)?.instance !== self.instance) missed.push(view)

@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter } from 'hearsay-common'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 
 /** The largest value that a copy holds, in bytes. */
 export const MAX_COPIED_BYTES: number = 1024 * 1024
@@ -86,6 +86,8 @@ export type Resolve = (key: string, ours: Entry, theirs: Entry) => Entry
 export class ShardCopy implements Dot {
   /** The approximate memory of the entries, in bytes. */
   bytes = 0
+  /** The number of entries that have a value. */
+  size = 0
   /** No entry expires earlier than this. */
   nextExpiry: number = Number.POSITIVE_INFINITY
   /** The results of the operations that have changed this shard, and that a client may still ask for again. */
@@ -105,11 +107,6 @@ export class ShardCopy implements Dot {
 
   get entries(): Iterable<[string, Entry]> {
     return this.#entries ?? []
-  }
-
-  /** The number of entries, with tombstones. */
-  get size(): number {
-    return this.#entries?.size ?? 0
   }
 
   get(key: string): Entry | undefined {
@@ -170,7 +167,7 @@ export class ShardCopy implements Dot {
   write(into: ByteWriter, now: number): void {
     into.integer(this.#vector.length / 2)
     for (const number of this.#vector) into.integer(number)
-    into.integer(this.size)
+    into.integer(this.#entries?.size ?? 0)
     for (const [key, entry] of this.entries) {
       writeDot(into, entry)
       into.text(key)
@@ -197,6 +194,7 @@ export class ShardCopy implements Dot {
 
   #set(key: string, entry: Entry | undefined): void {
     const old = this.get(key)
+    this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
     this.bytes += sizeOf(key, entry) - sizeOf(key, old)
     if (entry !== undefined) {
       ;(this.#entries ??= new Map()).set(key, entry)

@@ -1,0 +1,240 @@
+import type { Fault, MapHistory, Member, Operation } from './history.ts'
+import { type Call, findViolation } from './linearizability.ts'
+import { TIMEOUT_MS } from './workload.ts'
+
+/** A key's value, and the earliest and latest time at which it expires. After a partition, the value may be unknown. */
+type State = readonly [value: number | 'unknown', earliest: number, latest: number] | null
+
+interface Span {
+  readonly from: number
+  readonly to: number
+}
+
+/** Stands for `Infinity`, which JSON lacks. */
+const NEVER = 1e15
+/** The time that a change needs to reach a backup, by which a failover can lengthen its TTL. */
+const TRANSIT_MS = 200
+/** How closely the members' clocks agree on the order of two changes. */
+const CLOCK_MS = 200
+/** The time in which a loss must be reported, after its faults have ended. */
+const REPORT_MS = 30_000
+/** The errors after which an operation may have taken effect. */
+const INDETERMINATE = ['ERR_TIMEOUT', 'ERR_CLOSED', 'ERR_MEMBER_LOST', 'ERR_NO_QUORUM']
+
+/** Judges a history against the guarantees of the guide. See README.md. */
+export function* mapViolations(history: MapHistory, faults: readonly Fault[], now: number): Iterable<string> {
+  const judge = new Judge(history, faults, now)
+  for (const operation of history.operations)
+    if (!judge.mayEndAsItDid(operation)) yield `an operation failed or hung without a cause: ${describe(operation)}`
+  for (const at of history.losses)
+    if (!judge.mayReportLoss(at))
+      yield `a loss was reported at ${at.toFixed(1)} ms, although a holder of every key remained`
+  for (const key of new Set(history.operations.map((operation) => operation.key))) {
+    const operations = history.operations.filter((operation) => operation.key === key)
+    const { operation } = findViolation<State, Step>(judge.stepsOf(operations), null) ?? {}
+    if (operation === undefined) continue
+    const before = operations.filter(({ start }) => start <= (operation.end ?? now)).slice(-8)
+    yield [`not linearizable: ${describe(operation)}, after`, ...before.map(describe)].join('\n  ')
+  }
+}
+
+interface Step extends Call<State> {
+  readonly operation?: Operation
+}
+
+class Judge {
+  readonly #history: MapHistory
+  readonly #faults: readonly Fault[]
+  readonly #now: number
+  /** The times in which all holders of a key may have been gone. */
+  readonly #outages: Span[]
+  /** The times in which two sides may have served a key. */
+  readonly #splits: Span[]
+
+  constructor(history: MapHistory, faults: readonly Fault[], now: number) {
+    const { members, setup } = history
+    this.#history = history
+    this.#faults = faults.map((fault) => ({ ...fault, to: Math.min(fault.to, now) }))
+    this.#now = now
+    const reported = members.flatMap(({ end, endedAt = 0, exitedAt = 0 }, client): Fault[] =>
+      end === 'reported' ? [{ kind: 'crash', client, from: endedAt, to: exitedAt + REPORT_MS }] : [],
+    )
+    const absences = [...this.#of('crash', 'pause'), ...reported]
+    const partitions = this.#of('partition')
+    const isOutage = (fault: Fault): boolean => {
+      const absent = new Set(absences.filter((other) => overlap(other, fault)).map(({ client }) => client))
+      const others = members.filter((member, client) => !absent.has(client) && isReady(member, fault.from))
+      return absent.size > setup.backups || others.length === 0 || partitions.some((other) => overlap(other, fault))
+    }
+    const outages = absences.filter(isOutage)
+    const crashes = [...outages.filter(({ kind }) => kind === 'crash'), ...reported]
+    this.#outages = [...new Set(crashes.map(secondOf))].flatMap((second) =>
+      joined(crashes.filter((crash) => secondOf(crash) === second)),
+    )
+    const paused = outages.filter(({ kind }) => kind === 'pause')
+    this.#splits = setup.requireQuorum ? [] : joined([...partitions, ...paused])
+  }
+
+  mayReportLoss(at: number): boolean {
+    return [...this.#outages, ...this.#splits].some(({ from, to }) => at >= from && at <= to + REPORT_MS)
+  }
+
+  /** A crash of up to `backups` members fails no operation of a map. */
+  mayEndAsItDid({ client, start, end, code, input }: Operation): boolean {
+    const { members, setup } = this.#history
+    const { exitedAt = this.#now, endedAt = Infinity } = members[client] as Member
+    const span = { from: start, to: end ?? exitedAt }
+    const during = (...kinds: Fault['kind'][]): boolean => this.#of(...kinds).some((fault) => overlap(fault, span))
+    if (end === undefined) return exitedAt - start <= TIMEOUT_MS + CLOCK_MS || during('pause')
+    if (code === undefined) return true
+    if (code === 'ERR_CLOSED') return endedAt <= end
+    if (code === 'ERR_UNAVAILABLE' && setup.requireQuorum && this.#outages.some(({ from }) => from <= end)) return true
+    if (code === 'ERR_EMPTY_RING' && !members.some((member) => isReady(member, start) && isReady(member, end)))
+      return true
+    if (code === 'ERR_MEMBER_LOST' && setup.kind === 'ring' && input.type !== 'get' && during('crash', 'reset'))
+      return true
+    return (
+      [...INDETERMINATE, 'ERR_EMPTY_RING', 'ERR_UNAVAILABLE'].includes(code) && during('partition', 'pause', 'minority')
+    )
+  }
+
+  stepsOf(operations: readonly Operation[]): Step[] {
+    const { setup } = this.#history
+    const pauses = setup.requireQuorum ? [] : this.#of('pause')
+    const steps: Step[] = []
+    const spans = operations.map((operation) => ({
+      operation,
+      from: operation.start,
+      to: this.#latestEffect(operation),
+    }))
+    // An operation that has seen a side of a partition extends the time in which the sides may differ.
+    const splits = joined([
+      ...this.#splits,
+      ...spans.filter((span) => this.#splits.some((split) => overlap(split, span))),
+    ])
+    for (const split of splits)
+      steps.push(
+        this.#merge(
+          split,
+          operations.filter(({ start }) => start >= split.from && start <= split.to),
+        ),
+      )
+    for (const outage of this.#outages.filter((span) => this.#isReported(span)))
+      steps.push({ start: outage.from, end: outage.to + REPORT_MS, isOptional: true, step: () => [null] })
+    for (const { operation, ...span } of spans) {
+      const isCertain = operation.end !== undefined && operation.code === undefined
+      if (splits.some((split) => overlap(split, span)) || (!isCertain && !mayChange(operation))) continue
+      if (!mayChange(operation) && pauses.some((pause) => overlap(pause, span))) continue // a paused owner may read old data
+      const step = (state: State): State[] => this.#step(state, operation, span, isCertain)
+      steps.push({ operation, start: span.from, end: span.to, isOptional: !isCertain, step })
+    }
+    return steps
+  }
+
+  #of(...kinds: Fault['kind'][]): Fault[] {
+    return this.#faults.filter(({ kind }) => kinds.includes(kind))
+  }
+
+  /** A loss needs an event, or a report by `leave()`, unless no member was there to see it. */
+  #isReported({ from, to }: Span): boolean {
+    const { losses, members } = this.#history
+    return (
+      losses.some((at) => at >= from) ||
+      members.some(({ end, exitedAt = 0 }) => end === 'reported' && exitedAt >= from && exitedAt <= to) ||
+      this.#splits.some((split) => overlap(split, { from, to })) ||
+      !members.some((member) => isReady(member, from) && isReady(member, to))
+    )
+  }
+
+  /** An operation with an unknown outcome can take effect until the faults that held it up have ended. */
+  #latestEffect({ client, start, end, code }: Operation): number {
+    if (end !== undefined && code === undefined) return end
+    const span = { from: start, to: end ?? this.#history.members[client]?.exitedAt ?? this.#now }
+    return Math.max(
+      span.to + TRANSIT_MS,
+      ...joined(this.#faults).flatMap((fault) => (overlap(fault, span) ? fault.to : [])),
+    )
+  }
+
+  /** After a partition, a key has the value of its latest change. A key that nobody has changed keeps its value. */
+  #merge(split: Span, operations: readonly Operation[]): Step {
+    const changes = operations.filter((operation) => mayChange(operation) || operation.input.type === 'delete')
+    const isLossy = this.#outages.some((outage) => overlap(outage, split))
+    const certain = changes.filter((one) => one.code === undefined && one.end !== undefined && mayChange(one))
+    const latest = changes.filter((one) => !certain.some(({ start }) => start > this.#latestEffect(one) + CLOCK_MS))
+    const hasTtl = operations.some(({ input }) => 'ttlMs' in input)
+    const results = latest.map(({ input, output }): State => {
+      if (input.type === 'delete') return null
+      const value = input.type === 'set' ? input.value : typeof output === 'number' ? output : 'unknown'
+      return [value, hasTtl ? 0 : NEVER, NEVER]
+    })
+    const step = (state: State): State[] => {
+      if (isLossy) return [null, ['unknown', 0, NEVER]]
+      return [...(certain.length === 0 ? [state] : []), ...results]
+    }
+    return { start: split.from, end: split.to, isOptional: false, step }
+  }
+
+  #step(state: State, operation: Operation, span: Span, isCertain: boolean): State[] {
+    const { input, output } = operation
+    const ttlMs = 'ttlMs' in input ? input.ttlMs : undefined
+    const expiry = ttlMs === undefined ? ([NEVER, NEVER] as const) : ([span.from + ttlMs, span.to + ttlMs] as const)
+    const gives = (result: unknown): boolean => !isCertain || output === result
+    const mayBeExpired = state === null || state[1] <= span.to
+    const mayBeLive = state !== null && span.from <= state[2] + this.#delayBefore(state[2], span.from)
+    return [...(mayBeExpired ? [null] : []), ...(mayBeLive ? [state] : [])].flatMap((current): State[] => {
+      const [known, earliest = 0, latest = 0] = current ?? []
+      if (input.type === 'delete') return gives(current !== null) ? [null] : []
+      if (input.type === 'expire') return gives(current !== null) ? [current && [current[0], ...expiry]] : []
+      if (input.type === 'set') {
+        const holds = input.if === undefined || (current !== null) === (input.if === 'present')
+        return gives(holds) ? [holds ? [input.value, ...expiry] : current] : []
+      }
+      const step = Number(input.type === 'increment')
+      if (known === 'unknown')
+        return !isCertain ? [current] : typeof output === 'number' ? [[output, earliest, latest]] : []
+      if (known === undefined) return step === 0 ? (gives(undefined) ? [null] : []) : gives(1) ? [[1, ...expiry]] : []
+      return gives(known + step) ? [[known + step, earliest, latest]] : []
+    })
+  }
+
+  /** A TTL is never shorter than requested. A failover lengthens it by the time that its change spent on the way. */
+  #delayBefore(expiresAt: number, at: number): number {
+    const span = { from: expiresAt - TIMEOUT_MS, to: at }
+    const delays = joined(this.#of('pause', 'delay', 'partition', 'reset')).filter((fault) => overlap(fault, span))
+    return TRANSIT_MS + delays.reduce((sum, { from, to }) => sum + to - from, 0)
+  }
+}
+
+/** Returns whether an operation has changed its key, or may have. */
+function mayChange({ input, output, code, end }: Operation): boolean {
+  if (input.type === 'get') return false
+  return end === undefined || (code === undefined ? output !== false : INDETERMINATE.includes(code))
+}
+
+function isReady({ readyAt = Infinity, endedAt = Infinity }: Member, at: number): boolean {
+  return readyAt <= at && at < endedAt
+}
+
+function secondOf({ from }: Span): number {
+  return Math.floor(from / 1000)
+}
+
+function overlap(a: Span, b: Span): boolean {
+  return a.from <= b.to && b.from <= a.to
+}
+
+/** Joins the spans that overlap. */
+function joined(spans: readonly Span[]): Span[] {
+  const result: { from: number; to: number }[] = []
+  for (const { from, to } of spans.toSorted((a, b) => a.from - b.from)) {
+    const last = result.at(-1)
+    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to)
+    else result.push({ from, to })
+  }
+  return result
+}
+
+function describe({ client, key, input, start, end, output, code }: Operation): string {
+  return `${key} ${JSON.stringify(input)} by ${client} from ${start.toFixed(1)} to ${end?.toFixed(1)}: ${code ?? output}`
+}

@@ -1,0 +1,60 @@
+/** What a run tests. */
+export interface MapSetup {
+  /** A sharded map, or a ring with backups whose handler has the same operations, without TTLs and retries. */
+  readonly kind: 'map' | 'ring'
+  readonly backups: number
+  readonly requireQuorum: boolean
+}
+
+/** An operation on a key. All values are numbers. */
+export type Input =
+  | { readonly type: 'get' | 'delete' }
+  | { readonly type: 'set'; readonly value: number; readonly ttlMs?: number; readonly if?: 'absent' | 'present' }
+  | { readonly type: 'increment'; readonly ttlMs?: number }
+  | { readonly type: 'expire'; readonly ttlMs: number }
+
+/** One call of a client. It has no end if the client was killed first. */
+export interface Operation {
+  readonly client: number
+  readonly key: string
+  readonly input: Input
+  readonly start: number
+  end?: number
+  /** A value for `get` and `increment`, and otherwise whether the key was changed. */
+  output?: number | boolean | undefined
+  code?: string
+}
+
+/** The life of one process. */
+export interface Member {
+  readonly startedAt: number
+  readyAt?: number
+  /** When it began to leave, or was killed. */
+  endedAt?: number
+  exitedAt?: number
+  /** How it ended. `reported` is a leave that could not hand everything over. */
+  end?: 'left' | 'reported' | 'killed'
+}
+
+/** What the harness did, from its start until the members had recovered. */
+export interface Fault {
+  /** With `delay`, the members stay connected. With `minority`, some member has no quorum. */
+  readonly kind: 'crash' | 'pause' | 'partition' | 'minority' | 'delay' | 'reset'
+  /** The member that crashed or paused. */
+  readonly client?: number
+  readonly from: number
+  readonly to: number
+}
+
+/** What the clients of one map have done and seen. */
+export class MapHistory {
+  readonly setup: MapSetup
+  readonly operations: Operation[] = []
+  readonly members: Member[] = []
+  /** The times of the `loss` events. */
+  readonly losses: number[] = []
+
+  constructor(setup: MapSetup) {
+    this.setup = setup
+  }
+}

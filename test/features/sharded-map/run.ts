@@ -1,0 +1,138 @@
+import { randomInt } from 'hearsay-common'
+import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { layoutOf } from '../../simulation/deployments/layout.ts'
+import { runLayout } from '../../simulation/deployments/run.ts'
+import { CHECKERS } from '../../simulation/whole-node/checkers.ts'
+import type { Checker, History } from '../../simulation/whole-node/history.ts'
+import { pick, randomStream, SECOND, shardingPlanOf } from '../../simulation/whole-node/plan.ts'
+import { runPlan } from '../../simulation/whole-node/run.ts'
+import type { Cause } from '../../simulation/whole-node/timeline.ts'
+import type { RunOutcome } from '../../support/seed.ts'
+import { mapViolations } from './checker.ts'
+import { type Fault, MapHistory, type MapSetup } from './history.ts'
+import { mapPlugins, MapWorkload } from './workload.ts'
+
+/** The result of a run. */
+export interface Outcome extends RunOutcome {
+  readonly world: (typeof WORLDS)[number]
+  readonly setup: MapSetup
+  readonly operations: number
+}
+
+/** Consecutive seeds cycle through these. */
+const WORLDS = ['whole-node', 'whole-node', 'deployments', 'whole-node', 'whole-node', 'kills'] as const
+
+/** Runs one seed in its world. The same seed always gives the same outcome. */
+export async function runSeed(seed: number): Promise<Outcome> {
+  const random = randomStream(seed, 'map')
+  const world = WORLDS[seed % WORLDS.length] as Outcome['world']
+  const plan = shardingPlanOf(seed, random)
+  const setup: MapSetup = {
+    kind: pick(['map', 'map', 'map', 'ring'], random),
+    backups: pick([1, 1, 1, 2], random),
+    requireQuorum: plan.hasQuorum === true,
+  }
+  const label = ({ failure, nodes, faults, traceHash }: RunOutcome, operations: number): Outcome => ({
+    world,
+    setup,
+    operations,
+    nodes,
+    faults,
+    traceHash,
+    failure: failure && `${world} ${JSON.stringify(setup)}: ${failure}`,
+  })
+  if (world === 'kills') return label(...(await runKills(seed, setup)))
+  if (world === 'deployments') {
+    const outcome = await runLayout({ ...layoutOf(Math.floor(seed / WORLDS.length)), map: setup })
+    return label(outcome, outcome.mapOperations)
+  }
+  let operations = 0
+  const checker: Checker = {
+    name: 'the map keeps its guarantees',
+    violations(history) {
+      const map = history.map as MapHistory
+      operations = map.operations.length
+      return [...needlessWarnings(history), ...mapViolations(map, faultsOf(history), history.live[0]?.view?.at ?? 0)]
+    },
+  }
+  return label(
+    await runPlan({ ...plan, map: setup, isStrict: seed % 16 === 0 }, {}, [
+      ...CHECKERS.filter(({ withinMs }) => withinMs !== undefined),
+      checker,
+    ]),
+    operations,
+  )
+}
+
+/** Kills each of three busy members in turn, the instant that the previous one's successor is ready. */
+export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutcome, operations: number]> {
+  const random = randomStream(seed, 'kills')
+  const net = virtualNetwork({ seed, latency: 20, jitterMs: 10, plugins: mapPlugins() })
+  const history = new MapHistory(setup)
+  const faults: Fault[] = []
+  const members: { readonly node: (typeof net.nodes)[number]; readonly workload: MapWorkload }[] = []
+  const start = async (): Promise<MapWorkload> => {
+    const join = members.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
+    const node = await net.createNode({ join, ...(setup.requireQuorum && { partition: { expected: 3 } }) })
+    const workload = new MapWorkload(node, history, members.length, () => net.now)
+    members.push({ node, workload })
+    return workload
+  }
+  const ready = ({ handle }: MapWorkload): Promise<void> => handle.ready({ timeoutMs: Infinity })
+  const play = async (): Promise<void> => {
+    await Promise.all([await start(), await start(), await start()].map(ready))
+    const stop = net.setInterval(() => {
+      for (const { node, workload } of members) if (!node.isClosed) void workload.act(random, 2)
+    }, 100)
+    await net.sleep(SECOND + randomInt(random, 100))
+    for (let client = 0; client < 6; client++) {
+      const { node, workload } = members[client] as (typeof members)[number]
+      const from = net.now
+      workload.onKilled()
+      net.crash(node)
+      await ready(await start())
+      faults.push({ kind: 'crash', client, from, to: from }, { kind: 'reset', from, to: net.now })
+    }
+    await net.sleep(2 * SECOND)
+    stop()
+    await net.sleep(2 * SECOND)
+  }
+  await net.settle(play(), 600 * SECOND)
+  const [failure] = mapViolations(history, faults, net.now)
+  return [{ nodes: members.length, faults: 6, traceHash: net.traceHash, failure }, history.operations.length]
+}
+
+/** The checker judges the losses and the merges. Any other warning about the map needs a fault, and a bug is never excused. */
+function* needlessWarnings({ processes, timeline }: History): Iterable<string> {
+  for (const { name, warnings } of processes) {
+    for (const { code, message, at } of warnings) {
+      const hadFault = timeline.causes.some(({ from, to }) => from <= at && at <= to + 60 * SECOND)
+      const isExpected =
+        ['ERR_KEYS_LOST', 'ERR_UNCONFIRMED'].includes(code) || (hadFault && code.startsWith('ERR_HANDOFF_'))
+      if (code === 'ERR_INTERNAL' || (message.includes('"numbers"') && (!isExpected || code === 'ERR_HANDOFF_FAILED')))
+        yield `${name} warned at ${at} ms: ${code} ${message}`
+    }
+  }
+}
+
+function faultsOf(history: History): Fault[] {
+  const { timeline, processes, minorities } = history
+  const kindOf = ({ kind, a, from }: Cause): Fault['kind'] => {
+    if (kind === 'verdict') return timeline.between(a, a, from, from, ['pause']).length > 0 ? 'pause' : 'partition'
+    if (kind === 'heavy loss' || kind === 'name in use') return 'partition'
+    return kind === 'broken link' ? 'delay' : kind
+  }
+  return [
+    ...timeline.causes.map((cause) => ({
+      kind: kindOf(cause),
+      client: processes.indexOf(cause.a),
+      from: cause.from,
+      to: cause.to,
+    })),
+    ...minorities.map(({ from, to = history.roundAt(from).recoveredAt ?? Infinity }) => ({
+      kind: 'minority' as const,
+      from,
+      to,
+    })),
+  ]
+}
