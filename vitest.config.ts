@@ -56,7 +56,7 @@ const SLOW = [
   'packages/hearsay/src/features/{catalog,federation}/*.test.ts',
   'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart,voters}}.test.ts',
   'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/{regions,retention}}.test.ts',
-  'packages/hearsay/src/features/{keys/old-keys,serf/name-conflicts,ring/{exclusive,churn},singleton/quorum}.test.ts',
+  'packages/hearsay/src/features/{keys/old-keys,serf/name-conflicts,ring/{exclusive,churn,one-history},singleton/quorum}.test.ts',
   'packages/hearsay/src/features/{{crdt,store}/*handover,store/backup,aggregate/{groups,gauges}}.test.ts',
   'packages/hearsay/src/features/crdt/protocol/types/{writer-ids,sketches}.test.ts',
   'packages/hearsay/src/{membership/swim/observers,node/{seeds,bootstrap,mass-failure},transport/cluster-guard}.test.ts',

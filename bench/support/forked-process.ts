@@ -47,6 +47,10 @@ export class ForkedProcess<Command, Result, Event = never> {
     })
   }
 
+  get pid(): number {
+    return this.#child.pid as number
+  }
+
   request(command: Command): Promise<Result> {
     const request: Request<Command> = { id: ++this.#lastId, command }
     return new Promise((resolve, reject) => {

@@ -53,6 +53,15 @@ it('keeps carts and flags through a deploy', async () => {
   expect(shop.deal()).toBeUndefined()
 })
 
+it('keeps carts through the crash of a server', async () => {
+  const { net, servers } = await startCluster()
+  const [{ node }, { shop }] = servers
+  const customers = ['ada', 'bo', 'cy', 'di', 'ed', 'flo']
+  await net.settle(Promise.all([...customers, ...customers].map((customer) => shop.addToCart(customer, 'tea'))))
+  net.crash(node)
+  for (const customer of customers) expect(await net.settle(shop.cart(customer))).toEqual({ tea: 2 })
+})
+
 it('limits a customer across all servers, and through a deploy', async () => {
   const { net, servers, deploy } = await startCluster()
   const waits: number[] = []

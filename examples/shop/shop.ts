@@ -1,17 +1,18 @@
 import type { HearsayNode, Logger } from 'hearsay'
-import { cache, ring, singleton, store } from 'hearsay/plugins'
-import { rateLimit } from './rate-limit.ts'
+import { cache, shardedMap, singleton, store } from 'hearsay/plugins'
 import { schedule } from './schedule.ts'
 
 type ShopPlugins = readonly [
   ReturnType<typeof cache>,
-  ReturnType<typeof ring>,
+  ReturnType<typeof shardedMap>,
   ReturnType<typeof singleton>,
   ReturnType<typeof store>,
 ]
 
 /** The plugins that the shop's node needs. */
-export const SHOP_PLUGINS: ShopPlugins = [cache(), ring(), singleton(), store()]
+export const SHOP_PLUGINS: ShopPlugins = [cache(), shardedMap(), singleton(), store()]
+
+const CART_TTL_MS = 30 * 86_400_000
 
 /** A row of the product table. */
 export interface Product {
@@ -52,22 +53,11 @@ export interface Shop {
 export async function openShop(node: HearsayNode<ShopPlugins>, options: ShopOptions): Promise<Shop> {
   const flags = await node.store<boolean>('flags', { codec: 'json' })
   const deals = await node.store('deals', { codec: 'text' })
-  const limit = rateLimit(node, options.requestsPerMinute)
+  const carts = node.shardedMap<Cart>('carts')
+  const limits = node.shardedMap<number>('limits')
 
   const productCache = node.cache<readonly Product[]>('products')
   const products = (): Promise<readonly Product[]> => productCache.wrap('all', options.loadProducts)
-
-  const state = new Map<string, Cart>()
-  const carts = node.ring('carts', {
-    state,
-    handle(customer, productId: string | undefined): Cart {
-      const cart = state.get(customer) ?? {}
-      if (productId === undefined) return cart
-      const updated = { ...cart, [productId]: (cart[productId] ?? 0) + 1 }
-      state.set(customer, updated)
-      return updated
-    },
-  })
 
   schedule(node, 'deal', options.dealSchedule, async (scheduledAt) => {
     const ids = (await products()).map(({ id }) => id)
@@ -77,12 +67,21 @@ export async function openShop(node: HearsayNode<ShopPlugins>, options: ShopOpti
   })
 
   return {
-    ready: () => Promise.all([flags, deals, limit, carts].map((handle) => handle.ready())),
+    ready: () => Promise.all([flags, deals, limits, carts].map((handle) => handle.ready())),
     products,
     invalidateProducts: () => productCache.invalidate('all'),
-    cart: (customer) => carts.request(customer, undefined, { idempotent: true }),
-    addToCart: (customer, productId) => carts.request(customer, productId),
-    throttle: (customer) => limit.request(customer, undefined),
+    cart: async (customer) => (await carts.get(customer)) ?? {},
+    async addToCart(customer, productId) {
+      for (;;) {
+        const { value, version } = (await carts.getEntry(customer)) ?? {}
+        const cart = { ...value, [productId]: (value?.[productId] ?? 0) + 1 }
+        if (await carts.set(customer, cart, { if: version ?? 'absent', ttlMs: CART_TTL_MS })) return cart
+      }
+    },
+    async throttle(customer) {
+      const { value, ttlMs } = await limits.increment(customer, 1, { ttlMs: 60_000 })
+      return value > options.requestsPerMinute ? ttlMs : 0
+    },
     setFlag: (name, isOn) => flags.set(name, isOn),
     deal: () => (flags.get('deals')?.value === true ? deals.get('current')?.value : undefined),
   }

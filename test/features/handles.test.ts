@@ -9,7 +9,16 @@ import {
   type LeaveResult,
   type WaitOptions,
 } from '../../packages/hearsay/src/index.ts'
-import { cache, catalog, crdt, payloads, ring, singleton, store } from '../../packages/hearsay/src/plugins/index.ts'
+import {
+  cache,
+  catalog,
+  crdt,
+  payloads,
+  ring,
+  shardedMap,
+  singleton,
+  store,
+} from '../../packages/hearsay/src/plugins/index.ts'
 import type { Plugin } from '../../packages/hearsay/src/plugin-api.ts'
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
@@ -23,6 +32,7 @@ const PLUGINS = [
   crdt(),
   payloads(),
   ring(),
+  shardedMap(),
   cache(),
   singleton(),
   catalog(),
@@ -136,6 +146,19 @@ const KINDS: Readonly<Record<string, Kind>> = {
     async send(from, to, value, got) {
       to.node.ring('x', { codec: { request: to.codec }, handle: (_, request) => got(request) })
       await from.node.ring('x', { codec: { request: from.codec }, weight: 0 }).request('key', value)
+    },
+  },
+  'sharded map': {
+    open: (node, options) => node.shardedMap('x', options),
+    subject: 'sharded map "x"',
+    twice: 'ERR_BUSY',
+    needsCluster: true,
+    close: true,
+    change: { because: 'only the owner of a key sees it change' },
+    async send(from, to, value, got) {
+      const reader = to.node.shardedMap('x', { codec: to.codec })
+      await from.node.shardedMap('x', { codec: from.codec }).set('key', value)
+      await reader.get('key').then(got, () => {})
     },
   },
   cache: {

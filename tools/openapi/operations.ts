@@ -81,6 +81,8 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['GET rings', 'RingsResponse', 'List the rings'],
     ['GET ring', 'RingResponse', 'Measure the balance and load of a ring', { query: node.ringQuery }],
     ['GET ring/owners', 'RingOwnersResponse', 'Find the owners of a key', { query: node.ownersQuery }],
+    ['GET map', 'MapValueResponse', 'Read a key of a sharded map', { query: node.mapKeyQuery }],
+    ['DELETE map', 'MapDeleteResponse', 'Delete a key of a sharded map', { query: node.mapKeyQuery }],
   ],
   Keys: [
     ['GET keys', 'KeysResponse', 'List the encryption keys of all members', { query: node.keysQuery }],

@@ -63,7 +63,13 @@ export type { EvidenceResponse, RevokeResponse } from './http/evidence-routes.ts
 export type { KeysResponse, OwnKeys, RotationLine } from './http/key-responses.ts'
 export type { LogLevelResponse, ReloadResponse } from './http/control-routes.ts'
 export type { ReputationResponse } from './http/quarantine-routes.ts'
-export type { RingOwnersResponse, RingResponse, RingsResponse } from './http/ring-routes.ts'
+export type {
+  MapDeleteResponse,
+  MapValueResponse,
+  RingOwnersResponse,
+  RingResponse,
+  RingsResponse,
+} from './http/ring-routes.ts'
 export type { StatusResponse } from './http/status-response.ts'
 export type {
   DebugResponse,

@@ -52,6 +52,7 @@ export { describeRings, type RingDescription, type RingParticipant } from './fea
 export { shardOf } from './features/ring/protocol/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { assertWithinStepLimit } from './features/serf/tag-expression.ts'
+export { deleteMapKey, readMapKey } from './features/sharded-map/inspect.ts'
 export type {
   BackupProgress,
   BackupReader,

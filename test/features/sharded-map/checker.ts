@@ -18,6 +18,8 @@ const TRANSIT_MS = 200
 const CLOCK_MS = 200
 /** The time in which a loss must be reported, after its faults have ended. */
 const REPORT_MS = 30_000
+/** The time in which the voters replace one that has left. */
+const VOTERS_MS = 7000
 /** The errors after which an operation may have taken effect. */
 const INDETERMINATE = ['ERR_TIMEOUT', 'ERR_CLOSED', 'ERR_MEMBER_LOST', 'ERR_NO_QUORUM']
 
@@ -76,7 +78,8 @@ class Judge {
   }
 
   mayReportLoss(at: number): boolean {
-    return [...this.#outages, ...this.#splits].some(({ from, to }) => at >= from && at <= to + REPORT_MS)
+    const withinMs = this.#history.setup.requireQuorum ? Infinity : REPORT_MS // the holders must be known to be gone
+    return [...this.#outages, ...this.#splits].some(({ from, to }) => at >= from && at <= to + withinMs)
   }
 
   /** A crash of up to `backups` members fails no operation of a map. */
@@ -88,11 +91,16 @@ class Judge {
     if (end === undefined) return exitedAt - start <= TIMEOUT_MS + CLOCK_MS || during('pause')
     if (code === undefined) return true
     if (code === 'ERR_CLOSED') return endedAt <= end
-    if (code === 'ERR_UNAVAILABLE' && setup.requireQuorum && this.#outages.some(({ from }) => from <= end)) return true
+    const isUnavailable = code === 'ERR_UNAVAILABLE' || code === 'ERR_MEMBER_LOST'
+    if (isUnavailable && setup.requireQuorum && this.#outages.some(({ from }) => from <= end)) return true
+    if (INDETERMINATE.includes(code) && this.#outages.some((outage) => overlap(outage, span))) return true
     if (code === 'ERR_EMPTY_RING' && !members.some((member) => isReady(member, start) && isReady(member, end)))
       return true
     if (code === 'ERR_MEMBER_LOST' && setup.kind === 'ring' && input.type !== 'get' && during('crash', 'reset'))
       return true
+    // A ring's handler is not run again if its lease ends, as it can when a link breaks right after a voter has left.
+    const followsLeave = members.some(({ exitedAt: at = Infinity }) => at <= end && end - at <= VOTERS_MS)
+    if (code === 'ERR_NO_QUORUM' && setup.kind === 'ring' && followsLeave && during('delay')) return true
     return (
       [...INDETERMINATE, 'ERR_EMPTY_RING', 'ERR_UNAVAILABLE'].includes(code) && during('partition', 'pause', 'minority')
     )
@@ -108,10 +116,7 @@ class Judge {
       to: this.#latestEffect(operation),
     }))
     // An operation that has seen a side of a partition extends the time in which the sides may differ.
-    const splits = joined([
-      ...this.#splits,
-      ...spans.filter((span) => this.#splits.some((split) => overlap(split, span))),
-    ])
+    const splits = joined([...this.#splits, ...spans]).filter((span) => this.#splits.some((one) => overlap(one, span)))
     for (const split of splits)
       steps.push(
         this.#merge(

@@ -29,13 +29,11 @@ export const PLANTED_BUGS: Readonly<Record<string, () => () => void>> = {
     const answer = Reflect.get(Backups.prototype, 'answer')
     return patch(Backups.prototype, 'answer', {
       value(this: Backups, ...args: Parameters<Backups['answer']>) {
-        const hide =
-          args[0] === METHODS.collect && patch(ShardTable.prototype, Symbol.iterator, { value: () => [].values() })
-        try {
-          return answer.apply(this, args)
-        } finally {
-          if (hide) hide()
-        }
+        // The member forgets one of its backups instead of offering it.
+        const [first] =
+          args[0] === METHODS.collect ? [...this.table].filter(({ id }) => this.stateOf(id) === 'foreign') : []
+        if (first !== undefined) this.table.drop(first)
+        return answer.apply(this, args)
       },
     })
   },
@@ -49,7 +47,7 @@ export async function findPlantedBug(plant: () => () => void): Promise<string | 
   try {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const [{ failure }] = await runKills(seed, { kind: 'map', backups: 1, requireQuorum: false })
-      if (failure !== undefined) return failure
+      if (failure?.startsWith('not linearizable') === true) return failure
     }
     return undefined
   } finally {

@@ -97,8 +97,10 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
     stop()
     await net.sleep(2 * SECOND)
   }
-  await net.settle(play(), 600 * SECOND)
-  const [failure] = mapViolations(history, faults, net.now)
+  const stall = await net
+    .settle(play(), 120 * SECOND)
+    .catch((error: unknown) => `a member was not ready: ${String(error)}`)
+  const [failure = stall ?? undefined] = mapViolations(history, faults, net.now)
   return [{ nodes: members.length, faults: 6, traceHash: net.traceHash, failure }, history.operations.length]
 }
 

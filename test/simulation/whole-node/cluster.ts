@@ -280,7 +280,7 @@ export class Cluster {
     }
   }
 
-  /** Follows a finding that says to call `forgetMissing()`, as an operator would who knows that machines are gone. */
+  /** Follows a finding that says to call `forgetMissing()` or `remove()`, as an operator would who knows that machines are gone. */
   followAdvice(): void {
     const { startedAt } = this.history.roundAt(this.net.now)
     const isGone = ({ end, leave }: Process): boolean =>
@@ -290,6 +290,12 @@ export class Cluster {
       node.findings().some(({ advice }) => advice.includes('forgetMissing')),
     )
     for (const { node } of this.#plan.isStrict === true ? advised : advised.slice(0, 1)) node.partition?.forgetMissing()
+    for (const { node } of this.running) {
+      if (!node.findings().some(({ code, advice }) => code === 'ERR_UNAVAILABLE' && advice.includes('remove'))) continue
+      for (const { name, status } of node.members())
+        if (status === 'failed' && !this.live.some((other) => other.node.name === name))
+          node.remove(name).catch(() => {})
+    }
   }
 
   #recordPause(applications: readonly Application[], isPaused: boolean): void {

@@ -33,6 +33,22 @@ const MODELS: readonly Model[] = [
     },
   },
   {
+    name: 'backups',
+    small: 'TWO_FAULTS',
+    faults: Object.fromEntries(
+      [
+        'EARLY_RESPONSE',
+        'OWN_COPY',
+        'OLDER_COPY',
+        'NO_FENCE',
+        'ANY_VIEW',
+        'EARLY_DROP',
+        'EARLY_READY',
+        'NO_TAKEOVER',
+      ].map((fault) => [fault, ['acknowledged']]),
+    ),
+  },
+  {
     name: 'voters',
     small: 'NO_LEAVE',
     faults: {
@@ -44,10 +60,11 @@ const MODELS: readonly Model[] = [
   },
 ]
 
-/** Checks every reachable state of the models of handoff, leases and voting with spin, which also needs gcc. */
+/** Checks every reachable state of the models of handoff, backups, leases and voting with spin, which also needs gcc. */
 export const check: Check = {
   name: 'ownership-model',
-  title: 'in models of a few members, no order of messages, verdicts, votes and lease expiries lets two serve one key',
+  title:
+    'in models of a few members, no order of messages, verdicts, votes and lease expiries lets two serve one key, or loses a write',
   async run(size, report, signal) {
     const spin = findPeer('spin')
     if (spin === undefined) return report.skip(missingPeer('spin'))

@@ -35,6 +35,8 @@ import type {
   SilencesResponse,
   RotationLine,
   ReloadResponse,
+  MapDeleteResponse,
+  MapValueResponse,
   RingOwnersResponse,
   RingResponse,
   RingsResponse,
@@ -204,6 +206,14 @@ export class AgentClient {
 
   ringOwners(name: string, key: string, count?: string): Promise<RingOwnersResponse> {
     return this.#request('GET', withQuery('ring/owners', { name, key, count }))
+  }
+
+  getMapKey(name: string, key: string): Promise<MapValueResponse> {
+    return this.#request('GET', withQuery('map', { name, key }))
+  }
+
+  deleteMapKey(name: string, key: string): Promise<MapDeleteResponse> {
+    return this.#request('DELETE', withQuery('map', { name, key }))
   }
 
   coordinates(): Promise<CoordinatesResponse> {

@@ -181,7 +181,7 @@ export const traceQuery: v.GenericSchema<unknown, { id: string; timeoutMs?: numb
 
 const memberName = v.pipe(v.string(), v.maxLength(512))
 const flag = v.optional(v.picklist(['true', 'false']), 'false')
-const ringName = v.pipe(v.string(), v.maxLength(100))
+const ringName = v.pipe(v.string(), v.maxLength(128))
 
 /** `POST quarantine`. */
 export const quarantineBody: v.GenericSchema<
@@ -205,6 +205,12 @@ export const viewQuery: v.GenericSchema<unknown, { of: string }> = v.strictObjec
 
 /** `GET ring`. */
 export const ringQuery: v.GenericSchema<unknown, { name: string }> = v.strictObject({ name: ringName })
+
+/** `GET map` and `DELETE map`. */
+export const mapKeyQuery: v.GenericSchema<unknown, { name: string; key: string }> = v.strictObject({
+  name: ringName,
+  key: v.string(),
+})
 
 /** `GET ring/owners`. */
 export const ownersQuery: v.GenericSchema<unknown, { name: string; key: string; count: string }> = v.strictObject({

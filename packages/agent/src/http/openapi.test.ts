@@ -5,7 +5,7 @@ import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { FastifyInstance } from 'fastify'
 import { createKeyPair, createNode, createRevocation } from 'hearsay'
-import { ring } from 'hearsay/plugins'
+import { ring, shardedMap } from 'hearsay/plugins'
 import { afterAll, describe, expect, it } from 'vitest'
 import { fetchApi } from '../../../../test/support/fetch-api.ts'
 import { silenceData } from '../../../../test/support/silence-part.ts'
@@ -181,11 +181,13 @@ async function callBrowseRoutes(): Promise<void> {
 
 async function callRingRoutes(): Promise<void> {
   const agent = await start('a')
-  const node = await createNode({ name: 'owner', bind: '127.0.0.1:0', plugins: [ring()] })
+  const node = await createNode({ name: 'owner', bind: '127.0.0.1:0', plugins: [ring(), shardedMap()] })
   running.push(node)
+  await node.shardedMap('users').set('k', 1)
   await node.ring('carts', { handle: () => '' }).ready()
   await agent.node.join(node.address)
   for (const path of ['rings', 'ring?name=carts', 'ring/owners?name=carts&key=k']) await call(agent, `GET ${path}`)
+  for (const method of ['GET', 'DELETE']) await call(agent, `${method} map?name=users&key=k`)
 }
 
 async function callEvidenceRoutes(): Promise<void> {

@@ -1,9 +1,17 @@
 import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { describeRings, LIMITS, type RingDescription, type RingParticipant, shardOf } from 'hearsay/admin'
+import {
+  deleteMapKey,
+  describeRings,
+  LIMITS,
+  readMapKey,
+  type RingDescription,
+  type RingParticipant,
+  shardOf,
+} from 'hearsay/admin'
 import type { InferOutput } from 'valibot'
-import { ownersQuery, ringQuery } from './bodies.ts'
+import { mapKeyQuery, ownersQuery, ringQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
@@ -20,6 +28,9 @@ export interface RingsResponse extends Surveyed {
     readonly owners: number
     readonly members: number
     readonly keysToSend: number
+    /** The lowest option `backups` of an owner. */
+    readonly backups: number
+    readonly keysWithoutBackup: number
   }[]
 }
 
@@ -43,14 +54,40 @@ export interface RingResponse extends Surveyed {
     /** The number of keys that the member still has to hand over to other members. */
     readonly keysToSend: number
     readonly waiting: number
+    /** The member's option `backups`. A ring without backups does not count its keys. */
+    readonly backups: number
+    readonly keys: number
+    /** The number of other members' keys of which it has a copy. */
+    readonly backupKeys: number
+    /** The number of its keys that have fewer backups than they should. */
+    readonly keysWithoutBackup: number
   }[]
 }
 
-/** `GET ring/owners`. The first member in `owners` owns the key. The rest should hold the key's replicas. */
+/** `GET ring/owners`. The first member in `owners` owns the key. The rest keep its backups, or are suggested for replicas. */
 export interface RingOwnersResponse extends Surveyed {
   readonly name: string
   readonly key: string
-  readonly owners: readonly { readonly name: string; readonly zone: string | null }[]
+  readonly owners: readonly {
+    readonly name: string
+    readonly zone: string | null
+    readonly role: 'owner' | 'backup' | 'replica'
+  }[]
+}
+
+/** `GET map`. */
+export interface MapValueResponse extends Versioned {
+  /** The value as JSON text. */
+  readonly json: string
+  readonly version: number
+  /** Null if the key does not expire. */
+  readonly ttlMs: number | null
+}
+
+/** `DELETE map`. */
+export interface MapDeleteResponse extends Versioned {
+  /** Whether the key existed. */
+  readonly deleted: boolean
 }
 
 const LOAD_WINDOW_MS = 1000
@@ -60,6 +97,16 @@ export function addRingRoutes(http: FastifyInstance, node: HearsayNode): void {
   http.get('/v1/hearsay/rings', () => listRings(node))
   http.get('/v1/hearsay/ring', ({ query }) => measureRing(node, validate(ringQuery, query)))
   http.get('/v1/hearsay/ring/owners', ({ query }) => findOwners(node, validate(ownersQuery, query)))
+  http.get('/v1/hearsay/map', async ({ query }): Promise<MapValueResponse> => {
+    const { name, key } = validate(mapKeyQuery, query)
+    const entry = await readMapKey(node, await findRing(node, `map:${name}`), key)
+    if (entry === undefined) throw new RequestError(404, 'ERR_NO_SUCH_KEY', `sharded map "${name}" has no such key`)
+    return { schema: SCHEMA, ...entry, ttlMs: Number.isFinite(entry.ttlMs) ? entry.ttlMs : null }
+  })
+  http.delete('/v1/hearsay/map', async ({ query }): Promise<MapDeleteResponse> => {
+    const { name, key } = validate(mapKeyQuery, query)
+    return { schema: SCHEMA, deleted: await deleteMapKey(node, await findRing(node, `map:${name}`), key) }
+  })
 }
 
 async function listRings(node: HearsayNode): Promise<RingsResponse> {
@@ -69,8 +116,15 @@ async function listRings(node: HearsayNode): Promise<RingsResponse> {
     owners: ring.placement.candidates.length,
     members: ring.participants.length,
     keysToSend: ring.participants.reduce((sum, { keysToSend }) => sum + keysToSend, 0),
+    backups: lowestBackups(ring),
+    keysWithoutBackup: ring.participants.reduce((sum, { keysWithoutBackup }) => sum + keysWithoutBackup, 0),
   }))
   return { schema: SCHEMA, rings: summaries, silent }
+}
+
+function lowestBackups({ participants }: RingDescription): number {
+  const counts = participants.filter(({ weight }) => weight > 0).map(({ backups }) => backups)
+  return counts.length === 0 ? 0 : Math.min(...counts)
 }
 
 async function measureRing(node: HearsayNode, query: { name: string }): Promise<RingResponse> {
@@ -85,7 +139,7 @@ async function measureRing(node: HearsayNode, query: { name: string }): Promise<
     return before === undefined || before > served ? null : (served - before) / seconds
   }
   const members = ring.participants.map((participant) => {
-    const { member, weight, claims, keysToSend, waiting } = participant
+    const { member, weight, claims, keysToSend, waiting, backups, keys, backupKeys, keysWithoutBackup } = participant
     const load = { share: shares.get(member.name) ?? 0, requestsPerSecond: rateOf(participant) }
     return {
       name: member.name,
@@ -95,6 +149,10 @@ async function measureRing(node: HearsayNode, query: { name: string }): Promise<
       movedShards: claims.size,
       keysToSend,
       waiting,
+      backups,
+      keys,
+      backupKeys,
+      keysWithoutBackup,
     }
   })
   const totalWeight = members.reduce((sum, { weight }) => sum + weight, 0)
@@ -105,10 +163,17 @@ async function measureRing(node: HearsayNode, query: { name: string }): Promise<
 
 async function findOwners(node: HearsayNode, query: InferOutput<typeof ownersQuery>): Promise<RingOwnersResponse> {
   const { key, count } = query
-  const { placement, silent } = await findRing(node, query.name)
-  const owners = placement
-    .owners(shardOf(key), Number(count))
-    .map((owner) => ({ name: owner.name, zone: node.member(owner.name)?.zone ?? null }))
+  const ring = await findRing(node, query.name)
+  const { placement, silent } = ring
+  const shard = shardOf(key)
+  const ranking = placement.owners(shard, Number(count)).map(({ name }) => name)
+  const backups = ring.backupsOf(shard)
+  const others = backups.length > 0 ? ('backup' as const) : ('replica' as const)
+  const owners = (backups.length > 0 ? [...ranking.slice(0, 1), ...backups] : ranking).map((name, i) => ({
+    name,
+    zone: node.member(name)?.zone ?? null,
+    role: i === 0 ? ('owner' as const) : others,
+  }))
   if (owners.length === 0) throw new RequestError(404, 'ERR_EMPTY_RING', `no member owns keys in ring "${query.name}"`)
   return { schema: SCHEMA, name: query.name, key, owners, silent }
 }

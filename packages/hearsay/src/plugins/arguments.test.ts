@@ -18,7 +18,7 @@ import {
   Stock,
   TopK,
 } from '../index.ts'
-import { alertmanager, cache, catalog, embeddedStore, federation, ring, singleton } from './index.ts'
+import { alertmanager, cache, catalog, embeddedStore, federation, ring, shardedMap, singleton } from './index.ts'
 import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
@@ -188,8 +188,9 @@ const DESCRIPTION = {
   taggedAddresses: PAIRS,
   checks: CHECKS,
 }
-const ringNode = await net.createNode({ plugins: [ring(), singleton()], name: 'owner' })
+const ringNode = await net.createNode({ plugins: [ring(), shardedMap(), singleton()], name: 'owner' })
 const openRing = ringNode.ring('ring', { handle: () => {} })
+const openMap = ringNode.shardedMap('map')
 const mailNode = await net.createNode({ plugins: [mailbox()], name: 'mail' })
 const mail = await mailNode.mailbox('mail', { replicas: 1 })
 await net.settle(mail.send('bob', 'hi', { id: 'id' }).then(() => mail.ack('bob', 'id')))
@@ -440,6 +441,28 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         }),
       ],
       singleton: [name('other'), required(CALLBACK), options(OWNERSHIP)],
+      shardedMap: [name('other'), options({ backups: number(1, -1, 9), maxBytes: number(1000, 0), signal: SIGNAL })],
+    },
+  ],
+  [
+    'shardedMap',
+    openMap,
+    {
+      ready: [WAIT],
+      get: [CACHE_KEY, WAIT],
+      getEntry: [CACHE_KEY, WAIT],
+      set: [
+        CACHE_KEY,
+        { valid: 1, invalid: [undefined, () => {}, HUGE] },
+        options({ ttlMs: DURATION, if: { valid: 'absent', invalid: [...except('number'), 0, 3.5] } }),
+      ],
+      increment: [CACHE_KEY, number(1, Infinity), options({ ttlMs: DURATION })],
+      expire: [CACHE_KEY, required(DURATION), WAIT],
+      delete: [CACHE_KEY, WAIT],
+      keys: [WAIT],
+      size: [WAIT],
+      clear: [WAIT],
+      close: [WAIT],
     },
   ],
   [
@@ -456,6 +479,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG }),
       ],
       acquire: [CACHE_KEY, WAIT],
+      deleteState: [CACHE_KEY, WAIT],
       move: [required(text('key')), required(text('owner', 'nobody')), WAIT],
       setWeight: [required(WEIGHT)],
       drain: [WAIT],
@@ -664,7 +688,7 @@ function observableState(): unknown {
 
 // regression: the kind of bad-publish-stalls-topic
 describe('invalid arguments', () => {
-  it.each(['mailbox', 'ring', 'singleton', 'crossValidation', 'store'] as const)(
+  it.each(['mailbox', 'ring', 'shardedMap', 'singleton', 'crossValidation', 'store'] as const)(
     '%s() refuses options',
     async (plugin) => {
       const create = { ...(await import('./index.ts')), mailbox }[plugin] as (options: object) => unknown

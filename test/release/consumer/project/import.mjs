@@ -1,9 +1,11 @@
 import * as hearsay from 'hearsay'
 import * as bentocache from 'hearsay/bentocache'
+import * as rateLimit from 'hearsay/express-rate-limit'
 import * as fastify from 'hearsay/fastify'
 import * as graphql from 'hearsay/graphql-subscriptions'
 import * as grpc from 'hearsay/grpc'
 import * as http from 'hearsay/http'
+import * as keyv from 'hearsay/keyv'
 import * as unstable from 'hearsay/unstable'
 import * as reconcile from 'hearsay-extras/reconcile'
 import * as extras from 'hearsay-extras'
@@ -14,7 +16,7 @@ import { exercise } from './app.cjs'
 // No top-level await, so that this file can also be bundled as CommonJS.
 void exercise(hearsay, testing, plugins).then(() => {
   if (
-    [bentocache, fastify, graphql, grpc, http, unstable, reconcile, extras].every(
+    [bentocache, rateLimit, fastify, graphql, grpc, http, keyv, unstable, reconcile, extras].every(
       (module) => Object.keys(module).length > 0,
     )
   )

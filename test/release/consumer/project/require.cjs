@@ -8,6 +8,7 @@ const modules = [
   require('hearsay-extras'),
 ]
 modules.push(require('hearsay/bentocache'), require('hearsay/graphql-subscriptions'), require('hearsay/grpc'))
+modules.push(require('hearsay/express-rate-limit'), require('hearsay/keyv'))
 
 void exercise(require('hearsay'), require('hearsay/testing'), require('hearsay/plugins')).then(() => {
   if (modules.every((module) => Object.keys(module).length > 0)) console.log('ok')

@@ -1,5 +1,5 @@
 import { createNode, type HearsayNode } from 'hearsay'
-import { type Ring, ring } from 'hearsay/plugins'
+import { type Ring, ring, shardedMap } from 'hearsay/plugins'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
@@ -37,7 +37,7 @@ function run(args: readonly string[], isTerminal = false): Promise<ProgramResult
 
 describe('hearsay ring', () => {
   it('lists the rings', async () => {
-    expect(await run([])).toMatchObject({ code: 0, stdout: 'carts\t3\t4\t0\nempty\t0\t1\t0\n', stderr: '' })
+    expect(await run([])).toMatchObject({ code: 0, stdout: 'carts\t3\t4\t0\t0\t0\nempty\t0\t1\t0\t0\t0\n', stderr: '' })
   })
 
   it('names the same owner and replicas as the members, also for a moved key', async () => {
@@ -46,7 +46,7 @@ describe('hearsay ring', () => {
     await waitUntil('the key has moved', () => local.members().some(({ movedShards }) => movedShards > 0))
     for (const key of ['moved', 'a&b=ü/?', '', '1', '2', '3', '4', '5']) {
       const { owners } = JSON.parse((await run(['carts', '--key', key, '--json'])).stdout) as RingOwnersResponse
-      expect(owners).toEqual(local.owners(key, 3).map(({ name, zone }) => ({ name, zone })))
+      expect(owners).toMatchObject(local.owners(key, 3).map(({ name, zone }) => ({ name, zone })))
     }
     expect((await run(['carts', '--key', '1', '--count', '2'])).stdout).toMatch(/^.\t\w+\towner\n.\t\w+\treplica\n$/)
   })
@@ -87,7 +87,29 @@ describe('hearsay ring', () => {
     await jobs.acquire('job')
     to.ring('jobs', { state: new Map() })
     jobs.setWeight(0)
-    await waitUntil('the held key is listed', async () => (await run([])).stdout.includes('jobs\t1\t2\t1\n'))
+    await waitUntil('the held key is listed', async () => (await run([])).stdout.includes('jobs\t1\t2\t1\t'))
+  })
+
+  it('shows the backups of a sharded map, and reads and deletes its keys', async () => {
+    const open = async (name: string) => {
+      const node = await createNode({ name, bind: '127.0.0.1:0', join: agent.node.address, plugins: [shardedMap()] })
+      nodes.push(node)
+      const map = node.shardedMap('users')
+      await map.ready()
+      return map
+    }
+    const map = await open('m1')
+    await map.set('asha', { roles: new Set(['admin']) })
+    expect((await run([])).stdout).toContain('map:users\t1\t1\t0\t1\t1\n')
+    await open('m2')
+    expect((await run([])).stdout).toContain('map:users\t2\t2\t0\t1\t0\n')
+    const asha = ['map:users', '--key', 'asha']
+    expect((await run(asha)).stdout).toMatch(/^m\d\t\towner\nm\d\t\tbackup\n$/)
+    expect(await run([...asha, '--get'])).toMatchObject({ code: 0, stdout: '{"roles":["admin"]}\n' })
+    expect((await run([...asha, '--delete'])).code).toBe(0)
+    expect(await map.get('asha')).toBeUndefined()
+    for (const flag of ['--get', '--delete']) expect((await run([...asha, flag])).code).toBe(3)
+    expect((await run(['carts', '--key', 'a', '--get'])).code).toBe(2)
   })
 
   it('exits with 4 and names a member that gives no valid answer', async () => {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isRunning } from '../../features/diagnostics/index.ts'
+import type { RingStats } from '../../features/ring/index.ts'
 import type { BroadcastStats } from '../../features/topics/index.ts'
 import type { Member, MemberStatus } from '../../node/api.ts'
 import { VERSION } from '../../node/version.ts'
@@ -143,26 +144,19 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('members_missing', 'Members of the agreed membership that are unreachable.', ({ partition }) =>
     partition === undefined ? [] : [[{}, partition.view.missing.length]],
   ),
+  gauge('ring_owners', 'Members that own keys, by ring.', byRing('owners')),
+  counter('ring_requests_total', 'Requests that this node has made, by ring.', byRing('requests')),
+  counter('ring_requests_failed_total', 'Requests of this node that have failed, by ring.', byRing('failed')),
+  counter('ring_keys_sent_total', 'Keys that this node has handed over, by ring.', byRing('keysSent')),
+  gauge('ring_keys', 'Keys that this node owns, by ring with backups.', byRing('keys')),
+  gauge('ring_backup_keys', 'Keys of other members that this node has a copy of, by ring.', byRing('backupKeys')),
   gauge(
-    'ring_owners',
-    'Members that own keys, by ring.',
-    ({ stats }) => stats.rings?.map(({ name: ring, owners }) => [{ ring }, owners]) ?? [],
+    'ring_keys_without_backup',
+    'Keys of this node that have fewer backups than they should, by ring.',
+    byRing('keysWithoutBackup'),
   ),
-  counter(
-    'ring_requests_total',
-    'Requests that this node has made, by ring.',
-    ({ stats }) => stats.rings?.map(({ name: ring, requests }) => [{ ring }, requests]) ?? [],
-  ),
-  counter(
-    'ring_requests_failed_total',
-    'Requests of this node that have failed, by ring.',
-    ({ stats }) => stats.rings?.map(({ name: ring, failed }) => [{ ring }, failed]) ?? [],
-  ),
-  counter(
-    'ring_keys_sent_total',
-    'Keys that this node has handed over, by ring.',
-    ({ stats }) => stats.rings?.map(({ name: ring, keysSent }) => [{ ring }, keysSent]) ?? [],
-  ),
+  gauge('ring_bytes', 'Approximate memory of this node’s keys and backups, by ring.', byRing('bytes')),
+  counter('ring_losses_total', 'Times that all holders of some keys were gone, by ring.', byRing('losses')),
   gauge(
     'singleton_running',
     'Whether this node runs a singleton: 1 or 0.',
@@ -257,4 +251,8 @@ export function viewDigest(members: readonly Member[]): number {
   for (const { name, address, incarnation, status } of members)
     if (isRunning(status)) hash.update(JSON.stringify([name, address, incarnation]))
   return Number(hash.digest().readBigUInt64BE() >> 11n)
+}
+
+function byRing(field: Exclude<keyof RingStats, 'name'>): Parameters<typeof gauge>[2] {
+  return ({ stats }) => stats.rings?.map((ring) => [{ ring: ring.name }, ring[field]]) ?? []
 }

@@ -58,6 +58,7 @@ export class Leases {
     this.#timeoutMs = timeoutMs
     this.#ring = rings.ring<LeaseRequest, Grant>(`cache:${name}`, {
       handle: (key, request) => this.#handle(key, request),
+      concurrent: true, // a request waits for the one that releases the lease
     })
     // A handoff waits for a key's running requests, and would hold up the request that they are waiting for.
     this.#ring.on('change', ({ members }) =>

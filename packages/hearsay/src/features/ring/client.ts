@@ -85,7 +85,7 @@ export class RingClient {
   }
 
   async #route({ key, method, payload, options, onRetry }: Request, trace?: TraceContext): Promise<Uint8Array> {
-    const { host, ownership, settings, call } = this.#ring
+    const { host, ownership, settings, call, hasQuorum } = this.#ring
     const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, signal } = options
     const deadline = host.now() + timeoutMs
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
@@ -102,11 +102,14 @@ export class RingClient {
       lost = member
       onRetry?.()
     }
+    let isEmpty = false
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
       let member = placement.owner(shardOf(key))?.name
-      if (member === undefined && ownership.isReady) throw refusal(emptyRing(this.#ring))
+      // With backups, no operation should fail because the quorum is briefly gone.
+      isEmpty = member === undefined && ownership.isReady
+      if (isEmpty && (settings.backups === undefined || hasQuorum())) throw refusal(emptyRing(this.#ring))
       for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
         if (this.#isCutOff()) {
           obstacle = NO_MAJORITY
@@ -122,14 +125,13 @@ export class RingClient {
             ...(trace && { [TRACE_CONTEXT]: trace }),
           })
         } catch (error) {
-          if (
-            idempotent &&
-            error instanceof RemoteError &&
-            error.code === 'ERR_MEMBER_LOST' &&
-            settings.backups !== undefined
-          ) {
-            onLost(member)
-            break
+          if (error instanceof RemoteError && settings.backups !== undefined) {
+            if (error.code === 'ERR_UNAVAILABLE' && lost !== undefined)
+              throw refusal(new HearsayError(error.code, error.message))
+            if (error.code === 'ERR_MEMBER_LOST' && idempotent) {
+              onLost(member)
+              break
+            }
           }
           if (!(error instanceof HearsayError)) throw error
           if (error.code === 'ERR_TIMEOUT')
@@ -159,6 +161,7 @@ export class RingClient {
       const wasCutOff = this.#isCutOff()
       await this.#waiters.wait(() => ownership.placement !== placement || this.#isCutOff() !== wasCutOff, limits)
     }
+    if (isEmpty) throw refusal(emptyRing(this.#ring))
     throw fail('ERR_TIMEOUT', `was not served within ${timeoutMs} ms: ${obstacle}`)
   }
 

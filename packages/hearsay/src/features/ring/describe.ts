@@ -4,6 +4,7 @@ import type { BaseNode } from '../../node/base-node.ts'
 import { decodeStructured } from '../../plugin-api/structured-codec.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { RingStats } from './api.ts'
+import { MAX_BACKUPS, View } from './backups/view.ts'
 import { candidate, Placement } from './protocol/placement.ts'
 
 /** The rpc method that returns a member's {@link RingReport}s, in the `structured` codec. */
@@ -11,9 +12,21 @@ export const DESCRIBE_METHOD = 'hearsay.ring.describe'
 
 const TIMEOUT_MS = 2000
 const MAX_RINGS = 10_000
+const COUNTS = [
+  'weight',
+  'served',
+  'waiting',
+  'keysToSend',
+  'backups',
+  'keys',
+  'backupKeys',
+  'keysWithoutBackup',
+] as const
+/** Version 0.3.0 has no backups, and does not report these. */
+const NO_BACKUPS = { backups: 0, keys: 0, backupKeys: 0, keysWithoutBackup: 0 }
 
 /** A member's report of its own state in a ring. */
-interface RingReport extends Pick<RingStats, 'name' | 'weight' | 'served' | 'waiting' | 'keysToSend'> {
+interface RingReport extends Pick<RingStats, 'name' | (typeof COUNTS)[number]> {
   /**
    * The shards that were moved to the member, each with a generation number. If several members claim a shard, the
    * highest generation wins.
@@ -31,6 +44,8 @@ export interface RingDescription {
   readonly name: string
   readonly participants: readonly RingParticipant[]
   readonly placement: Placement
+  /** Returns the names of the members that keep a shard's backups. */
+  backupsOf(shard: number): string[]
 }
 
 /**
@@ -53,7 +68,20 @@ export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: R
     const candidates = participants.map(({ member, weight, claims }) =>
       candidate(member.name, weight, member.zone, claims),
     )
-    return { name, participants, placement: new Placement(candidates) }
+    const placement = new Placement(candidates)
+    const holders = participants.map(({ member, backups }) => ({
+      name: member.name,
+      host: member.host,
+      instance: 0,
+      backups: backups || ('none' as const),
+    }))
+    const view = new View(0, 0, placement, holders)
+    const backupsOf = (shard: number): string[] =>
+      view
+        .holdersOf(shard)
+        .slice(1)
+        .map((holder) => holder.name)
+    return { name, participants, placement, backupsOf }
   })
   return { rings: rings.sort(byName), silent: members.filter((_, i) => !answers[i]).map(({ name }) => name) }
 }
@@ -61,18 +89,18 @@ export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: R
 async function ask(node: RpcApi, member: Member): Promise<RingParticipant[] | undefined> {
   try {
     const reports = decodeStructured(await node.request(member, DESCRIBE_METHOD, '', { timeoutMs: TIMEOUT_MS }))
-    if (!Array.isArray(reports) || reports.length > MAX_RINGS || !reports.every(isReport)) return undefined
-    return reports.map((report) => ({ ...report, member }))
+    if (!Array.isArray(reports) || reports.length > MAX_RINGS) return undefined
+    const participants = reports.map((report: RingReport) => ({ ...NO_BACKUPS, ...report, member }))
+    return participants.every(isReport) ? participants : undefined
   } catch (error) {
     const lacksPlugin = error instanceof HearsayError && ['ERR_NO_HANDLER', 'ERR_UNSUPPORTED'].includes(error.code)
     return lacksPlugin ? [] : undefined
   }
 }
 
-function isReport(value: unknown): value is RingReport {
-  const { name, claims, weight, served, waiting, keysToSend } = Object(value) as RingReport
-  const areCounts = [weight, served, waiting, keysToSend].every((count) => Number.isFinite(count) && count >= 0)
-  return typeof name === 'string' && claims instanceof Map && areCounts
+function isReport(report: RingReport): boolean {
+  const areCounts = COUNTS.every((field) => Number.isFinite(report[field]) && report[field] >= 0)
+  return typeof report.name === 'string' && report.claims instanceof Map && areCounts && report.backups <= MAX_BACKUPS
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {

@@ -23,6 +23,7 @@ export type * from './api.ts'
 export { type Backups, tooLarge, type Update } from './backups/backups.ts'
 export { RESULT_MS } from './backups/shard-table.ts'
 export { DEFAULT_TIMEOUT_MS, emptyRing } from './client.ts'
+export type { RingDescription } from './describe.ts'
 export { OpenRing } from './open-ring.ts'
 export { RING_RULES, SERVICE, type Service } from './options.ts'
 export { SHARD_COUNT, shardOf } from './protocol/placement.ts'
@@ -68,9 +69,10 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const checkExit = (name: string, instance: number, onExited: () => void): void => {
         const member = node.member(name)
         const peer = context.membership.peerOf(name)
-        if (member === undefined || peer === undefined) return
-        if (member.status === 'left' || Number.parseInt(member.instance ?? '', 16) !== instance) host.defer(onExited)
-        else run(() => context.membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
+        const isReplaced = member !== undefined && Number.parseInt(member.instance ?? '', 16) !== instance
+        if (isReplaced || context.membership.serf.layer.hasLeft(name)) host.defer(onExited)
+        else if (peer !== undefined)
+          run(() => context.membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
       }
       /** Whether the node has joined a cluster. */
       let hasJoined = false

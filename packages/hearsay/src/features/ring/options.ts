@@ -37,7 +37,8 @@ export interface Service {
   serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined>
 }
 
-const HANDLERS = new OperationChannel('hearsay:ring-handle')
+/** Traces the work of an owner. */
+export const HANDLERS: OperationChannel<'hearsay:ring-handle'> = new OperationChannel('hearsay:ring-handle')
 
 /** The `balance` option with its defaults. */
 export type BalanceSettings = Readonly<Record<keyof BalanceOptions, number>>

@@ -12,6 +12,7 @@ import { isThenable } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
 import { KeyQueue } from './key-queue.ts'
 import { type Commit, type Eventual, type KeyStates, then } from './key-states.ts'
+import { HANDLERS } from './options.ts'
 import { shardOf } from './protocol/placement.ts'
 import type { StandIns } from './stand-ins.ts'
 import { decode, encode, METHODS, REPLIES, reply, writerFor } from './wire.ts'
@@ -238,11 +239,15 @@ export class RingServer {
 
   /** A service needs no hold, because each of its writes takes one. */
   #serve(key: string, request: ByteReader, call: RequestContext): Uint8Array | Promise<Uint8Array> {
-    const { host, settings } = this.#ring
+    const { host, node, settings } = this.#ring
     const shard = shardOf(key)
     const answer = (response: Uint8Array | undefined): Uint8Array =>
       reply(response === undefined ? REPLIES.interrupted : REPLIES.served, response)
-    const serve = () => then(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
+    const run = () => then(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
+    const serve = (): ReturnType<typeof run> =>
+      HANDLERS.hasSubscribers
+        ? HANDLERS.trace({ node, ring: settings.name, key, from: call.from, traceContext: call.traceContext }, run)
+        : run()
     host.reportLag()
     if (this.#tryToServe(key, shard)) return serve()
     return this.#admitCall(this.#admitNow(key, call, undefined)).then((hold) => {

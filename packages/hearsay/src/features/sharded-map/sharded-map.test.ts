@@ -217,6 +217,19 @@ describe('a sharded map in a partition', () => {
     expect(await all((key) => lone.map.get(key))).toEqual(KEYS.map((key) => caseOf(key)[2]))
   })
 
+  it.each([false, true])('with requireQuorum, gives up the keys of removed members (prune: %s)', async (prune) => {
+    const { net, members, all } = await start(5, { requireQuorum: true })
+    const [{ map, node, warnings }] = members
+    const nodes = members.map((member) => member.node)
+    await all((key) => map.set(key, 1))
+    net.partition(nodes.slice(0, 3), nodes.slice(3))
+    await net.advance(30_000)
+    for (const { name } of nodes.slice(3)) await net.settle(node.remove(name, { prune }))
+    await net.advance(10_000)
+    expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1, undefined]))
+    expect(warnings).toContain('ERR_KEYS_LOST')
+  })
+
   it('with requireQuorum, fails a key whose copies are all in the minority, even for a new member', async () => {
     const { net, members, add, all, codeOf } = await start(5, { requireQuorum: true })
     const [{ map, node }] = members

@@ -131,7 +131,12 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     })
   }
 
-  async *keys(options: RequestOptions = {}): AsyncIterableIterator<string> {
+  keys(options: RequestOptions = {}): AsyncIterableIterator<string> {
+    this.assertOpen()
+    return this.#keys(checkOptions(options, WAIT))
+  }
+
+  async *#keys(options: RequestOptions): AsyncIterableIterator<string> {
     for (let from = 0; from < SHARD_COUNT; ) {
       const { next, keys } = await this.#scan(SCANS.keys, from, options)
       yield* keys.filter((key) => shardOf(key) < next) // some owners have got further

@@ -59,6 +59,7 @@ export class GeoIndex {
     this.splits = splits
     this.ring = node.ring(name, {
       state: this.#cells,
+      concurrent: true, // searches continue while a cell is being split
       handle: (id, request: Request) => this.#handle(id, request),
       merge: (local, { places, isSplit }) => update(local, places.values(), isSplit),
       balance: options.splitLoad !== undefined && { intervalMs: 2000 },
@@ -144,7 +145,7 @@ export class GeoIndex {
       cell.isSplit = true
       await this.splits.set(id, '')
     } finally {
-      hold?.release()
+      await hold?.release()
     }
   }
 }

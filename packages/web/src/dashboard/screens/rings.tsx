@@ -14,6 +14,7 @@ import { Lookup } from './lookup.tsx'
 type Owner = RingResponse['members'][number]
 
 const TONES: readonly Tone[] = ['info', 'teal', 'violet', 'warn', 'ok', 'muted']
+const ROLES = { backup: 'Backup', replica: 'Suggested replica' }
 /** A ring is unbalanced if a member's actual share, divided by its target share, exceeds this value. */
 const UNBALANCED = 1.25
 
@@ -29,9 +30,11 @@ function RingList() {
     { label: 'Ring', value: ({ name }) => name, render: ({ name }) => <a href={href(['rings', name])}>{name}</a> },
     {
       label: 'State',
-      render: ({ owners, keysToSend }) =>
+      render: ({ owners, keysToSend, keysWithoutBackup }) =>
         owners === 0 ? (
           <Badge tone="bad">no owner</Badge>
+        ) : keysWithoutBackup > 0 ? (
+          <Badge tone="warn">{count(keysWithoutBackup, 'key')} without backup</Badge>
         ) : (
           <Badge tone={keysToSend > 0 ? 'info' : 'ok'}>{keysToSend > 0 ? 'handing over' : 'stable'}</Badge>
         ),
@@ -39,6 +42,7 @@ function RingList() {
     counted('Owners', (ring) => ring.owners),
     counted('Members', (ring) => ring.members),
     counted('Keys to hand over', (ring) => ring.keysToSend),
+    counted('Backups', (ring) => ring.backups),
   ]
   return (
     <Page title="Rings" description={`How keys are divided among members, as reported to ${cluster.value?.name}.`}>
@@ -55,8 +59,8 @@ function RingList() {
                 filter={rings.length > 10}
                 empty={
                   <>
-                    No member has opened a ring. Applications open them with <code>node.ring()</code>, and singletons
-                    and caches use them too.
+                    No member has opened a ring. Applications open them with <code>node.ring()</code>, and sharded maps,
+                    singletons and caches use them too.
                   </>
                 }
               />
@@ -96,6 +100,12 @@ function Ring({ name }: { readonly name: string }) {
     counted('Moved shards', (owner) => owner.movedShards),
     counted('Keys to hand over', (owner) => owner.keysToSend),
   ]
+  if (poll.data?.members?.some(({ backups, keys }) => backups + keys > 0))
+    columns.push(
+      counted('Keys', (owner) => owner.keys),
+      counted('Backup keys', (owner) => owner.backupKeys),
+      counted('Without backup', (owner) => owner.keysWithoutBackup),
+    )
   return (
     <Page
       title={name}
@@ -213,7 +223,7 @@ function KeyOwners({ ring }: { readonly ring: string }) {
                 { label: 'Zone', render: ({ zone }) => zone },
                 {
                   label: 'Role',
-                  render: (owner) => (owner === owners[0] ? <Badge tone="ok">owner</Badge> : 'Suggested replica'),
+                  render: ({ role }) => (role === 'owner' ? <Badge tone="ok">owner</Badge> : ROLES[role]),
                 },
               ]}
             />

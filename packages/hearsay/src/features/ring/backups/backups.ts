@@ -308,7 +308,7 @@ export class Backups {
     if (method === METHODS.synced && phase !== 'synced' && phase !== 'settled') return Uint8Array.of(ANSWERS.retry)
     const body = writerFor()
     if (isCopy) applyRecords(this.table, reader, body, this.#ring.host.elapsed())
-    else if (method === METHODS.collect) this.#offerCopies(reader, body, from)
+    else if (method === METHODS.collect) this.#offerCopies(reader, body, link)
     const writer = writerFor()
     writer.byte(ANSWERS.done)
     this.#writeHeader(writer, link)
@@ -316,20 +316,32 @@ export class Backups {
     return writer.toBytes()
   }
 
-  #offerCopies(reader: ByteReader, writer: ByteWriter, to: string): void {
+  #offerCopies(reader: ByteReader, writer: ByteWriter, link: Link): void {
     const { placement } = this.#view
     if (!this.#isBystander) this.#outages.onView(this.#view)
-    this.#readOutages(reader)
-    this.#outages.write(writer)
+    this.#readHistory(reader, link)
+    this.#writeHistory(writer)
     this.table.writeSlots(writer)
     for (const { id, copy } of this.table) {
-      if (copy.version === 0 || placement.owner(id)?.name !== to) continue
+      if (copy.version === 0 || placement.owner(id)?.name !== link.name) continue
       writer.integer(id)
       writeDot(writer, copy)
     }
   }
 
-  #readOutages(reader: ByteReader): void {
+  #writeHistory(into: ByteWriter): void {
+    into.integer(this.#view.since)
+    this.#outages.write(into)
+  }
+
+  /** A member that has had another view in between may have stored the writes of an owner that this node has not seen. */
+  #readHistory(reader: ByteReader, link: Link): void {
+    const since = reader.integer('a time')
+    if (since !== (link.viewSince ?? since)) {
+      this.#round = undefined
+      this.#notify()
+    }
+    link.viewSince = since
     const openedAt = 1000 * this.#openedAt + this.#clockOffsetUs
     const isOutdated = this.#outages.read(reader, this.#view, this.#self, openedAt)
     if (isOutdated !== undefined) for (const shard of this.table) if (isOutdated(shard.id)) this.table.drop(shard)
@@ -416,6 +428,7 @@ export class Backups {
       const member = { name, instance, host: node.member(name)?.host ?? '' }
       const link = this.#links.get(name) ?? new Link(this.#linkHost, 1 + host.random(), member)
       link.weight = weight
+      link.viewSince = undefined
       this.#links.set(name, link)
       this.#outages.onReturned(instance)
     }
@@ -454,7 +467,7 @@ export class Backups {
       const writer = writerFor(settings.name)
       writer.integer(round.view.digest)
       this.#writeHeader(writer, link)
-      if (method === METHODS.collect) this.#outages.write(writer)
+      if (method === METHODS.collect) this.#writeHistory(writer)
       try {
         const response = await call(link.name, method, writer.toBytes(), { timeoutMs: CALL_TIMEOUT_MS })
         if (this.#round !== round) break
@@ -473,7 +486,7 @@ export class Backups {
     const offers = []
     this.#readHeader(reader, link)
     if (method !== METHODS.collect) return []
-    this.#readOutages(reader)
+    this.#readHistory(reader, link)
     this.table.readSlots(reader)
     while (!reader.isAtEnd) {
       const shard = reader.integer('a shard', 0, SHARD_COUNT - 1)

@@ -53,6 +53,8 @@ export class Link implements Holder {
   remoteId = 0
   /** Its option `backups`, `'none'` if it keeps no copies, or undefined until it has answered. */
   backups: number | 'none' | undefined
+  /** When its view began, as first heard in this node's current view. */
+  viewSince: number | undefined
   /** Its weight in the latest view. */
   weight = 0
   /** Whether it has reached its limit on memory. */

@@ -1,0 +1,77 @@
+/** An application process that uses either a sharded map or Redis. */
+import { randomBytes } from 'node:crypto'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createNode } from 'hearsay'
+import { ring, shardedMap } from 'hearsay/plugins'
+import { Redis } from 'ioredis'
+import { serveParent } from '../support/forked-process.ts'
+import { summarize } from '../support/statistics.ts'
+
+/** A command of the parent. */
+export type Command =
+  | { readonly type: 'hearsay' | 'redis'; readonly address: string | undefined }
+  | { readonly type: 'get' | 'set'; readonly from: number; readonly count: number; readonly inFlight: number }
+  | { readonly type: 'status' }
+  /** Collects garbage, and starts to watch the event loop. */
+  | { readonly type: 'rest' }
+
+/** The response. Each command fills some of the fields. */
+export interface Result {
+  readonly address?: string
+  readonly medianMs?: number
+  readonly maxMs?: number
+  /** The longest delay of the event loop since the last `rest`. */
+  readonly blockedMs?: number
+  /** The number of owned keys and backups. */
+  readonly copies?: number
+}
+
+const VALUE = randomBytes(100).toString('hex')
+const TTL_MS = 3_600_000
+const delays = monitorEventLoopDelay({ resolution: 10 })
+let client: Record<'get' | 'set', (key: string) => Promise<unknown>>
+let copies = (): number => 0
+
+serveParent<Command, Result>(async (command) => {
+  if (command.type === 'status') {
+    return { blockedMs: delays.max / 1e6 - 10, copies: copies() }
+  }
+  if (command.type === 'rest') {
+    delays.disable()
+    gc?.()
+    await sleep(2000) // pages are returned in the background
+    delays.reset()
+    delays.enable()
+    return {}
+  }
+  if (command.type === 'redis') {
+    const redis = new Redis(`redis://${command.address}`)
+    client = {
+      get: (key) => redis.get(key),
+      set: (key) => redis.pipeline().set(key, VALUE, 'PX', TTL_MS).call('WAIT', 1, 0).exec(),
+    }
+    return {}
+  }
+  if ('address' in command) {
+    const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.address ?? [] }
+    const node = await createNode({ ...options, plugins: [ring(), shardedMap()] })
+    const map = node.shardedMap('bench', { codec: 'text' })
+    await map.ready()
+    client = { get: (key) => map.get(key), set: (key) => map.set(key, VALUE, { ttlMs: TTL_MS }) }
+    copies = () => node.stats().rings.reduce((sum, { keys, backupKeys }) => sum + keys + backupKeys, 0)
+    return { address: node.address }
+  }
+  const times: number[] = []
+  let next = 0
+  const work = async (): Promise<void> => {
+    while (next < command.count) {
+      const startedAt = performance.now()
+      await client[command.type](`session:${command.from + next++}`)
+      times.push(performance.now() - startedAt)
+    }
+  }
+  await Promise.all(Array.from({ length: command.inFlight }, work))
+  const { median, max } = summarize(times)
+  return { medianMs: median, maxMs: max }
+})

@@ -1,0 +1,66 @@
+/** hearsay/express-rate-limit: a store for express-rate-limit and express-slow-down, without Redis. */
+import type { ShardedMap } from '../../features/sharded-map/index.ts'
+import { checkShardedMap } from '../../plugin-api/check-node.ts'
+
+/** A client's requests in its current window. */
+export interface RateLimitInfo {
+  readonly totalHits: number
+  readonly resetTime: Date
+}
+
+/**
+ * Counts each client's requests across all members. A client's window starts with its first request.
+ *
+ * @example
+ * app.use(rateLimit({ store: new RateLimitStore(node.shardedMap('limits')), windowMs: 60_000, limit: 100 }))
+ */
+export class RateLimitStore {
+  /** Tells express-rate-limit that two stores with different maps count separately. */
+  readonly prefix: string
+  readonly #map: ShardedMap
+  #windowMs = 60_000
+
+  /** @param map - A map for this limiter only. @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(map: ShardedMap) {
+    checkShardedMap(map)
+    this.#map = map
+    this.prefix = `${map.name}:`
+  }
+
+  /** Called by express-rate-limit. */
+  init({ windowMs }: { readonly windowMs: number }): void {
+    this.#windowMs = windowMs
+  }
+
+  async get(key: string): Promise<RateLimitInfo | undefined> {
+    const entry = await this.#map.getEntry(String(key))
+    return entry && infoOf(entry)
+  }
+
+  async increment(key: string): Promise<RateLimitInfo> {
+    return infoOf(await this.#add(key, 1))
+  }
+
+  /** Takes one request back. The count stays at 0 if its window has ended meanwhile. */
+  async decrement(key: string): Promise<void> {
+    const count = (await this.get(key))?.totalHits ?? 0
+    if (count > 0 && (await this.#add(key, -1)).value < 0) await this.#add(key, 1)
+  }
+
+  async resetKey(key: string): Promise<void> {
+    await this.#map.delete(String(key))
+  }
+
+  resetAll(): Promise<void> {
+    return this.#map.clear()
+  }
+
+  /** A `keyGenerator` often returns a user's number. */
+  #add(key: string, amount: number): Promise<{ readonly value: number; readonly ttlMs: number }> {
+    return this.#map.increment(String(key), amount, { ttlMs: this.#windowMs })
+  }
+}
+
+function infoOf({ value, ttlMs }: { readonly value: unknown; readonly ttlMs: number }): RateLimitInfo {
+  return { totalHits: value as number, resetTime: new Date(Date.now() + ttlMs) }
+}

@@ -1,0 +1,100 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { promisify } from 'node:util'
+import fastifyCookie from '@fastify/cookie'
+import fastifySession from '@fastify/session'
+import express from 'express'
+import session from 'express-session'
+import fastify from 'fastify'
+import { afterAll, describe, expect, it } from 'vitest'
+import { createNode } from '../../index.ts'
+import { shardedMap } from '../../plugins/index.ts'
+import { SessionStore } from './index.ts'
+
+const SECRET = 'x'.repeat(32)
+const HOUR_MS = 3_600_000
+const node = await createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
+const closers: (() => unknown)[] = [() => node.close()]
+afterAll(() => Promise.all(closers.map(async (close) => close())))
+
+/** What both frameworks' sessions have. */
+interface Session {
+  user?: string
+  visits?: number
+  destroy(callback: () => void): unknown
+}
+
+/** Called while a request to `/slow` has its session loaded. */
+let duringSlow = (): Promise<unknown> => Promise.resolve()
+
+async function act(path: string, current: Session): Promise<string> {
+  if (path === '/login') current.user = 'asha'
+  if (path === '/logout') await new Promise<void>((resolve) => current.destroy(resolve))
+  if (path === '/slow') current.visits = await duringSlow().then(() => 1)
+  return current.user ?? 'nobody'
+}
+
+const SERVERS = {
+  async express(store: SessionStore, genid?: () => string): Promise<number> {
+    const options = { store, secret: SECRET, resave: false, saveUninitialized: false, cookie: { maxAge: HOUR_MS } }
+    const server = express()
+      .use(session({ ...options, ...(genid && { genid }) }))
+      .use(async (request, response) => void response.send(await act(request.path, request.session as Session)))
+      .listen(0, '127.0.0.1')
+    closers.push(() => server.close())
+    await once(server, 'listening')
+    return (server.address() as AddressInfo).port
+  },
+  async fastify(store: SessionStore): Promise<number> {
+    const app = fastify()
+    await app.register(fastifyCookie)
+    await app.register(fastifySession, {
+      store,
+      secret: SECRET,
+      saveUninitialized: false,
+      cookie: { secure: false, maxAge: HOUR_MS },
+    })
+    app.get('/*', (request) => act(request.url, request.session as Session))
+    closers.push(() => app.close())
+    await app.listen({ port: 0, host: '127.0.0.1' })
+    return (app.server.address() as AddressInfo).port
+  },
+}
+
+/** Logs in, and returns a function that sends a request with that cookie. */
+async function logIn(port: number): Promise<(path: string) => Promise<string>> {
+  const response = await fetch(`http://127.0.0.1:${port}/login`)
+  await response.text()
+  const headers = { cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' }
+  return async (path) => (await fetch(`http://127.0.0.1:${port}${path}`, { headers })).text()
+}
+
+describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) => {
+  const map = node.shardedMap(name)
+  const store = new SessionStore(map)
+
+  it('keeps a session for the maxAge of its cookie', async () => {
+    const get = await logIn(await SERVERS[name](store))
+    expect(await get('/')).toBe('asha')
+    const [id = ''] = Object.keys((await promisify(store.all.bind(store))()) ?? {})
+    expect((await map.getEntry(id))?.ttlMs).toBeGreaterThan(HOUR_MS / 2)
+    expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(HOUR_MS + 1)
+  })
+
+  it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
+    const get = await logIn(await SERVERS[name](store))
+    duringSlow = () => (end === 'clear()' ? promisify(store.clear.bind(store))() : get('/logout'))
+    expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
+    if (end === 'clear()') expect(await promisify(store.length.bind(store))()).toBe(0)
+  })
+})
+
+it('accepts a new login under the id of a destroyed session', async () => {
+  const port = await SERVERS.express(new SessionStore(node.shardedMap('fixed')), () => 'fixed')
+  await (await logIn(port))('/logout')
+  expect(await (await logIn(port))('/')).toBe('asha')
+})
+
+it('refuses anything but a sharded map', () => {
+  expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
+})

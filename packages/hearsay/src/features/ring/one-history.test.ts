@@ -1,0 +1,202 @@
+import * as v from 'valibot'
+import { describe, expect, it } from 'vitest'
+import { virtualNetwork } from '../../testing/index.ts'
+import { type RingOptions, ring } from './index.ts'
+
+const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`)
+
+type Options = (state: Map<string, never>) => RingOptions<never, unknown, never>
+/** A request sets a key's state, and an empty one reads it. */
+const REGISTER: Options = (state) => ({
+  handle: (key, value) => (value === undefined ? state.get(key) : void state.set(key, value)),
+})
+
+async function start(size: number, options: Options, expected?: number) {
+  const net = virtualNetwork({ seed: 1, plugins: [ring()] })
+  const add = async (own: Options = options) => {
+    const join = net.nodes.map(({ address }) => address)
+    const node = await net.createNode({ join, ...(expected !== undefined && { partition: { expected } }) })
+    const state = new Map<string, never>()
+    node.on('warning', () => {})
+    return {
+      node,
+      state: state as Map<string, unknown>,
+      ring: node.ring<unknown>('r', { state, ...own(state) } as object),
+    }
+  }
+  type Member = Awaited<ReturnType<typeof add>>
+  const members: Member[] = []
+  for (let i = 0; i < size; i++) members.push(await add())
+  await net.advance(20_000)
+  const ask = ({ ring: via }: Member, key: string, value?: unknown): Promise<unknown> =>
+    net.settle(via.request(key, value).catch(({ code }: { code: string }) => code))
+  const askAll = async (via: Member, value?: unknown): Promise<Set<unknown>> => {
+    const results = new Set()
+    for (const key of KEYS) results.add(await ask(via, key, value))
+    return results
+  }
+  return { net, members: members as [Member, Member, Member], add, ask, askAll }
+}
+
+describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
+  const register: Options = (state) => ({ ...REGISTER(state), backups })
+
+  // regression: ring-interleaves-operations-on-one-key
+  it('has one handler at a time, although the handler awaits', async () => {
+    const { net, members } = await start(3, (state: Map<string, number>) => ({
+      backups,
+      async handle(key) {
+        const next = (state.get(key) ?? 0) + 1
+        await net.sleep(5)
+        return state.set(key, next).get(key)
+      },
+    }))
+    const counts = await net.settle(
+      Promise.all(members.flatMap((one) => KEYS.slice(0, 10).map(() => one.ring.request('k')))),
+    )
+    expect(new Set(counts).size).toBe(30)
+  })
+
+  // regression: returning-ring-owner-serves-old-state
+  it.each([
+    ['pause', 'deletes the key'],
+    ['pause', 'crashes'],
+    ['partition', 'leaves'],
+  ])('is not served from the old state after a %s, if the next owner %s', async (fault, then) => {
+    const database = new Map<string, number>()
+    const account: Options = (state: Map<string, number>) => ({
+      backups,
+      requireQuorum: true,
+      handle(key, change: number) {
+        const balance = (state.get(key) ?? database.get(key) ?? 0) + change
+        database.set(key, balance)
+        if (balance === 0) state.delete(key)
+        else state.set(key, balance)
+        return balance
+      },
+    })
+    const { net, members, ask } = await start(5, account, 3)
+    await ask(members[0], 'k', 100)
+    const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
+    const others = members.filter((one) => one !== owner)
+    if (fault === 'pause') net.pause(owner.node)
+    else
+      net.partition(
+        [owner.node],
+        others.map(({ node }) => node),
+      )
+    await net.advance(10_000)
+    const next = others.find((one) => one.ring.owns('k')) as typeof owner
+    const client = others.find((one) => one !== next) as typeof owner
+    const balance = await ask(client, 'k', then === 'deletes the key' ? -100 : -70)
+    if (then === 'crashes') net.crash(next.node)
+    if (then === 'leaves') await net.settle(next.node.leave())
+    await net.advance(3000)
+    if (fault === 'pause') net.resume(owner.node)
+    else net.heal()
+    await net.advance(30_000)
+    expect([balance, await ask(client, 'k', 0)]).toEqual(then === 'deletes the key' ? [0, 0] : [30, 30])
+  })
+
+  // regression: healed-partition-keeps-the-older-ring-state
+  it('keeps the state that changed during a partition', async () => {
+    const { net, members, askAll } = await start(3, register)
+    const [a, b, c] = members
+    await askAll(a, 'old')
+    net.partition([c.node], [a.node, b.node])
+    await net.advance(10_000)
+    await askAll(a, 'new')
+    net.heal()
+    await net.advance(15_000)
+    expect(await askAll(a)).toEqual(new Set(['new']))
+  })
+
+  // regression: schema-with-date-loses-ring-state
+  it('fails the request whose state could never move, and keeps the previous state', async () => {
+    const codec = { state: v.object({ at: v.union([v.date(), v.number()]) }) }
+    const { members, ask } = await start(1, (state) => ({ ...register(state), codec: codec as object }))
+    await ask(members[0], 'k', { at: 1 })
+    expect(await ask(members[0], 'k', { at: new Date(0) })).toBe('ERR_BAD_OPTION')
+    expect(await ask(members[0], 'k')).toEqual({ at: 1 })
+  })
+
+  // regression: one-bad-ring-state-stalls-rollout
+  it('fails only itself if a new release cannot decode it, and can be deleted', async () => {
+    const { net, members, add, ask, askAll } = await start(1, (state) => ({
+      ...register(state),
+      codec: { state: 'json' },
+    }))
+    await askAll(members[0], 'text')
+    await ask(members[0], 'bad', 7)
+    const next = await add((state) => ({ ...register(state), codec: { state: v.string() } as object }))
+    await net.settle(next.ring.ready())
+    expect(await net.settle(members[0].node.leave())).toEqual({ unconfirmed: [] })
+    expect([await askAll(next), await ask(next, 'bad')]).toEqual([new Set(['text']), 'ERR_UNDECODABLE'])
+    expect(await net.settle(next.ring.deleteState('bad'))).toBe(true)
+    expect(await ask(next, 'bad')).toBeUndefined()
+  })
+
+  it('fails a handler that requests its own key through another, and names the chain', async () => {
+    const { net, members } = await start(3, () => ({
+      backups,
+      handle: async (key): Promise<unknown> => members[0].ring.request(key === 'a' ? 'b' : 'a'),
+    }))
+    const startedAt = net.now
+    await expect(net.settle(members[1].ring.request('a'))).rejects.toMatchObject({
+      code: 'ERR_DEADLOCK',
+      message: expect.stringMatching(/"a".*"b".*"a"/),
+    })
+    expect(net.now - startedAt).toBeLessThan(100)
+  })
+
+  it('bounds the requests that wait for a hold', async () => {
+    const { net, members } = await start(1, (state) => ({ ...register(state), maxWaiting: 2 }))
+    const [{ ring: local }] = members
+    const hold = await net.settle(local.acquire('k'))
+    const outcomes = [1, 2, 3].map((value) => local.request('k', value).catch(({ code }: { code: string }) => code))
+    await net.advance(100)
+    await net.settle(Promise.resolve(hold?.release()))
+    expect(await net.settle(Promise.all(outcomes))).toEqual([undefined, undefined, 'ERR_BUSY'])
+  })
+})
+
+describe('a ring with backups', () => {
+  const register: Options = (state) => ({ ...REGISTER(state), backups: 1 })
+
+  // regression: failed-start-destroys-ring-state
+  it('loses nothing to a release that crashes as soon as it is ready', async () => {
+    const { net, members, add, askAll } = await start(1, register)
+    await askAll(members[0], 1)
+    const broken = await add()
+    await net.settle(broken.ring.ready())
+    net.crash(broken.node)
+    await net.advance(10_000)
+    expect([...members[0].state.keys()].sort()).toEqual(KEYS.toSorted())
+  })
+
+  it('saves what a hold has changed, before its release resolves', async () => {
+    const { net, members, ask } = await start(3, register)
+    const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
+    const hold = await net.settle(owner.ring.acquire('k'))
+    owner.state.set('k', 'held')
+    await net.settle(Promise.resolve(hold?.release()))
+    net.crash(owner.node)
+    await net.advance(10_000)
+    expect(await ask(members.find((one) => one !== owner) as typeof owner, 'k')).toBe('held')
+  })
+
+  it.each([
+    [0, 1],
+    [1, 0],
+  ])('keeps its state through a deploy from %i to %i backups', async (from, to) => {
+    const { net, members, add, askAll } = await start(3, (state) => ({ ...REGISTER(state), backups: from }))
+    let newest = members[0]
+    for (const [i, { node }] of members.entries()) {
+      await askAll(newest, i)
+      newest = await add((state) => ({ ...REGISTER(state), backups: to }))
+      await net.settle(newest.ring.ready())
+      expect(await net.settle(node.leave())).toEqual({ unconfirmed: [] })
+      expect(await askAll(newest)).toEqual(new Set([i]))
+    }
+  })
+})
