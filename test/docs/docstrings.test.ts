@@ -38,10 +38,10 @@ describe('the stable API of the library', () => {
     ({ exported }) => exported.length,
   )
 
-  it('has at most 150 exports in the main entry point, and 400 in all', () => {
+  it('has at most 150 exports in the main entry point, and 420 in all', () => {
     expect(counts[0]).toBeGreaterThan(50)
     expect(counts[0]).toBeLessThanOrEqual(150)
-    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(400)
+    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(420)
   })
 })
 

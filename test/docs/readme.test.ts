@@ -63,6 +63,14 @@ describe('documentation headings', () => {
 })
 
 describe('the README', () => {
+  // regression: readme-sessions-survive-logout
+  it('sends sessions to the sharded map, as the table of features does', () => {
+    for (const page of ['README.md', 'docs/start/choose-a-feature.md']) {
+      const rows = readFileSync(inProject(page), 'utf8').match(/^\|.*sessions.*$/gim)
+      expect(rows).toEqual([expect.stringContaining('guides/sharded-map.md')])
+    }
+  })
+
   it('has at most 900 words', () => {
     expect(read('README.md').match(/\S+/g)?.length).toBeLessThanOrEqual(900)
   })

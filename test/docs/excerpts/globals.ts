@@ -14,6 +14,7 @@ export type FullNode = HearsayNode<
       | 'mailbox'
       | 'payloads'
       | 'ring'
+      | 'shardedMap'
       | 'singleton'
       | 'store']
   >[]
@@ -61,14 +62,14 @@ export async function defineGlobals(source: string): Promise<Cluster | undefined
 }
 
 async function startNode(name: string, join: string[]): Promise<FullNode> {
-  const { cache, catalog, crdt, mailbox, payloads, ring, singleton, store } = { ...plugins, ...extras }
+  const { cache, catalog, crdt, mailbox, payloads, ring, shardedMap, singleton, store } = { ...plugins, ...extras }
   const node = await hearsay.createNode({
     name,
     bind: '127.0.0.1:0',
     join,
     tags: { http: '8080', role: 'game' },
     aggregation: { periodMs: 50, cycles: 12 },
-    plugins: [cache(), catalog(), crdt(), mailbox(), payloads(), ring(), singleton(), store()],
+    plugins: [cache(), catalog(), crdt(), mailbox(), payloads(), ring(), shardedMap(), singleton(), store()],
   })
   node.on('warning', (warning) => {
     console.error(name, warning)

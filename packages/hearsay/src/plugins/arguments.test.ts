@@ -429,7 +429,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   [
     'a node with rings',
-    { ring: ringNode.ring.bind(ringNode), singleton: ringNode.singleton.bind(ringNode) },
+    { ring: ringNode.ring.bind(ringNode), shardedMap: ringNode.shardedMap.bind(ringNode), singleton: ringNode.singleton.bind(ringNode) },
     {
       ring: [
         name('other'),
@@ -478,8 +478,8 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         { valid: 'request', invalid: [() => {}, Symbol('wrong'), HUGE] },
         options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG }),
       ],
-      acquire: [CACHE_KEY, WAIT],
       deleteState: [CACHE_KEY, WAIT],
+      acquire: [CACHE_KEY, WAIT],
       move: [required(text('key')), required(text('owner', 'nobody')), WAIT],
       setWeight: [required(WEIGHT)],
       drain: [WAIT],
@@ -650,7 +650,7 @@ const OTHER_METHODS = new Set(
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
-  acquireOrBorrow onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(
+  acquireOrBorrow nextChange onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,
   ),
 )
