@@ -10,7 +10,8 @@ import { summarize } from '../support/statistics.ts'
 
 /** A command of the parent. */
 export type Command =
-  | { readonly type: 'hearsay' | 'redis'; readonly address: string | undefined }
+  | { readonly type: 'hearsay'; readonly address: string | undefined }
+  | { readonly type: 'redis'; readonly address: string | undefined }
   | { readonly type: 'get' | 'set'; readonly from: number; readonly count: number; readonly inFlight: number }
   | { readonly type: 'status' }
   /** Collects garbage, and starts to watch the event loop. */
@@ -53,7 +54,7 @@ serveParent<Command, Result>(async (command) => {
     }
     return {}
   }
-  if ('address' in command) {
+  if (command.type === 'hearsay') {
     const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.address ?? [] }
     const node = await createNode({ ...options, plugins: [ring(), shardedMap()] })
     const map = node.shardedMap('bench', { codec: 'text' })

@@ -429,7 +429,11 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   [
     'a node with rings',
-    { ring: ringNode.ring.bind(ringNode), shardedMap: ringNode.shardedMap.bind(ringNode), singleton: ringNode.singleton.bind(ringNode) },
+    {
+      ring: ringNode.ring.bind(ringNode),
+      shardedMap: ringNode.shardedMap.bind(ringNode),
+      singleton: ringNode.singleton.bind(ringNode),
+    },
     {
       ring: [
         name('other'),

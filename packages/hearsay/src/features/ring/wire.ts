@@ -1,8 +1,9 @@
-import { badOption, ByteWriter, checkString, hasLoneSurrogate, HearsayError, utf8Length } from 'hearsay-common'
+import { badOption, ByteWriter, checkString, hasLoneSurrogate, HearsayError, Slab, utf8Length } from 'hearsay-common'
 import { type Codec, decodeValue, encodeValue, SchemaCodec } from '../../plugin-api/codec.ts'
 
 const MAX_KEY_BYTES = 1024
 const MAX_VALUE_BYTES = 15 * 1024 * 1024
+const SLAB = new Slab()
 
 /** The RPC methods that rings use. Each payload starts with the ring's name. */
 export const METHODS = {
@@ -35,7 +36,7 @@ export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4, in
 
 /** Returns the reply to a request. */
 export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
-  const bytes = new Uint8Array(1 + body.length)
+  const bytes = SLAB.allocate(1 + body.length)
   bytes[0] = kind
   bytes.set(body, 1)
   return bytes
@@ -43,7 +44,7 @@ export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8
 
 /** Starts the payload of a call, or without a ring that of a response. */
 export function writerFor(ring?: string): ByteWriter {
-  const writer = new ByteWriter()
+  const writer = new ByteWriter(SLAB)
   if (ring !== undefined) writer.text(ring)
   return writer
 }

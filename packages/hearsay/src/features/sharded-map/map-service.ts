@@ -122,12 +122,12 @@ export class MapService implements Service {
   }
 
   #describe(entry: Entry | undefined, now: number, operation: number): Uint8Array {
-    const value = entry?.value
-    if (entry === undefined || value === undefined) return NOTHING
+    if (entry === undefined || entry.isTombstone) return NOTHING
     const writer = writerFor()
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
-    writer.raw(operation === OPERATIONS.get ? value : encodeUtf8(toText(this.#decode(value))))
+    if (operation === OPERATIONS.get) entry.writeValue(writer)
+    else writer.raw(encodeUtf8(toText(this.#decode(entry.value as Uint8Array))))
     return writer.toBytes()
   }
 
@@ -139,7 +139,11 @@ export class MapService implements Service {
     const ttlMs = readTtl(request)
     const isIncrement = operation === OPERATIONS.increment
     const argument =
-      operation === OPERATIONS.set ? request.bytes('a value') : isIncrement ? request.double('an amount') : undefined
+      operation === OPERATIONS.set
+        ? request.raw('a value', request.integer('a length'))
+        : isIncrement
+          ? request.double('an amount')
+          : undefined
     const isRetry = request.integer('a flag', 0, 1) === 1
     let response: Uint8Array | undefined
     const build = (copy: ShardCopy, dot: Dot): Update | undefined => {
@@ -186,7 +190,7 @@ export class MapService implements Service {
     const writer = writerFor()
     writer.double(sum)
     writeTtl(writer, expiresAt - now)
-    return { response: writer.toBytes(), entry: new Entry(dot, encodeValue(this.#codec, sum).slice(), expiresAt) }
+    return { response: writer.toBytes(), entry: new Entry(dot, encodeValue(this.#codec, sum), expiresAt) }
   }
 
   #decode(bytes: Uint8Array): unknown {

@@ -1,6 +1,7 @@
-import { type ByteReader, ByteWriter } from 'hearsay-common'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import type { Host } from '../../../host/host.ts'
 import type { ShardCopy } from '../protocol/shard-copy.ts'
+import { writerFor } from '../wire.ts'
 import type { Holder } from './view.ts'
 
 /** A batch takes no more records once it has this size, and neither does its response. */
@@ -102,7 +103,7 @@ export class Link implements Holder {
     if (this.isClosed) return Promise.resolve('interrupted')
     let batch = this.#batches.at(-1)
     if (batch === undefined || batch === this.#sent || batch.records.length >= BATCH_BYTES)
-      this.#batches.push((batch = { records: new ByteWriter(), waiting: [] }))
+      this.#batches.push((batch = { records: writerFor(), waiting: [] }))
     write(batch.records)
     if (!this.#isSending) this.#host.afterCallback(() => void this.#sendAll())
     this.#isSending = true

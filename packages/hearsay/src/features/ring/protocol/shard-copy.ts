@@ -30,14 +30,14 @@ export class Entry implements Dot {
   readonly expiresAt: number
   readonly #value: string | Uint8Array | undefined
 
-  /** @param value - Undefined for a tombstone. A large value is not copied. */
+  /** @param value - Undefined for a tombstone. It is copied. */
   constructor({ writer, version }: Dot, value: Uint8Array | undefined, expiresAt: number) {
     this.writer = writer
     this.version = version
     this.expiresAt = expiresAt
     this.#value =
       value === undefined || value.length > MAX_PACKED_BYTES
-        ? value
+        ? value && new Uint8Array(value)
         : (Reflect.apply(String.fromCharCode, undefined, value) as string)
   }
 
@@ -57,6 +57,12 @@ export class Entry implements Dot {
     const bytes = new Uint8Array(packed.length)
     for (let i = 0; i < bytes.length; i++) bytes[i] = packed.charCodeAt(i)
     return bytes
+  }
+
+  /** Writes the value, without its length. */
+  writeValue(into: ByteWriter): void {
+    if (typeof this.#value === 'string') into.latin1(this.#value)
+    else if (this.#value !== undefined) into.raw(this.#value)
   }
 }
 
@@ -258,12 +264,11 @@ export function readChange(from: ByteReader, now: number): Change {
 
 /** Writes 0 for no entry, 1 for a tombstone, or else the length plus 2. An entry continues with its TTL plus 1, or 0. */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
-  const value = entry?.value
-  into.integer(value === undefined ? Number(entry !== undefined) : 2 + value.length)
+  into.integer(entry === undefined || entry.isTombstone ? Number(entry !== undefined) : 2 + entry.length)
   if (entry === undefined) return
   const ttlMs = entry.expiresAt - now
   into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
-  if (value !== undefined) into.raw(value)
+  entry.writeValue(into)
 }
 
 function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
@@ -271,8 +276,7 @@ function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
   const value = kind === 1 ? undefined : from.raw('a value', kind - 2)
-  const own = value !== undefined && value.length > MAX_PACKED_BYTES ? new Uint8Array(value) : value
-  return new Entry(dot, own, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1)
+  return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1)
 }
 
 function writeResult(into: ByteWriter, { slot, sequence, response }: Result): void {
