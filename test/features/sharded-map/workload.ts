@@ -94,8 +94,8 @@ export class MapWorkload {
     const ttl = key % 2 === 1 && this.#history.setup.kind === 'map' ? { ttlMs } : undefined
     const value = 1000 * (1 + randomInt(random, 1_000_000))
     const inputs: Input[] = [
-      ...Array<Input>(3).fill({ type: 'get' }),
-      ...Array<Input>(4).fill({ type: 'increment', ...ttl }),
+      ...Array.from({ length: 3 }, (): Input => ({ type: 'get' })),
+      ...Array.from({ length: 4 }, (): Input => ({ type: 'increment', ...ttl })),
       { type: 'set', value, ...ttl },
       { type: 'set', value, ...ttl, if: randomInt(random, 2) === 0 ? 'absent' : 'present' },
       { type: 'delete' },
@@ -109,7 +109,7 @@ export class MapWorkload {
     this.#history.operations.push(operation)
     const outcome = await this.#send(key, input).then(
       (output) => ({ output }),
-      (error: { code?: string }) => ({ code: error.code ?? String(error) }),
+      (error: Error & { code?: string }) => ({ code: error.code ?? error.message }),
     )
     if (this.#member.end !== 'killed') Object.assign(operation, outcome, { end: this.#now() })
   }

@@ -87,9 +87,9 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       last = count
     }
   }
-  let isRunning = true
+  const stop = new AbortController()
   const repeat = async (action: (i: number) => Promise<void>): Promise<void> => {
-    for (let i = 0; isRunning; i++) await action(i).then(() => sleep(10))
+    for (let i = 0; !stop.signal.aborted; i++) await action(i).then(() => sleep(10))
   }
   try {
     for (let i = 0; i < 3; i++) await start()
@@ -101,20 +101,20 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       const isKill = step % 6 >= 3
       if (!isKill) await start()
       const server = servers.shift() as Server
-      while (!isKill && server.running > 0) await sleep(5) // as a load balancer drains it
+      if (!isKill) while (server.running > 0) await sleep(5) // as a load balancer drains it
       server.isKilled = isKill
       server.child.kill(isKill ? 'SIGKILL' : 'SIGTERM')
       const [code] = (await once(server.child, 'exit')) as [number | null]
       if (isKill) await start()
       else if (code !== 0) seen.problems.push(`a graceful stop exited with ${code}`)
     }
-    isRunning = false
+    stop.abort()
     await load
     for (let i = 0; i < USERS; i++) await stayLoggedIn(i)
     for (const user of loggedOut) await expectUser(user, null, 'a logout was undone later')
     return seen
   } finally {
-    isRunning = false
+    stop.abort()
     for (const child of children) child.kill('SIGKILL')
   }
 }

@@ -1,7 +1,7 @@
 /** A web server with sessions and a rate limit, set up as the guide says. Arguments: `hearsay` or `redis`, and an address. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { callbackify } from 'node:util'
 import express from 'express'
 import { rateLimit, type Store } from 'express-rate-limit'
 import session from 'express-session'
@@ -38,9 +38,8 @@ app.get('/login', (request, response) => void response.json(Object.assign(reques
 app.get('/logout', (request, response, next) =>
   request.session.destroy((error) => (error ? next(error) : response.json(null))),
 )
-app.get('/me', async (request, response) => {
-  await sleep(Number(request.query['ms'] ?? 0))
-  response.json(Reflect.get(request.session, 'user') ?? null)
+app.get('/me', ({ query, session: current }, response) => {
+  setTimeout(() => response.json(Reflect.get(current, 'user') ?? null), Number(query['ms'] ?? 0))
 })
 process.on('disconnect', () => process.exit())
 process.send?.({ port: (server.address() as AddressInfo).port, address: seed } satisfies Started)
@@ -64,7 +63,7 @@ async function useHearsay(): Promise<Stores> {
 function useRedis(): Stores {
   const redis = new Redis(`redis://${address}`)
   const reply = (work: Promise<unknown>, callback?: (error: unknown, result?: never) => void): void =>
-    void work.then((result) => callback?.(null, result as never), callback)
+    callbackify(() => work as Promise<never>)(callback ?? (() => {}))
   class RedisStore extends session.Store {
     get: session.Store['get'] = (id, callback) =>
       reply(
@@ -78,11 +77,11 @@ function useRedis(): Stores {
       reply(redis.pexpire(id, HOUR_MS), callback)
     }
   }
-  const limits: Store = {
+  const counts: Store = {
     increment: async (key) => ({ totalHits: await redis.incr(key), resetTime: undefined }),
     decrement: () => {},
     resetKey: () => {},
   }
   process.on('SIGTERM', () => server.close(() => process.exit()))
-  return { sessions: new RedisStore(), limits, seed: address }
+  return { sessions: new RedisStore(), limits: counts, seed: address }
 }

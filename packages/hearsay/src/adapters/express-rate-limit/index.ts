@@ -32,22 +32,23 @@ export class RateLimitStore {
     this.#windowMs = windowMs
   }
 
-  async get(key: string): Promise<RateLimitInfo | undefined> {
+  async get(key: string | number): Promise<RateLimitInfo | undefined> {
     const entry = await this.#map.getEntry(String(key))
     return entry && infoOf(entry)
   }
 
-  async increment(key: string): Promise<RateLimitInfo> {
-    return infoOf(await this.#add(key, 1))
+  async increment(key: string | number): Promise<RateLimitInfo> {
+    const { value, ttlMs } = await this.#add(key, 1)
+    return infoOf({ value: Math.max(1, value), ttlMs }) // a `decrement()` may not have corrected itself yet
   }
 
   /** Takes one request back. The count stays at 0 if its window has ended meanwhile. */
-  async decrement(key: string): Promise<void> {
+  async decrement(key: string | number): Promise<void> {
     const count = (await this.get(key))?.totalHits ?? 0
     if (count > 0 && (await this.#add(key, -1)).value < 0) await this.#add(key, 1)
   }
 
-  async resetKey(key: string): Promise<void> {
+  async resetKey(key: string | number): Promise<void> {
     await this.#map.delete(String(key))
   }
 
@@ -56,7 +57,7 @@ export class RateLimitStore {
   }
 
   /** A `keyGenerator` often returns a user's number. */
-  #add(key: string, amount: number): Promise<{ readonly value: number; readonly ttlMs: number }> {
+  #add(key: string | number, amount: number): Promise<{ readonly value: number; readonly ttlMs: number }> {
     return this.#map.increment(String(key), amount, { ttlMs: this.#windowMs })
   }
 }

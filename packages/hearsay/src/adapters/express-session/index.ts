@@ -1,7 +1,9 @@
 /** hearsay/express-session: a session store for express-session and `@fastify/session`, without Redis. */
+import { callbackify } from 'node:util'
 import { type Session, type SessionData, Store } from 'express-session'
 import { checkOptions, numbers } from 'hearsay-common'
 import type { ShardedMap } from '../../features/sharded-map/index.ts'
+import type { OpenShardedMap } from '../../features/sharded-map/sharded-map.ts'
 import { checkShardedMap } from '../../plugin-api/check-node.ts'
 
 /** Options for {@link SessionStore}. */
@@ -11,6 +13,12 @@ export interface SessionStoreOptions {
 }
 
 type Callback<T = void> = (error: unknown, result?: T) => void
+
+interface Stored {
+  readonly version?: number
+  /** The earliest time at which it expires, by `performance.now()`. */
+  readonly expiresAt: number
+}
 
 const DAY_MS = 86_400_000
 const MAX_TTL_MS = 1e13
@@ -31,8 +39,8 @@ const BATCH = 100
 export class SessionStore extends Store {
   readonly #map: ShardedMap
   readonly #ttlMs: number
-  /** The sessions of express-session that have been loaded or saved. Any other one of them is new. */
-  readonly #stored = new WeakSet<object>()
+  /** What is known of the sessions that were loaded or saved. Any other session of express-session is new. */
+  readonly #stored = new WeakMap<object, Stored | undefined>()
 
   /** @param map - A map for sessions only. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMap, options: SessionStoreOptions = {}) {
@@ -40,11 +48,12 @@ export class SessionStore extends Store {
     checkShardedMap(map)
     this.#map = map
     this.#ttlMs = checkOptions(options, { ttlMs: numbers(1, MAX_TTL_MS) }).ttlMs ?? DAY_MS
+    ;(map as OpenShardedMap<unknown>).prefer(TOMBSTONE)
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {
     const session = super.createSession(...args)
-    this.#stored.add(session)
+    this.#stored.set(session, this.#stored.get(args[1]))
     return session
   }
 
@@ -54,7 +63,7 @@ export class SessionStore extends Store {
   }
 
   /** Saves a session, unless it has been destroyed. */
-  set(id: string, session: Pick<SessionData, never>, callback?: Callback): void {
+  set(id: string, session: object, callback?: Callback): void {
     this.#settle(this.#save(id, session), callback)
   }
 
@@ -63,9 +72,13 @@ export class SessionStore extends Store {
   }
 
   /** Restarts a session's TTL. */
-  override touch(id: string, session: SessionData, callback?: Callback): void {
-    const ttlMs = this.#ttlOf(session)
-    this.#settle(ttlMs < 1 ? this.#destroy(id) : this.#map.expire(id, ttlMs).then(() => {}), callback)
+  override touch(id: string, session: object, callback?: Callback): void {
+    const touching = this.#change(
+      id,
+      session,
+      async (ttlMs, version) => version === 'absent' || this.#map.expire(id, ttlMs, { if: version }),
+    )
+    this.#settle(touching, callback)
   }
 
   /** Calls back with all sessions, by their ids. */
@@ -95,33 +108,56 @@ export class SessionStore extends Store {
   }
 
   async #load(id: string): Promise<SessionData | null> {
-    const json = (await this.#map.get(id)) as string | undefined
-    return json === undefined || json === TOMBSTONE ? null : (JSON.parse(json) as SessionData)
+    const now = performance.now()
+    const entry = await this.#map.getEntry(id)
+    if (entry === undefined || entry.value === TOMBSTONE) return null
+    const session = JSON.parse(entry.value as string) as SessionData
+    this.#stored.set(session, { version: entry.version, expiresAt: now + entry.ttlMs - 1 })
+    return session
   }
 
-  async #save(id: string, session: Partial<SessionData>): Promise<void> {
+  async #save(id: string, session: object): Promise<void> {
     const json = JSON.stringify(session)
+    const isNew = 'req' in session && !this.#stored.has(session) // `genid` may have returned a destroyed id
+    const write = (ttlMs: number, version?: number | 'absent'): Promise<boolean> =>
+      this.#map.set(id, json, { ttlMs, if: version })
+    if (isNew && this.#ttlOf(session) >= 1) await write(this.#ttlOf(session))
+    else await this.#change(id, session, write)
+    this.#stored.set(session, { expiresAt: this.#stored.get(session)?.expiresAt ?? 0 })
+  }
+
+  /** Repeats a conditional write until it succeeds, or finds that the session has been destroyed. */
+  async #change(
+    id: string,
+    session: object,
+    write: (ttlMs: number, version: number | 'absent') => Promise<boolean>,
+  ): Promise<void> {
     const ttlMs = this.#ttlOf(session)
     if (ttlMs < 1) return this.#destroy(id)
-    const isNew = 'req' in session && !this.#stored.has(session) // `genid` may have returned a destroyed id
-    for (let isSaved = isNew && (await this.#map.set(id, json, { ttlMs })); !isSaved; ) {
+    const { version: loaded, expiresAt = 0 } = this.#stored.get(session) ?? {}
+    let version: number | 'absent' | undefined = loaded
+    while (version === undefined || !(await write(ttlMs, version))) {
       const entry = await this.#map.getEntry(id)
-      if (entry?.value === TOMBSTONE) break
-      isSaved = await this.#map.set(id, json, { ttlMs, if: entry?.version ?? 'absent' })
+      const isDeleted = entry === undefined && performance.now() < expiresAt
+      if (isDeleted || entry?.value === TOMBSTONE) return
+      version = entry?.version ?? 'absent'
     }
-    this.#stored.add(session)
   }
 
+  /** An absent session is deleted too, because it may be on the other side of a partition. */
   async #destroy(id: string): Promise<void> {
     const entry = await this.#map.getEntry(id)
-    if (entry === undefined || entry.value === TOMBSTONE) return
-    await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry.ttlMs, MIN_TOMBSTONE_MS) })
+    if (entry === undefined) await this.#map.delete(id)
+    else if (entry.value !== TOMBSTONE)
+      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry.ttlMs, MIN_TOMBSTONE_MS) })
   }
 
   /** Prefers `maxAge`, because `touch()` does not update the stored `expires`. */
-  #ttlOf({ cookie }: Partial<SessionData>): number {
+  #ttlOf(session: object): number {
+    const { cookie } = session as Partial<SessionData>
     const untilExpiry = cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : undefined
-    return Math.min(cookie?.originalMaxAge ?? untilExpiry ?? this.#ttlMs, MAX_TTL_MS)
+    const maxAge = typeof cookie?.originalMaxAge === 'number' ? cookie.originalMaxAge : undefined // it can be `false`
+    return Math.min(maxAge ?? untilExpiry ?? this.#ttlMs, MAX_TTL_MS)
   }
 
   async #forEach(action: (id: string) => Promise<void>): Promise<void> {
@@ -132,9 +168,6 @@ export class SessionStore extends Store {
 
   /** An exception in the callback is the application's own, and must not look like a failure of the store. */
   #settle<T>(work: Promise<T>, callback: Callback<T> | undefined): void {
-    work.then(
-      (result) => queueMicrotask(() => callback?.(null, result)),
-      (error: unknown) => queueMicrotask(() => (callback ?? process.emitWarning)(error as Error)),
-    )
+    callbackify(() => work)(callback ?? ((error) => error && process.emitWarning(error)))
   }
 }

@@ -9,6 +9,7 @@ import fastify from 'fastify'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins/index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 import { SessionStore } from './index.ts'
 
 const SECRET = 'x'.repeat(32)
@@ -39,7 +40,9 @@ const SERVERS = {
     const options = { store, secret: SECRET, resave: false, saveUninitialized: false, cookie: { maxAge: HOUR_MS } }
     const server = express()
       .use(session({ ...options, ...(genid && { genid }) }))
-      .use(async (request, response) => void response.send(await act(request.path, request.session as Session)))
+      .use(
+        (request, response) => void act(request.path, request.session as Session).then((user) => response.send(user)),
+      )
       .listen(0, '127.0.0.1')
     closers.push(() => server.close())
     await once(server, 'listening')
@@ -95,6 +98,43 @@ it('accepts a new login under the id of a destroyed session', async () => {
   expect(await (await logIn(port))('/')).toBe('asha')
 })
 
+it('does not let a running request bring back a session whose key was deleted', async () => {
+  const map = node.shardedMap('deleted')
+  const get = await logIn(await SERVERS.express(new SessionStore(map)))
+  duringSlow = () => map.clear()
+  expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
+})
+
 it('refuses anything but a sharded map', () => {
   expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
+})
+
+it('keeps a session whose cookie ends with the browser, and a tombstone that is touched', async () => {
+  const map = node.shardedMap('direct')
+  const store = new SessionStore(map)
+  await promisify(store.set.bind(store))('id', { cookie: { expires: false, originalMaxAge: false } })
+  expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
+  await promisify(store.destroy.bind(store))('id')
+  await promisify(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
+  expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
+})
+
+it.each([0, 2])('keeps a logout on member %i through a partition', async (side) => {
+  const net = virtualNetwork({ seed: 1, plugins: [shardedMap()] })
+  const nodes = await net.createCluster(3)
+  const maps = nodes.map((member) => member.shardedMap('sessions'))
+  const stores = maps.map((map) => new SessionStore(map))
+  const [ending, saving] = [stores[side], stores[2 - side]] as [SessionStore, SessionStore]
+  const ids = Array.from({ length: 30 }, (_, i) => `id-${i}`)
+  const save = () => net.settle(Promise.all(ids.map((id) => promisify(saving.set.bind(saving))(id, { user: 'asha' }))))
+  await net.settle(Promise.all(maps.map((map) => map.ready())))
+  await save()
+  net.partition(nodes.slice(0, 2), nodes.slice(2))
+  await net.advance(15_000)
+  await net.settle(Promise.all(ids.map((id) => promisify(ending.destroy.bind(ending))(id))))
+  await net.advance(1000)
+  if (side === 0) await save() // only a side that has the session can mark it as destroyed
+  net.heal()
+  await net.advance(30_000)
+  expect(await net.settle(promisify(saving.length.bind(saving))())).toBe(0)
 })

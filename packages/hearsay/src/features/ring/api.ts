@@ -189,7 +189,7 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    * @param key - At most 1,024 bytes of UTF-8.
    * @param request - At most 15 MiB when encoded. The response has the same limit.
    * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
-   *   lost its lease while the handler ran, and `ERR_DEADLOCK` if a handler requests its own key, directly or through
+   *   lost its lease while the handler ran, and `ERR_DEADLOCK` if a handler awaits its own key, directly or through
    *   others. It is `ERR_UNDECODABLE` if the owner cannot decode the key's state. If the new state cannot be encoded, the
    *   request fails with the codec's error, and the previous state is put back.
    * @throws {HearsayError} These codes mean that the handler did not run: `ERR_EMPTY_RING`, `ERR_NO_HANDLER`,

@@ -16,25 +16,30 @@ export interface Call {
 /** Undefined in a browser. */
 const AsyncLocalStorage = globalThis.process?.getBuiltinModule?.('async_hooks')?.AsyncLocalStorage
 const storage = AsyncLocalStorage && new AsyncLocalStorage<readonly Call[]>()
+/** Whether some handler is known to be asynchronous. */
+let isStorageNeeded = false
 /** The chain of the handler whose synchronous part is running. */
 let running: readonly Call[] | undefined
 
 /**
  * Returns a function that runs `handle` with the chain of the handlers that wait for it. Requests that `handle` makes then
- * carry the chain. `AsyncLocalStorage` slows down every promise of the process, so it is used only once a handler is known
- * to be asynchronous.
+ * carry the chain. `AsyncLocalStorage` slows down every promise of the process, so it stays in use only for a handler that
+ * has returned a promise.
  */
 export function withChain<Args extends unknown[]>(
   handle: (...args: Args) => unknown,
   isAsync: boolean,
 ): (chain: readonly Call[], ...args: Args) => unknown {
-  let needsStorage = isAsync
+  let needsStorage: boolean | undefined = isAsync || undefined
+  isStorageNeeded ||= isAsync
   return (chain, ...args) => {
     const outer = running
     running = chain
     try {
-      const result = needsStorage && storage !== undefined ? storage.run(chain, handle, ...args) : handle(...args)
-      needsStorage ||= isThenable(result)
+      const isStored = needsStorage !== false && storage !== undefined
+      const result = isStored ? storage.run(chain, handle, ...args) : handle(...args)
+      isStorageNeeded = (needsStorage ||= isThenable(result)) || isStorageNeeded
+      if (isStored && !isStorageNeeded && outer === undefined) storage.disable()
       return result
     } finally {
       running = outer
@@ -42,9 +47,14 @@ export function withChain<Args extends unknown[]>(
   }
 }
 
+/** Returns the chain of the current handler, which is empty outside of one. */
+export function currentChain(): readonly Call[] {
+  return running ?? storage?.getStore() ?? []
+}
+
 /** Appends the chain of the current handler to a request, if there is one. */
 export function writeChain(into: ByteWriter): void {
-  for (const { ring, key, instance, id } of (running ?? storage?.getStore())?.slice(-MAX_CALLS) ?? []) {
+  for (const { ring, key, instance, id } of currentChain().slice(-MAX_CALLS)) {
     for (const text of [ring, key, instance]) into.text(text)
     into.integer(id)
   }
@@ -63,12 +73,11 @@ export function readChain(from: ByteReader): Call[] {
   return chain
 }
 
-/** @throws {HearsayError} `ERR_DEADLOCK` if `holder`, the call that has the requested key, is in the chain. */
-export function assertNoCycle(chain: readonly Call[], holder: Call | undefined): void {
-  const start = chain.findIndex(({ instance, id }) => id === holder?.id && instance === holder.instance)
-  if (start < 0 || holder === undefined) return
+/** Returns the error `ERR_DEADLOCK` if `holder`, the call that has the requested key, is in the chain. */
+export function findCycle(chain: readonly Call[], holder: Call): HearsayError | undefined {
+  const start = chain.findIndex(({ instance, id }) => id === holder.id && instance === holder.instance)
+  if (start < 0) return undefined
   const names = [...chain.slice(start), holder].map(({ ring, key }) => `"${key}" of ring "${ring}"`)
-  const advice =
-    'use the state directly, send the request after the handler has returned, or set the option "concurrent"'
-  throw new HearsayError('ERR_DEADLOCK', `a handler has requested its own key (${names.join(' → ')}): ${advice}`)
+  const advice = 'use the state directly, or send the request after the handler has returned'
+  return new HearsayError('ERR_DEADLOCK', `a handler waits for its own key (${names.join(' → ')}): ${advice}`)
 }

@@ -131,7 +131,7 @@ describe('ring: handoff', () => {
     await cluster.net.advance(2000)
     expect([a.ring.owns(key), b.ring.owner(key).name, b.ring.owns(key)]).toEqual([false, 'b', false])
     a.counts.set(key, 7)
-    hold?.release()
+    void hold?.release()
     await cluster.net.settle(b.ring.acquire(key), 100)
     expect(b.counts.get(key)).toBe(7)
   })
@@ -160,7 +160,7 @@ describe('ring: handoff', () => {
     const waiting = Promise.all([a.ring.request(key), a.ring.request(key)])
     expect(await cluster.codeOf(a.ring.request(key), 100)).toBe('ERR_BUSY')
     expect(b.node.stats().rings[0]?.waiting).toBe(2)
-    hold?.release()
+    void hold?.release()
     expect(await cluster.net.settle(waiting)).toEqual([1, 2])
   })
 

@@ -40,7 +40,7 @@ export class KeyQueue<Key, Holder extends object | true = true> {
     const take = (): boolean => line.holder === undefined && (line.holder = holder) === holder
     this.waiting++
     line.waiters ??= new Waiters(this.#host, { isFifo: true })
-    return (line.waiters.wait(take, limits) as Promise<true | undefined>).finally(() => this.waiting--)
+    return line.waiters.wait(take, limits).finally(() => this.waiting--)
   }
 
   leave(key: Key): void {

@@ -16,9 +16,9 @@ const MAX_CHECKED_BYTES = 65_536
 /** The number of keys whose latest change is remembered. */
 const MAX_CHANGES = 100_000
 
-/** Calls `next` with a value, at once if it is not a promise. */
-export function then<T, R>(value: Eventual<T>, next: (value: T) => Eventual<R>): Eventual<R> {
-  return isThenable(value) ? value.then(next as (value: unknown) => Eventual<R>) : next(value)
+/** Calls `use` with a value, at once if it is not a promise. */
+export function andThen<T, R>(value: Eventual<T>, use: (value: T) => Eventual<R>): Eventual<R> {
+  return isThenable(value) ? value.then(use) : use(value)
 }
 
 /** The application's `state`, with what the ring knows about each key. */
@@ -55,15 +55,15 @@ export class KeyStates {
     this.assertDecodable(key)
     if (!settings.checksState || this.#large.has(key)) return () => this.onChanged(key)
     const check = (before: Uint8Array | undefined | Error): Eventual<void> =>
-      then(this.#tryRead(key), (after) => {
+      andThen(this.#tryRead(key), (after) => {
         if (after instanceof Error) {
           const isRestorable = !(before instanceof Error || settings.concurrent)
-          return then(isRestorable ? this.put(key, before) : undefined, () => Promise.reject(after))
+          return andThen(isRestorable ? this.put(key, before) : undefined, () => Promise.reject(after))
         }
         if ((after?.length ?? 0) > MAX_CHECKED_BYTES) this.#large.add(key)
         return before instanceof Error || !isSame(before, after) ? this.onChanged(key) : undefined
       })
-    return then(this.#tryRead(key), (before) => () => check(before))
+    return andThen(this.#tryRead(key), (before) => () => check(before))
   }
 
   /** Deletes a key's state, even if it cannot be decoded. Returns whether there was one. */
@@ -75,7 +75,7 @@ export class KeyStates {
 
   /** Returns what a key's next owner needs, or undefined if it needs nothing. */
   outgoing(key: string, _to: string): Eventual<KeyState | undefined> {
-    return then(this.read(key), (bytes) => bytes && this.withAge(key, bytes))
+    return andThen(this.read(key), (bytes) => bytes && this.withAge(key, bytes))
   }
 
   /** Removes a key from this node. */
@@ -94,7 +94,7 @@ export class KeyStates {
       else this.onChanged(key, changedAt)
       return this.put(key, bytes, timeout)
     }
-    return then(this.state.get(key), (local) => {
+    return andThen(this.state.get(key), (local) => {
       if (local === undefined) return accept()
       if (sameBytes(encode(settings, local, 'state'), bytes)) return undefined
       counters.conflicts++
@@ -114,7 +114,7 @@ export class KeyStates {
   protected read(key: string): Eventual<Uint8Array | undefined> {
     const kept = this.undecodable.get(key)
     if (kept !== undefined) return kept.bytes
-    return then(this.state.get(key), (value) => {
+    return andThen(this.state.get(key), (value) => {
       if (value === undefined) return undefined
       checkWellFormed(key)
       return encode(this.ring.settings, value, 'state')

@@ -21,7 +21,7 @@ async function start(size: number, options: Options, expected?: number) {
     return {
       node,
       state: state as Map<string, unknown>,
-      ring: node.ring<unknown>('r', { state, ...own(state) } as object),
+      ring: node.ring('r', { state, ...own(state) } as object),
     }
   }
   type Member = Awaited<ReturnType<typeof add>>
@@ -146,7 +146,37 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
       code: 'ERR_DEADLOCK',
       message: expect.stringMatching(/"a".*"b".*"a"/),
     })
-    expect(net.now - startedAt).toBeLessThan(100)
+    expect(net.now - startedAt).toBeLessThan(1100)
+  })
+
+  it.each(['request', 'deleteState', 'acquire'] as const)(
+    'fails a handler that awaits %s() for its own key',
+    async (method) => {
+      const work = async (key: string): Promise<unknown> => Promise.resolve().then(() => members[0].ring[method](key))
+      const { members, ask } = await start(1, () => ({ backups, handle: (key) => work(key) }))
+      expect(await ask(members[0], 'k')).toBe('ERR_DEADLOCK')
+    },
+  )
+
+  it('queues a request for its own key that a handler does not await', async () => {
+    let later: Promise<unknown> | undefined
+    const { net, members, ask } = await start(3, (state: Map<string, number>) => ({
+      backups,
+      async handle(key) {
+        later ??= members[0].ring.request(key)
+        await net.sleep(20)
+        return state.set(key, (state.get(key) ?? 0) + 1).get(key)
+      },
+    }))
+    expect([await ask(members[1], 'k'), await net.settle(Promise.resolve(later))]).toEqual([1, 2])
+  })
+
+  it('names a key whose handler never ends, once others wait for it', async () => {
+    const { members, ask } = await start(1, () => ({ backups, handle: () => new Promise(() => {}) }))
+    const warnings: string[] = []
+    members[0].node.on('warning', ({ message }) => warnings.push(message))
+    expect([await ask(members[0], 'k'), await ask(members[0], 'k')]).toEqual(['ERR_TIMEOUT', 'ERR_TIMEOUT'])
+    expect(warnings).toContainEqual(expect.stringContaining('key "k"'))
   })
 
   it('bounds the requests that wait for a hold', async () => {

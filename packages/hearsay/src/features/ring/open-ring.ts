@@ -14,6 +14,7 @@ import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
+import { currentChain, withChain, writeChain } from './call-chain.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -31,7 +32,7 @@ import { KeyStates } from './key-states.ts'
 import { RING_RULES } from './options.ts'
 import { type Candidate, Placement, SHARD_COUNT, shardOf } from './protocol/placement.ts'
 import { MAX_CLAIMS } from './protocol/protocol.ts'
-import { leaseLost, RingServer } from './server.ts'
+import { leaseLost, RingServer, type Run } from './server.ts'
 import { StandIns } from './stand-ins.ts'
 import { checkKey, METHODS, writerFor } from './wire.ts'
 
@@ -106,7 +107,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   constructor(plugin: Context, context: RingContext, owner: RingOwner, signal: AbortSignal | undefined) {
     super(plugin, 'ring', context.settings.name, signal)
-    const { weight, balance, state, backups: count, merge } = context.settings
+    const { weight, balance, state, backups: count, merge, service } = context.settings
     const holds = this.#holds
     this.context = context
     this.#owner = owner
@@ -121,7 +122,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
             onProgress: () => this.onProgress(),
             onLoss: (members) => this.#onLoss(members),
             reconcile: async (isCurrent) => backed?.reconcile(isCurrent),
-            merge: merge && ((...conflict) => backed?.merge(...conflict)),
+            merge: (key, ours, theirs) => (merge ? backed?.merge(key, ours, theirs) : service?.merge(ours, theirs)),
           })
     const backed: BackedStates | undefined =
       state && backups && new BackedStates(context, state, backups, (key) => this.#touch(key))
@@ -220,6 +221,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     checkOptions(options, WAIT_RULES)
     const writer = writerFor(this.name)
     writer.text(key)
+    writeChain(writer)
     const read = (response: Uint8Array): boolean => response[0] === 1
     return this.client.send(key, METHODS.deleteState, writer.toBytes(), { ...options, idempotent: true }, read)
   }
@@ -242,11 +244,15 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const deadline = host.now() + timeoutMs
     const hasOwners = (): boolean => ownership.placement.candidates.length > 0
     checkKey(key)
+    const check = this.server.checkHolder(key, currentChain())
+    if (check !== undefined) await check
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertRunning()
-    const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
+    const run = this.server.createRun(key)
+    const hold =
+      isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs, run))
     if (typeof hold === 'object')
-      return 'lender' in hold ? this.context.node.member(hold.lender) : this.#begin(key, hold)
+      return 'lender' in hold ? this.context.node.member(hold.lender) : this.#begin(key, hold, run)
     if (hold === 'busy')
       throw new HearsayError(
         'ERR_BUSY',
@@ -262,13 +268,15 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /** Prepares a held key's state, and returns the hold as the application sees it. */
-  async #begin(key: string, hold: Hold): Promise<KeyHold> {
+  async #begin(key: string, hold: Hold, run?: Run): Promise<KeyHold> {
     const controller = new AbortController()
     hold.onEvict = (error) => controller.abort(error)
     try {
       const commit = await this.#states?.begin(key)
       let releasing: Promise<void> | undefined
+      if (run !== undefined) run.startedAt = this.context.host.now()
       const release = async (): Promise<void> => {
+        if (run !== undefined) this.server.endRun(run)
         try {
           const saving = hold.isReleased ? this.server.abandon(key) : commit?.()
           if (saving !== undefined) await saving
@@ -281,6 +289,13 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       hold.release()
       throw error
     }
+  }
+
+  /** Runs the work of a key's current hold, so that it gets `ERR_DEADLOCK` if it waits for that key. */
+  runAsHolder(key: string, work: () => void): void {
+    const holder = this.server.queue.holderOf(key)
+    if (typeof holder === 'object') withChain(work, true)([holder])
+    else work()
   }
 
   /** Installs or saves a key's state. If the key is in use, that work does so. */

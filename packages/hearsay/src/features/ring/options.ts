@@ -33,6 +33,8 @@ export interface Service {
   readonly subject: string
   readonly report: Pick<UnconfirmedState, 'kind' | 'name'>
   readonly maxBytes: number
+  /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
+  merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
   /** Returns the response, or `undefined` if the caller must send the request again. */
   serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined>
 }

@@ -5,13 +5,13 @@ import { trackHandler } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
 import type { Backups } from './backups/backups.ts'
 import { BackedStates } from './backups/backed-states.ts'
-import { assertNoCycle, type Call, readChain } from './call-chain.ts'
+import { type Call, findCycle, readChain } from './call-chain.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { isThenable } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
 import { KeyQueue } from './key-queue.ts'
-import { type Commit, type Eventual, type KeyStates, then } from './key-states.ts'
+import { type Commit, type Eventual, type KeyStates, andThen } from './key-states.ts'
 import { HANDLERS } from './options.ts'
 import { shardOf } from './protocol/placement.ts'
 import type { StandIns } from './stand-ins.ts'
@@ -21,6 +21,8 @@ import { decode, encode, METHODS, REPLIES, reply, writerFor } from './wire.ts'
 const BORROW_INTERVAL_MS = 50
 /** What to do about keys whose holders have all failed. */
 export const AWAITED_ADVICE = 'repair the network, or give their keys up with node.remove(name) or "hearsay remove"'
+/** How long a request waits for the handler that has caused it. That handler may not be awaiting the request. */
+const CYCLE_GRACE_MS = 1000
 
 /** The old owner of a key that is being moved. This owner has agreed to serve one more request for the key. */
 interface Lender {
@@ -34,6 +36,12 @@ interface Lender {
 interface Borrowers {
   count: number
   loan?: Lender | undefined
+}
+
+/** A run of the handler on this node, or a hold of the application. */
+export interface Run extends Call {
+  /** Undefined before the handler has started, and after it has ended. */
+  startedAt: number | undefined
 }
 
 type Admission = Hold | Lender | 'moved' | 'busy' | undefined
@@ -87,14 +95,17 @@ export class RingServer {
   /** The work that waits for a handoff. */
   readonly waiters: Waiters
   /** The work that waits for other work on its key. */
-  readonly queue: KeyQueue<string, Call | true>
+  readonly queue: KeyQueue<string, Run | true>
   readonly #ring: RingContext
   readonly #borrowers = new Map<string, Borrowers>()
   readonly #parts: ServerParts
+  /** The requests that may be part of a cycle. */
+  readonly #suspects: Waiters
   #lastCall = 0
 
   constructor(ring: RingContext, parts: ServerParts) {
     this.waiters = new Waiters(ring.host)
+    this.#suspects = new Waiters(ring.host)
     this.queue = new KeyQueue(ring.host)
     this.#ring = ring
     this.#parts = parts
@@ -115,7 +126,7 @@ export class RingServer {
    *   long for the key, and then redirects the request to the old owner. The old owner does not wait.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if all copies of the key are on members that are gone.
    */
-  admit(key: string, limits: WaitOptions, borrowAfterMs?: number, call?: Call): Eventual<Admission> {
+  admit(key: string, limits: WaitOptions, borrowAfterMs?: number, call?: Run): Eventual<Admission> {
     const { host, ownership, settings } = this.#ring
     const { queue } = this
     if (settings.concurrent) return this.#admitNow(key, limits, borrowAfterMs)
@@ -134,16 +145,45 @@ export class RingServer {
       throw error
     }
     const turn = queue.enter(key, call ?? true, limits)
-    return then(turn, (hasTurn) => {
+    return andThen(turn, (hasTurn) => {
       if (hasTurn === undefined) return undefined
       const left = turn === true || timeoutMs === undefined ? limits : { ...limits, timeoutMs: deadline - host.now() }
       try {
         const admission = this.#admitNow(key, left, borrowAfterMs)
-        return isThenable(admission) ? admission.then(withTurn as () => Admission, fail) : withTurn(admission)
+        return isThenable(admission) ? admission.then(withTurn, fail) : withTurn(admission)
       } catch (error) {
         return fail(error)
       }
     })
+  }
+
+  createRun(key: string): Run {
+    const { settings, node } = this.#ring
+    return { ring: settings.name, key, instance: node.instance, id: ++this.#lastCall, startedAt: undefined }
+  }
+
+  endRun(run: Run): void {
+    run.startedAt = undefined
+    this.#suspects.notify()
+  }
+
+  /**
+   * Call it before {@link admit}. Warns if a key's handler seems stuck, and waits for it if it is in `chain`.
+   * @throws {HearsayError} `ERR_DEADLOCK` if that handler does not end.
+   */
+  checkHolder(key: string, chain: readonly Call[]): Promise<void> | undefined {
+    const { host, settings, warn } = this.#ring
+    const holder = this.queue.holderOf(key)
+    if (typeof holder !== 'object' || holder.startedAt === undefined) return undefined
+    if (host.now() - holder.startedAt > settings.handoffTimeoutMs) {
+      const problem = `a handler or hold has kept key "${key}" for over ${settings.handoffTimeoutMs} ms`
+      warn('ERR_BUSY', `${problem}, and other requests wait for it: end it sooner, or set the option "concurrent"`)
+    }
+    const cycle = findCycle(chain, holder)
+    if (cycle === undefined) return undefined
+    return this.#suspects
+      .wait(() => holder.startedAt === undefined, { timeoutMs: CYCLE_GRACE_MS })
+      .then((hasEnded) => (hasEnded ? undefined : Promise.reject(cycle)))
   }
 
   /** Returns 1 if the operation that has a key's turn is itself waiting, and else 0. */
@@ -228,6 +268,7 @@ export class RingServer {
   /** Handles a call of `METHODS.deleteState`. */
   async onDeleteState(reader: ByteReader, call: RequestContext): Promise<Uint8Array> {
     const key = reader.text('a key')
+    await this.checkHolder(key, readChain(reader))
     const hold = await this.#admitCall(this.admit(key, call))
     if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
     try {
@@ -243,7 +284,7 @@ export class RingServer {
     const shard = shardOf(key)
     const answer = (response: Uint8Array | undefined): Uint8Array =>
       reply(response === undefined ? REPLIES.interrupted : REPLIES.served, response)
-    const run = () => then(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
+    const run = () => andThen(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
     const serve = (): ReturnType<typeof run> =>
       HANDLERS.hasSubscribers
         ? HANDLERS.trace({ node, ring: settings.name, key, from: call.from, traceContext: call.traceContext }, run)
@@ -261,12 +302,12 @@ export class RingServer {
   }
 
   async #run(key: string, reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
-    const { settings, ownership, node } = this.#ring
+    const { settings, ownership } = this.#ring
     const request = decode(settings, reader.bytes('a request'), 'request')
     const chain = readChain(reader)
-    const holder = this.queue.holderOf(key)
-    assertNoCycle(chain, holder === true ? undefined : holder)
-    const own = { ring: settings.name, key, instance: node.instance, id: ++this.#lastCall }
+    const check = this.checkHolder(key, chain)
+    if (check !== undefined) await check
+    const own = this.createRun(key)
     const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY, own)
     const hold = isThenable(admission) ? await this.#admitCall(admission) : admission
     if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
@@ -275,7 +316,7 @@ export class RingServer {
       if (handle === undefined) return reply(REPLIES.noHandler)
       const context = new HandlerContext(call)
       const { term } = ownership
-      const work = this.#work(key, () => handle([...chain, own], key, request, context), hold)
+      const work = this.#work(own, () => handle([...chain, own], key, request, context), hold)
       const response = isThenable(work) ? await this.#track(untilEvicted(work, hold, context)) : work
       if (ownership.term !== term) throw leaseLost(settings.name)
       return reply(REPLIES.served, response as Uint8Array)
@@ -285,10 +326,14 @@ export class RingServer {
   }
 
   /** Runs a handler between `KeyStates.begin()` and its commit, and returns the encoded response. */
-  #work(key: string, handler: () => unknown, hold: Hold): Eventual<Uint8Array> {
-    const { settings } = this.#ring
+  #work(own: Run, handler: () => unknown, hold: Hold): Eventual<Uint8Array> {
+    const { host, settings } = this.#ring
+    const { key } = own
     const run = (commit: Commit | undefined): Eventual<Uint8Array> => {
-      const end = (): Eventual<void> => (hold.isReleased ? this.abandon(key) : commit?.())
+      const end = (): Eventual<void> => {
+        this.endRun(own)
+        return hold.isReleased ? this.abandon(key) : commit?.()
+      }
       // The response may be the state itself, which the next request changes.
       const succeed = (response: unknown): Eventual<Uint8Array> => {
         let bytes: Uint8Array
@@ -297,10 +342,11 @@ export class RingServer {
         } catch (error) {
           return fail(error)
         }
-        return then(end(), () => bytes)
+        return andThen(end(), () => bytes)
       }
-      const fail = (error: unknown): Eventual<never> => then(end(), () => Promise.reject(error))
+      const fail = (cause: unknown): Eventual<never> => andThen(end(), () => Promise.reject(cause))
       let result: unknown
+      own.startedAt = host.now()
       try {
         result = handler()
       } catch (error) {
@@ -308,7 +354,7 @@ export class RingServer {
       }
       return isThenable(result) ? result.then(succeed, fail) : succeed(result)
     }
-    return then(this.#parts.states?.begin(key), run)
+    return andThen(this.#parts.states?.begin(key), run)
   }
 
   /** Called when work ends that has lost its key. Its changes must not be saved. */

@@ -77,8 +77,9 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   delete(key: string, options?: RequestOptions & { readonly if?: number | undefined }): Promise<boolean>
   /**
    * Gives a key a new TTL, or with `Infinity` none. Resolves with `false` if the key is gone, so it never brings one back.
+   * Like `delete()`, it takes a version as the condition `if`.
    */
-  expire(key: string, ttlMs: number, options?: RequestOptions): Promise<boolean>
+  expire(key: string, ttlMs: number, options?: RequestOptions & { readonly if?: number | undefined }): Promise<boolean>
   /**
    * Adds to a key's number, and resolves with the sum and the time that the key has left. A missing key starts at 0, and
    * only then does `ttlMs` apply.

@@ -1,4 +1,4 @@
-import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
+import { badOption, type ByteReader, encodeUtf8, HearsayError, sameBytes } from 'hearsay-common'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import {
   type Backups,
@@ -37,6 +37,8 @@ export class MapService implements Service {
   readonly subject: string
   readonly report: Service['report']
   readonly maxBytes: number
+  /** An encoded value that wins every conflict. */
+  preferred: Uint8Array | undefined
   readonly #codec: Codec<unknown>
   readonly #ring: () => OpenRing
 
@@ -54,6 +56,11 @@ export class MapService implements Service {
 
   get #now(): number {
     return this.#ring().context.host.elapsed()
+  }
+
+  merge(...values: Uint8Array[]): Uint8Array | undefined {
+    const { preferred } = this
+    return preferred && values.find((value) => sameBytes(value, preferred))
   }
 
   serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined> {

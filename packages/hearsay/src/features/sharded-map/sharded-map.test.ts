@@ -133,9 +133,9 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
     const { map: client } = await add({ weight: 0, requireQuorum })
     await net.settle(client.ready())
     const counts = KEYS.slice(0, 20).map(() => 0)
-    let isRunning = true
+    const run = { isOver: false }
     const loops = counts.map(async (_, i) => {
-      while (isRunning) {
+      while (!run.isOver) {
         expect((await client.increment(`key-${i}`)).value).toBe(++(counts[i] as number))
         await net.sleep(i % 4 === 0 ? 0 : 40)
       }
@@ -145,7 +145,7 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
       net.crash(node)
       await net.settle((await add()).map.ready())
     }
-    isRunning = false
+    run.isOver = true
     await net.settle(Promise.all(loops))
     await net.advance(1000)
     expect([total(members, 'keys'), total(members, 'backupKeys'), total(members, 'keysWithoutBackup')]).toEqual([

@@ -33,6 +33,7 @@ import {
 } from '../ring/index.ts'
 import { RemoteError, type RequestOptions } from '../rpc/index.ts'
 import type { ShardedMap, ShardedMapEntry, ShardedMapEvents, ShardedMapSetOptions } from './api.ts'
+import type { MapService } from './map-service.ts'
 import {
   CONDITIONS,
   encodeOperation,
@@ -51,7 +52,7 @@ const VERSION = integers(CONDITIONS.present + 1)
 const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, RESULT_MS / 2) }
 const RULES = {
   set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] } as Rules<ShardedMapSetOptions>,
-  delete: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
+  change: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
   increment: { ...WAIT, ttlMs: TTL } as Rules<ShardedMapSetOptions>,
 }
 
@@ -78,6 +79,12 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   /** Read by `createProbes()`. */
   get requiresQuorum(): boolean {
     return this.#ring.requiresQuorum
+  }
+
+  /** @internal Makes a value win against any other that was written on another side of a partition. */
+  prefer(value: T): void {
+    const service = this.#ring.context.settings.service as MapService
+    service.preferred = new Uint8Array(encodeValue(this.#codec, value))
   }
 
   async get(key: string, options: RequestOptions = {}): Promise<T | undefined> {
@@ -109,12 +116,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   async delete(key: string, options: RequestOptions & { readonly if?: number | undefined } = {}): Promise<boolean> {
-    this.#check(key, options, RULES.delete)
+    this.#check(key, options, RULES.change)
     return this.#write(key, OPERATIONS.delete, options, undefined, isYes)
   }
 
-  async expire(key: string, ttlMs: number, options: RequestOptions = {}): Promise<boolean> {
-    this.#check(key, options, WAIT)
+  async expire(
+    key: string,
+    ttlMs: number,
+    options: RequestOptions & { readonly if?: number | undefined } = {},
+  ): Promise<boolean> {
+    this.#check(key, options, RULES.change)
     return this.#write(key, OPERATIONS.expire, { ...options, ttlMs: checkValue('ttlMs', ttlMs, TTL) }, undefined, isYes)
   }
 

@@ -476,6 +476,15 @@ describe('frameworks', () => {
     expect(await call(owner, post, '{}')).toEqual([500, expect.stringContaining('before any body parser')])
   })
 
+  it('lets a request pass twice, and fails a handler that waits for its own key', async () => {
+    await using node = await createNode({ bind: '127.0.0.1:0', plugins: [ring()] })
+    const pages = node.ring('pages', { handle: () => 'served' })
+    const app = express()
+    for (let i = 0; i < 2; i++) app.use(forwardToOwner(pages, { key: () => 'k', port: 1 }))
+    app.use((_, response) => void pages.request('k').catch(({ code }: HearsayError) => response.end(code)))
+    expect((await call({ port: await listen(createServer(app)) }, { path: '/' }))[1]).toBe('ERR_DEADLOCK')
+  })
+
   it('completes requests whose handlers call each other while their keys move', async () => {
     const [started, errors] = [new Set<string>(), [] as unknown[]]
     let isMoving = false
@@ -483,7 +492,7 @@ describe('frameworks', () => {
       const server = createServer()
       const port = await listen(server)
       const node = await createNode({ name, bind: '127.0.0.1:0', join, tags: { http: `${port}` }, plugins: [ring()] })
-      const pages = node.ring('pages', { weight, state: new Map(), handoffTimeoutMs: 20_000 })
+      const pages = node.ring('pages', { weight, state: new Map(), handoffTimeoutMs: 20_000, concurrent: true })
       const forward = forwardToOwner(pages, { key: ({ url }) => url?.split('/')[1] })
       const handle = async (path: string): Promise<string | undefined> => {
         const [, key = '', partner] = path.split('/')

@@ -69,6 +69,8 @@ const IDLE_CONNECTION_MS = 4000
  */
 const ABORT_GRACE_MS = 4000
 
+/** The key that each request holds in a ring, because a request can pass the middleware twice. */
+const HELD_KEYS = new WeakMap<Owners, WeakMap<IncomingMessage, string>>()
 const FORWARDS = new OperationChannel('hearsay:forward')
 
 /** The HTTP status for each error code. All other codes map to 503, which means that the request was not executed. */
@@ -105,12 +107,16 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
   const agent = new ProxyAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
 
+  const heldKeys = HELD_KEYS.get(ring) ?? new WeakMap<IncomingMessage, string>()
+  HELD_KEYS.set(ring, heldKeys)
+
   const handle = async (...[incoming, reply, next]: Parameters<ForwardMiddleware<Request>>): Promise<void> => {
     const response = 'hijack' in reply ? reply.raw : reply
     const { req: request } = response
+    let key: string | undefined
     try {
-      const key = readKey(keyOf, incoming)
-      if (key !== undefined) {
+      key = readKey(keyOf, incoming)
+      if (key !== undefined && heldKeys.get(request) !== key) {
         // A pipelined response gets no `close` event until it has the socket, so it could never release its key.
         if (response.socket === null) await new Promise((resolve) => response.once('socket', resolve))
         if (response.destroyed) return
@@ -121,6 +127,7 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
         }
         const release = (): Promise<void> => result.release().catch((error: HearsayError) => onError?.(error, incoming))
         if (response.destroyed) return await release()
+        heldKeys.set(request, key)
         response.once('close', () => void handlerFinished(response).then(release))
         // The handler's later writes do not move with the key, so it must not report success.
         result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())
@@ -134,7 +141,8 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
       sendError(response, error)
       return onError?.(error, incoming)
     }
-    next()
+    if (key === undefined || !('runAsHolder' in ring)) next()
+    else (ring as OpenRing).runAsHolder(key, next)
   }
   return (request, response, next) => void handle(request, response, next)
 }

@@ -2,7 +2,7 @@ import { errorMessage, HearsayError } from 'hearsay-common'
 import type { RingState } from '../api.ts'
 import type { RingContext } from '../context.ts'
 import type { KeyState } from '../handoff.ts'
-import { badState, type Commit, type Eventual, isSame, KeyStates, then } from '../key-states.ts'
+import { badState, type Commit, type Eventual, isSame, KeyStates, andThen } from '../key-states.ts'
 import { shardOf } from '../protocol/placement.ts'
 import { type Dot, Entry, type ShardCopy } from '../protocol/shard-copy.ts'
 import { decode, encode } from '../wire.ts'
@@ -46,10 +46,10 @@ export class BackedStates extends KeyStates {
 
   override begin(key: string): Eventual<Commit> {
     const { generation } = this.#backups
-    return then(this.#load(key), () => {
+    return andThen(this.#load(key), () => {
       this.assertDecodable(key)
       if (this.#installed.has(key) && !this.#received.has(key)) return () => this.#save(key, generation, false)
-      return then(this.state.get(key), (unsaved) => () => this.#save(key, generation, unsaved !== undefined))
+      return andThen(this.state.get(key), (unsaved) => () => this.#save(key, generation, unsaved !== undefined))
     })
   }
 
@@ -73,7 +73,7 @@ export class BackedStates extends KeyStates {
   }
 
   override remove(key: string): unknown {
-    return then(super.remove(key), () => {
+    return andThen(super.remove(key), () => {
       this.#installed.delete(key)
       this.#received.delete(key)
     })
@@ -81,7 +81,7 @@ export class BackedStates extends KeyStates {
 
   override install(state: KeyState, from: string, timeout: AbortController): unknown {
     const { key, base } = state
-    return then(super.install(state, from, timeout), () => {
+    return andThen(super.install(state, from, timeout), () => {
       this.#received.set(key, base)
       if (this.#isServed(key)) this.ring.host.defer(() => void this.#touch(key).catch(() => {}))
     })
@@ -100,7 +100,8 @@ export class BackedStates extends KeyStates {
       const [local, received] = [ours, theirs].map((bytes) => decode(settings, bytes, 'state'))
       return encode(settings, settings.merge?.(local, received, key), 'state')
     } catch (error) {
-      return void warn('ERR_HANDOFF_FAILED', `cannot merge the states of key "${key}": ${errorMessage(error)}`)
+      warn('ERR_HANDOFF_FAILED', `cannot merge the states of key "${key}": ${errorMessage(error)}`)
+      return undefined
     }
   }
 

@@ -64,8 +64,8 @@ export interface BackupsOwner {
   onLoss(members: readonly string[]): void
   /** Brings the application's state in line with the served shards. It should stop once `isCurrent` returns false. */
   reconcile?(isCurrent: () => boolean): Promise<void>
-  /** Combines two values of a key. Without it, the later one wins. */
-  readonly merge?: ((key: string, ours: Uint8Array, theirs: Uint8Array) => Uint8Array | undefined) | undefined
+  /** Combines two values of a key. Without a result, the later one wins. */
+  merge(key: string, ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
 }
 
 /** One takeover: this node asks every member for its copies, restores the backups, and waits for the other owners. */
@@ -622,7 +622,7 @@ export class Backups {
     const winner = later > 0 ? ours : theirs
     if (later === 0 || (ours.isTombstone && theirs.isTombstone)) return winner
     counters.conflicts++
-    const merged = ours.value && theirs.value && this.#owner.merge?.(key, ours.value, theirs.value)
+    const merged = ours.value && theirs.value && this.#owner.merge(key, ours.value, theirs.value)
     if (merged !== undefined) return new Entry(dot, merged, winner.expiresAt)
     warn(
       'ERR_HANDOFF_CONFLICT',

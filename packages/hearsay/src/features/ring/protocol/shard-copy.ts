@@ -232,6 +232,7 @@ export function sizeOf(key: string, entry: { readonly length: number } | undefin
   return entry === undefined ? 0 : ENTRY_BYTES + key.length + entry.length
 }
 
+/** The inverse of {@link readDot}. */
 export function writeDot(into: ByteWriter, { writer, version }: Dot): void {
   into.integer(writer)
   into.integer(version)
@@ -242,6 +243,7 @@ export function readDot(from: ByteReader): Dot {
   return { writer: from.integer('a writer', 0, MAX_WRITER), version: from.integer('a version', 0, MAX_VERSION) }
 }
 
+/** Writes a change, with TTLs that count from `now`. */
 export function writeChange(into: ByteWriter, change: Change, now: number): void {
   writeDot(into, change)
   into.integer(change.entries.length)
