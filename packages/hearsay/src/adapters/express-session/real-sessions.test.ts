@@ -112,10 +112,12 @@ it('refuses anything but a sharded map', () => {
 it('keeps a session whose cookie ends with the browser, and a tombstone that is touched', async () => {
   const map = node.shardedMap('direct')
   const store = new SessionStore(map)
-  await promisify(store.set.bind(store))('id', { cookie: { expires: false, originalMaxAge: false } })
+  await promisify<string, object, void>(store.set.bind(store))('id', {
+    cookie: { expires: false, originalMaxAge: false },
+  })
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
   await promisify(store.destroy.bind(store))('id')
-  await promisify(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
+  await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
 })
 
@@ -126,7 +128,10 @@ it.each([0, 2])('keeps a logout on member %i through a partition', async (side) 
   const stores = maps.map((map) => new SessionStore(map))
   const [ending, saving] = [stores[side], stores[2 - side]] as [SessionStore, SessionStore]
   const ids = Array.from({ length: 30 }, (_, i) => `id-${i}`)
-  const save = () => net.settle(Promise.all(ids.map((id) => promisify(saving.set.bind(saving))(id, { user: 'asha' }))))
+  const save = () =>
+    net.settle(
+      Promise.all(ids.map((id) => promisify<string, object, void>(saving.set.bind(saving))(id, { user: 'asha' }))),
+    )
   await net.settle(Promise.all(maps.map((map) => map.ready())))
   await save()
   net.partition(nodes.slice(0, 2), nodes.slice(2))

@@ -217,7 +217,7 @@ export class HandoffSender {
         continue
       }
       this.#sending.set(key, owner)
-      const read = this.#ring.hooks.call(() => states.outgoing(key, owner))
+      const read = this.#ring.hooks.call(() => states.outgoing(key))
       void this.#move(key, read, owner, batch, states)
       reads.push(read)
     }

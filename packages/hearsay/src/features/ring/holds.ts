@@ -2,7 +2,7 @@ import type { HearsayError } from 'hearsay-common'
 
 /** Represents work in progress on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {
-  readonly isEvictable: boolean
+  isEvictable: boolean
   /** Releases the hold. Further calls have no effect. */
   readonly release: () => void
   isReleased: boolean

@@ -74,7 +74,7 @@ export class KeyStates {
   }
 
   /** Returns what a key's next owner needs, or undefined if it needs nothing. */
-  outgoing(key: string, _to: string): Eventual<KeyState | undefined> {
+  outgoing(key: string): Eventual<KeyState | undefined> {
     return andThen(this.read(key), (bytes) => bytes && this.withAge(key, bytes))
   }
 

@@ -179,6 +179,34 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     expect(warnings).toContainEqual(expect.stringContaining('key "k"'))
   })
 
+  it('stays deleted, although a handler that was cut off writes late on the old owner', async () => {
+    const slow: Options = (state: Map<string, unknown>) => ({
+      backups,
+      handle: async (key, value) =>
+        value === undefined ? state.get(key) : void (await net.sleep(15_000), state.set(key, value)),
+    })
+    const { net, members, add, askAll } = await start(1, slow)
+    for (const key of KEYS) members[0].ring.request(key, 'late').catch(() => {})
+    await net.advance(10)
+    const next = await add()
+    await net.advance(20_000)
+    for (const key of KEYS) await net.settle(next.ring.deleteState(key))
+    await net.settle(next.node.leave())
+    expect(await askAll(members[0])).toEqual(new Set([undefined]))
+  })
+
+  it('survives an outage in which no member has a majority', async () => {
+    const { net, members, askAll } = await start(3, (state) => ({ ...register(state), requireQuorum: true }), 3)
+    const [a, b, c] = members
+    await askAll(a, 1)
+    net.partition([a.node], [b.node, c.node])
+    net.partition([b.node], [c.node])
+    await net.advance(6000)
+    net.heal()
+    await net.advance(30_000)
+    expect(await askAll(a)).toEqual(new Set([1]))
+  })
+
   it('bounds the requests that wait for a hold', async () => {
     const { net, members } = await start(1, (state) => ({ ...register(state), maxWaiting: 2 }))
     const [{ ring: local }] = members
@@ -202,6 +230,39 @@ describe('a ring with backups', () => {
     net.crash(broken.node)
     await net.advance(10_000)
     expect([...members[0].state.keys()].sort()).toEqual(KEYS.toSorted())
+  })
+
+  it.each(['joins', 'leaves'])(
+    'loses nothing if a member %s just after one without backups has joined',
+    async (then) => {
+      const { net, members, add, askAll } = await start(then === 'joins' ? 1 : 2, register)
+      await askAll(members[0], 1)
+      await add(REGISTER)
+      await net.advance(3)
+      await (then === 'joins' ? add(REGISTER) : net.settle(members[1].node.leave()))
+      await net.advance(30_000)
+      expect(await askAll(members[0])).toEqual(new Set([1]))
+    },
+  )
+
+  it('lets requests wait for a frozen backup while their keys move', async () => {
+    const { net, members, add, askAll } = await start(2, register)
+    await askAll(members[0], 1)
+    await add()
+    await net.advance(1)
+    net.cutPower(members[0].node)
+    await net.advance(1)
+    await net.settle(Promise.all(KEYS.map((key) => members[1].ring.request(key, 2, { idempotent: true }))))
+    expect(await askAll(members[1])).toEqual(new Set([2]))
+  })
+
+  it('rejects the release of a hold that has lost its key', async () => {
+    const { net, members } = await start(2, register)
+    const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
+    const hold = await net.settle(owner.ring.acquire('k'))
+    owner.ring.setWeight(0)
+    await net.advance(6000)
+    await expect(net.settle(Promise.resolve(hold?.release()))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
   })
 
   it('saves what a hold has changed, before its release resolves', async () => {

@@ -121,6 +121,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
             hold: (key) => holds.add(key, false).release,
             onProgress: () => this.onProgress(),
             onLoss: (members) => this.#onLoss(members),
+            hasHandedOver: () => this.#scanned === context.ownership.placement && this.#sender.outgoing.size === 0,
             reconcile: async (isCurrent) => backed?.reconcile(isCurrent),
             merge: (key, ours, theirs) => (merge ? backed?.merge(key, ours, theirs) : service?.merge(ours, theirs)),
           })
@@ -278,8 +279,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       const release = async (): Promise<void> => {
         if (run !== undefined) this.server.endRun(run)
         try {
-          const saving = hold.isReleased ? this.server.abandon(key) : commit?.()
+          const isLost = hold.isReleased && this.backups !== undefined
+          const saving = this.server.finish(key, hold, commit)
           if (saving !== undefined) await saving
+          if (isLost) throw controller.signal.reason
         } finally {
           hold.release()
         }

@@ -332,7 +332,7 @@ export class RingServer {
     const run = (commit: Commit | undefined): Eventual<Uint8Array> => {
       const end = (): Eventual<void> => {
         this.endRun(own)
-        return hold.isReleased ? this.abandon(key) : commit?.()
+        return this.finish(key, hold, commit)
       }
       // The response may be the state itself, which the next request changes.
       const succeed = (response: unknown): Eventual<Uint8Array> => {
@@ -357,7 +357,18 @@ export class RingServer {
     return andThen(this.#parts.states?.begin(key), run)
   }
 
-  /** Called when work ends that has lost its key. Its changes must not be saved. */
+  /** Ends the work on a key: saves its changes, or discards them if the key has been taken away. */
+  finish(key: string, hold: Hold, commit: Commit | undefined): Eventual<void> {
+    const { ownership, settings, hooks } = this.#ring
+    const { states, sender, backups } = this.#parts
+    if (backups !== undefined) hold.isEvictable = false // a slow backup is not the handler's fault
+    if (!hold.isReleased) return commit?.()
+    this.abandon(key)
+    const hasMoved = !ownership.isOwner(shardOf(key)) && !sender.outgoing.has(key)
+    if (hasMoved && settings.merge === undefined) void hooks.write(key, () => states?.remove(key)).catch(() => {})
+  }
+
+  /** Called when work has lost its key. Its changes must not be saved. */
   abandon(key: string): void {
     if (this.#parts.states instanceof BackedStates) this.#parts.states.invalidate(key)
   }

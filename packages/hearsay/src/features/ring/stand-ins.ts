@@ -7,8 +7,9 @@ import { METHODS, writerFor } from './wire.ts'
 
 const MAX_FORMER_OWNERS = 64
 const RETRY_MS = 200
+const CALL_MS = 5000
 /** How long a member that may have served a shard gets to return, so that it can say whether it did. */
-const GRACE_MS = 5000
+const GRACE_MS = 10_000
 
 /** A member that has stopped owning keys. */
 interface FormerOwner {
@@ -164,8 +165,8 @@ export class StandIns {
   async #ask(member: string, { since }: Absence): Promise<Testimony[]> {
     const { host, settings, call } = this.#ring
     const writer = writerFor(settings.name)
-    writer.integer(Math.ceil(host.elapsed() - since) + GRACE_MS) // the call takes time too
-    const response = await call(member, METHODS.served, writer.toBytes(), { timeoutMs: GRACE_MS }).catch(
+    writer.integer(Math.ceil(host.elapsed() - since) + CALL_MS) // the call takes time too
+    const response = await call(member, METHODS.served, writer.toBytes(), { timeoutMs: CALL_MS }).catch(
       (error: unknown) => {
         if (error instanceof HearsayError && error.code === 'ERR_NO_HANDLER') return new Uint8Array(0) // an older version
         throw error
@@ -187,15 +188,20 @@ export class StandIns {
   }
 
   async #judge(absence: Absence, answers: readonly Testimony[], mayWait: boolean): Promise<void> {
-    const { hooks, ownership, warn } = this.#ring
+    const { hooks, node, warn } = this.#ring
     const { since, rivals, received } = absence
+    const self = Number.parseInt(node.instance, 16)
+    const mayReturn = ({ candidate: { name }, instance }: FormerOwner): boolean => {
+      const member = node.member(name)
+      return member?.status !== 'left' && Number.parseInt(member?.instance ?? '', 16) === instance
+    }
     const served = new Set(
       answers.flatMap((answer) => answer.served.flatMap(({ shard, at }) => (at > since ? shard : []))),
     )
     // If no member has missed this node, none has taken its place.
-    const wasMissed = answers.length === 0 || answers.some(({ listsSince }) => listsSince > since + GRACE_MS / 10)
+    const wasMissed = answers.length === 0 || answers.some(({ listsSince }) => listsSince > since + CALL_MS / 10)
     const gone = [...this.#formerOwners, ...answers.flatMap(({ formerOwners }) => formerOwners)].filter(
-      ({ instance, at }) => wasMissed && at > since && !this.#members.has(instance),
+      ({ instance, at }) => wasMissed && at > since && !this.#members.has(instance) && instance !== self,
     )
     const remaining = [...rivals].flatMap(([instance, rival]) => (this.#members.has(instance) ? rival : []))
     const doubtful = new Set<number>()
@@ -204,8 +210,7 @@ export class StandIns {
       const shard = shardOf(key)
       const standIns = gone.filter((one) => remaining.every((rival) => outranks(one.candidate, rival, shard)))
       if (received.has(key) || (standIns.length === 0 && !served.has(shard))) continue
-      if (mayWait && !served.has(shard) && standIns.every(({ instance }) => ownership.hasFailed(instance)))
-        doubtful.add(shard)
+      if (mayWait && !served.has(shard) && standIns.every(mayReturn)) doubtful.add(shard)
       else outdated.push(key)
     }
     await Promise.all(outdated.map((key) => hooks.write(key, () => this.#states.remove(key))))

@@ -76,6 +76,23 @@ describe('a sharded map', () => {
     expect([total(members, 'keys'), total(members, 'backupKeys')]).toEqual([1, 1])
   })
 
+  it('counts unfinished writes toward maxBytes', async () => {
+    const { members, all } = await start(2, { maxBytes: 1e6 })
+    await all((key) => members[0].map.set(key, new Uint8Array(100_000)).catch(() => {}))
+    expect(statsOf(members[0])['bytes']).toBeLessThan(2e6)
+  })
+
+  it('keeps the deletions of a member that was alone, when it meets its cluster', async () => {
+    const { net, members, add, all } = await start(1)
+    await all((key) => members[0].map.set(key, 'old'))
+    await net.advance(1000)
+    const lone = await add({}, { join: [] })
+    await all((key) => lone.map.delete(key))
+    await net.settle(lone.node.join(members[0].node.address))
+    await net.advance(20_000)
+    expect(await net.settle(lone.map.size())).toBe(0)
+  })
+
   it('lists, counts and clears its keys while members join and leave', async () => {
     const { net, members, add } = await start(3)
     const [{ map }, leaving] = members

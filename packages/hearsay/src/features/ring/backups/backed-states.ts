@@ -23,7 +23,7 @@ export class BackedStates extends KeyStates {
   /** The version of the entry that `state` has for each key. A key that is not listed was added by the application. */
   readonly #installed = new Map<string, number>()
   /**
-   * The states that arrived in a handoff, because they were never saved. Each has the version of the entry that it was
+   * The states that have arrived in a handoff. Each has the version of the entry that it was
    * based on, or undefined if the sender keeps no copies.
    */
   readonly #received = new Map<string, number | undefined>()
@@ -61,15 +61,14 @@ export class BackedStates extends KeyStates {
     return existed
   }
 
-  /** A member with copies collects them, so it needs only a state that differs from its entry. */
-  override async outgoing(key: string, to: string): Promise<KeyState | undefined> {
-    const entry = this.#backups.get(key)
-    const version = this.#installed.get(key)
-    const isOutdated = this.#needsEntry(key) || version === INVALID
-    const bytes = isOutdated ? entry?.value : await this.read(key)
-    if (!(await this.#backups.keepsCopies(to))) return bytes && this.withAge(key, bytes)
-    if (bytes === undefined || isOutdated || isSame(bytes, entry?.value)) return undefined
-    return { ...this.withAge(key, bytes), base: this.#received.has(key) ? this.#received.get(key) : (version ?? 0) }
+  /** The next owner collects the copies, but may have to pass the key on before that, to a member that keeps none. */
+  override async outgoing(key: string): Promise<KeyState | undefined> {
+    const saved = this.#versionOf(key)
+    const base = this.#received.has(key) ? this.#received.get(key) : (this.#installed.get(key) ?? 0)
+    const isUncollected = this.#received.has(key) && (base ?? 0) > saved
+    const isOutdated = this.#needsEntry(key) && !isUncollected
+    const bytes = isOutdated ? this.#backups.get(key)?.value : await this.read(key)
+    return bytes && { ...this.withAge(key, bytes), base: isOutdated ? saved : base }
   }
 
   override remove(key: string): unknown {
@@ -80,7 +79,9 @@ export class BackedStates extends KeyStates {
   }
 
   override install(state: KeyState, from: string, timeout: AbortController): unknown {
-    const { key, base } = state
+    const { key, base, bytes } = state
+    const isKnown = base !== this.#versionOf(key) || isSame(bytes, this.#backups.get(key)?.value)
+    if (base !== undefined && isKnown && this.#isServed(key)) return undefined
     return andThen(super.install(state, from, timeout), () => {
       this.#received.set(key, base)
       if (this.#isServed(key)) this.ring.host.defer(() => void this.#touch(key).catch(() => {}))

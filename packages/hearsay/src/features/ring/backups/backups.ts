@@ -36,7 +36,7 @@ const MAX_PREPARING = 128
 /** A shard that this node has owned through more changes than this is taken over again. */
 const MAX_TENURE = 64
 const SWEEP = { intervalMs: 1000, busyIntervalMs: 10, maxShards: 1000 } as const
-/** The limits on tombstones, which are written only after a member has failed. */
+/** The limits on tombstones, which are written only after a member has failed, or by a new member that is alone. */
 const TOMBSTONES = { ttlMs: 3_600_000, max: 100_000 } as const
 const EXIT_CHECK_MS = 1000
 const MINUTE_MS = 60_000
@@ -62,6 +62,8 @@ export interface BackupsOwner {
   /** Called when a shard may have become available, or the ring settled. */
   onProgress(): void
   onLoss(members: readonly string[]): void
+  /** Returns whether this node has sent all keys to their new owners. An owner without backups has no other source. */
+  hasHandedOver(): boolean
   /** Brings the application's state in line with the served shards. It should stop once `isCurrent` returns false. */
   reconcile?(isCurrent: () => boolean): Promise<void>
   /** Combines two values of a key. Without a result, the later one wins. */
@@ -121,6 +123,8 @@ export class Backups {
   /** Until when deletions leave tombstones, because a failed member may be serving on the other side of a partition. */
   #tombstonesUntil = 0
   #tombstones = 0
+  /** The memory that the unfinished writes will need. */
+  #reservedBytes = 0
   #cancelSweep: (() => void) | undefined
   #cancelExitCheck: (() => void) | undefined
   #isProgressDue = false
@@ -216,17 +220,12 @@ export class Backups {
     return this.table.get(shard)?.copy.get(key)
   }
 
-  /** Resolves with whether a member keeps copies, as soon as that is known. */
-  async keepsCopies(name: string): Promise<boolean> {
-    const link = this.#links.get(name)
-    await this.#waiters.wait(() => link?.backups !== undefined || link?.isClosed !== false)
-    return link?.backups !== 'none'
-  }
-
   /** Returns the entry that marks a deletion. It is needed only if another member may be changing the key too. */
   tombstone(dot: Dot): Entry | undefined {
     const now = this.#ring.host.elapsed()
+    const mayMeetCluster = this.#links.size === 0 && now - this.#openedAt < TOMBSTONES.ttlMs
     if (now >= this.#tombstonesUntil) this.#tombstones = 0
+    if (mayMeetCluster) this.#keepTombstones(MINUTE_MS)
     if (now >= this.#tombstonesUntil || this.#tombstones++ >= TOMBSTONES.max) return undefined
     return new Entry(dot, undefined, now + TOMBSTONES.ttlMs)
   }
@@ -251,13 +250,15 @@ export class Backups {
     const release = this.#owner.hold(key)
     const turn = this.#locks.enter(id, true)
     if (turn !== true) await turn
+    let growth = 0
     try {
       if (generation !== this.generation) return false
       const shard = this.table.open(id)
       const dot = this.#nextDot(shard)
       const update = build(shard.copy, dot)
       if (update === undefined) return true
-      this.#checkLimits(shard, update)
+      growth = this.#checkLimits(shard, update)
+      this.#reservedBytes += growth
       const change = { writer: dot.writer, version: dot.version, entries: update.entries, result: update.result }
       const isStored = await this.#replicate(shard, change)
       host.reportLag()
@@ -265,6 +266,7 @@ export class Backups {
       this.table.apply(shard, change)
       return true
     } finally {
+      this.#reservedBytes -= growth
       const shard = this.table.get(id)
       if (shard?.copy.version === 0 && shard.holders.length === 0) this.table.drop(shard)
       this.#locks.leave(id)
@@ -285,6 +287,7 @@ export class Backups {
     if (round !== undefined && round.phase !== 'collecting' && round.held.some((shard) => !ownership.isHeld(shard)))
       this.#round = undefined
     if (this.#round === undefined && ownership.isConfirmed && !this.#isBystander) void this.#run()
+    if (this.#round?.phase === 'synced') this.#waiters.notify()
   }
 
   close(): void {
@@ -359,7 +362,7 @@ export class Backups {
   #readHeader(from: ByteReader, link: Link): void {
     const remoteId = from.integer('a link id', 1)
     this.#clockOffsetUs += Math.max(0, from.integer('a time', 0, MAX_VERSION / 2) - this.#now)
-    this.#learn(link, from.integer('the number of backups', 0, MAX_BACKUPS))
+    link.backups = from.integer('the number of backups', 0, MAX_BACKUPS)
     link.isFull = from.integer('a flag', 0, 1) === 1
     this.#keepTombstones(MINUTE_MS * from.integer('a number of minutes', 0, TOMBSTONES.ttlMs / MINUTE_MS))
     const wasDropped = link.remoteId !== 0 && link.remoteId !== remoteId
@@ -370,12 +373,6 @@ export class Backups {
   #keepTombstones(forMs: number): void {
     const { host, settings } = this.#ring
     if (!settings.requireQuorum) this.#tombstonesUntil = Math.max(this.#tombstonesUntil, host.elapsed() + forMs)
-  }
-
-  #learn(link: Link, backups: number | 'none'): void {
-    if (link.backups === backups) return
-    link.backups = backups
-    this.#waiters.notify()
   }
 
   /** Another member has declared this node failed, so a third may have served its shards. */
@@ -454,6 +451,7 @@ export class Backups {
     round.phase = 'synced'
     const owners = links.filter(({ weight, backups }) => weight > 0 && backups !== 'none')
     await Promise.all(owners.map((link) => this.#ask(round, link, METHODS.synced)))
+    await this.#waiters.wait(() => !isCurrent() || this.#owner.hasHandedOver())
     if (!isCurrent() || round.view.placement.candidates.length === 0 || !this.#ring.hasQuorum()) return
     this.#settle(round.view)
     round.phase = 'settled'
@@ -463,6 +461,10 @@ export class Backups {
   /** Repeats a call until the member, in the round's view, has answered it. Resolves with the copies that it offers. */
   async #ask(round: Round, link: Link, method: string): Promise<(Source & { readonly shard: number })[]> {
     const { host, settings, call } = this.#ring
+    const keepsNone = (): [] => {
+      link.backups = 'none'
+      return []
+    }
     for (let pollMs: number = POLL_MS.min; this.#round === round; pollMs = Math.min(2 * pollMs, POLL_MS.max)) {
       const writer = writerFor(settings.name)
       writer.integer(round.view.digest)
@@ -471,11 +473,11 @@ export class Backups {
       try {
         const response = await call(link.name, method, writer.toBytes(), { timeoutMs: CALL_TIMEOUT_MS })
         if (this.#round !== round) break
-        if (response[0] === ANSWERS.noCopies) return this.#learn(link, 'none'), []
+        if (response[0] === ANSWERS.noCopies) return keepsNone()
         if (response[0] === ANSWERS.done) return this.#readOffers(new ByteReader(response.subarray(1)), link, method)
       } catch (error) {
         const isOlderVersion = error instanceof HearsayError && error.code === 'ERR_NO_HANDLER'
-        if (isOlderVersion) return this.#learn(link, 'none'), []
+        if (isOlderVersion) return keepsNone()
       }
       if (this.#round === round) await new Promise<void>((resolve) => host.schedule(pollMs, resolve))
     }
@@ -645,7 +647,8 @@ export class Backups {
     return { writer: shard.writer, version: this.#lastVersion }
   }
 
-  #checkLimits(shard: Shard, { entries }: Update): void {
+  /** Returns the memory that an update adds, in bytes. */
+  #checkLimits(shard: Shard, { entries }: Update): number {
     const { subject, maxBytes } = this.#ring.settings
     let growth = 0
     for (const [key, entry] of entries) {
@@ -653,11 +656,14 @@ export class Backups {
       growth += sizeOf(key, entry) - sizeOf(key, shard.copy.get(key))
       if (entry.length > MAX_COPIED_BYTES + 1) throw tooLarge(entry.length - 1)
     }
-    if (growth <= 0) return
+    if (growth <= 0) return 0
     if (shard.copy.bytes + growth > MAX_SHARD_BYTES)
       throw new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
-    const full = this.table.bytes + growth > maxBytes ? this.#self : this.#targetsOf(shard).find(({ isFull }) => isFull)
-    if (full === undefined) return
+    const full =
+      this.table.bytes + this.#reservedBytes + growth > maxBytes
+        ? this.#self
+        : this.#targetsOf(shard).find(({ isFull }) => isFull)
+    if (full === undefined) return growth
     if (full instanceof Link) void this.#exchange(full, new Uint8Array(0)).catch(() => {}) // it may have room again
     const advice = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
     throw new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${advice}`)
