@@ -2,8 +2,7 @@
 import { callbackify } from 'node:util'
 import { type Session, type SessionData, Store } from 'express-session'
 import { checkOptions, numbers } from 'hearsay-common'
-import type { ShardedMap } from '../../features/sharded-map/index.ts'
-import type { OpenShardedMap } from '../../features/sharded-map/sharded-map.ts'
+import type { OpenShardedMap, ShardedMap } from '../../features/sharded-map/index.ts'
 import { checkShardedMap } from '../../plugin-api/check-node.ts'
 
 /** Options for {@link SessionStore}. */
@@ -37,7 +36,7 @@ const BATCH = 100
  * app.use(session({ store, secret: 'from your configuration', resave: false, saveUninitialized: false }))
  */
 export class SessionStore extends Store {
-  readonly #map: ShardedMap
+  readonly #map: OpenShardedMap<unknown>
   readonly #ttlMs: number
   /** What is known of the sessions that were loaded or saved. Any other session of express-session is new. */
   readonly #stored = new WeakMap<object, Stored | undefined>()
@@ -46,9 +45,9 @@ export class SessionStore extends Store {
   constructor(map: ShardedMap, options: SessionStoreOptions = {}) {
     super()
     checkShardedMap(map)
-    this.#map = map
+    this.#map = map as OpenShardedMap<unknown>
     this.#ttlMs = checkOptions(options, { ttlMs: numbers(1, MAX_TTL_MS) }).ttlMs ?? DAY_MS
-    ;(map as OpenShardedMap<unknown>).prefer(TOMBSTONE)
+    this.#map.prefer(TOMBSTONE)
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {
@@ -71,12 +70,13 @@ export class SessionStore extends Store {
     this.#settle(this.#destroy(id), callback)
   }
 
-  /** Restarts a session's TTL. */
+  /** Restarts a session's TTL, unless another request has given it a longer one meanwhile. */
   override touch(id: string, session: object, callback?: Callback): void {
     const touching = this.#change(
       id,
       session,
-      async (ttlMs, version) => version === 'absent' || this.#map.expire(id, ttlMs, { if: version }),
+      async (ttlMs, version, leftMs) =>
+        version === 'absent' || leftMs > ttlMs || this.#map.expire(id, ttlMs, { if: version }),
     )
     this.#settle(touching, callback)
   }
@@ -130,26 +130,28 @@ export class SessionStore extends Store {
   async #change(
     id: string,
     session: object,
-    write: (ttlMs: number, version: number | 'absent') => Promise<boolean>,
+    write: (ttlMs: number, version: number | 'absent', leftMs: number) => Promise<boolean>,
   ): Promise<void> {
     const ttlMs = this.#ttlOf(session)
     if (ttlMs < 1) return this.#destroy(id)
     const { version: loaded, expiresAt = 0 } = this.#stored.get(session) ?? {}
     let version: number | 'absent' | undefined = loaded
-    while (version === undefined || !(await write(ttlMs, version))) {
+    let leftMs = 0
+    while (version === undefined || !(await write(ttlMs, version, leftMs))) {
       const entry = await this.#map.getEntry(id)
       const isDeleted = entry === undefined && performance.now() < expiresAt
       if (isDeleted || entry?.value === TOMBSTONE) return
       version = entry?.version ?? 'absent'
+      leftMs = entry?.ttlMs ?? 0
     }
   }
 
-  /** An absent session is deleted too, because it may be on the other side of a partition. */
+  /** An absent session usually leaves no tombstone, or anybody could fill the map by logging out. */
   async #destroy(id: string): Promise<void> {
     const entry = await this.#map.getEntry(id)
-    if (entry === undefined) await this.#map.delete(id)
-    else if (entry.value !== TOMBSTONE)
-      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry.ttlMs, MIN_TOMBSTONE_MS) })
+    if (entry === undefined && !this.#map.mayBeSplit) await this.#map.delete(id)
+    else if (entry?.value !== TOMBSTONE)
+      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry?.ttlMs ?? 0, MIN_TOMBSTONE_MS) })
   }
 
   /** Prefers `maxAge`, because `touch()` does not update the stored `expires`. */

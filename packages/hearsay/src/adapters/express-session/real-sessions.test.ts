@@ -109,12 +109,14 @@ it('refuses anything but a sharded map', () => {
   expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
 })
 
-it('keeps a session whose cookie ends with the browser, and a tombstone that is touched', async () => {
+it('keeps a session whose cookie ends with the browser, and lets no touch shorten it or its tombstone', async () => {
   const map = node.shardedMap('direct')
   const store = new SessionStore(map)
   await promisify<string, object, void>(store.set.bind(store))('id', {
     cookie: { expires: false, originalMaxAge: false },
   })
+  expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
+  await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
   await promisify(store.destroy.bind(store))('id')
   await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
@@ -138,7 +140,7 @@ it.each([0, 2])('keeps a logout on member %i through a partition', async (side) 
   await net.advance(15_000)
   await net.settle(Promise.all(ids.map((id) => promisify(ending.destroy.bind(ending))(id))))
   await net.advance(1000)
-  if (side === 0) await save() // only a side that has the session can mark it as destroyed
+  await save()
   net.heal()
   await net.advance(30_000)
   expect(await net.settle(promisify(saving.length.bind(saving))())).toBe(0)

@@ -86,6 +86,11 @@ export class HandoffSender {
     return false
   }
 
+  /** Returns whether a key of a shard, or of any shard, remains to be handed over. */
+  hasOutgoing(shard?: number): boolean {
+    return shard === undefined ? this.#outgoing.size > 0 : this.#keysByShard.has(shard)
+  }
+
   isSending(key: string): boolean {
     return this.#sending.has(key)
   }

@@ -256,6 +256,52 @@ describe('a ring with backups', () => {
     expect(await askAll(members[1])).toEqual(new Set([2]))
   })
 
+  it('loses no acknowledged write to a handler that ends after its owner has paused', async () => {
+    const { net, members, ask } = await start(3, (state: Map<string, unknown>) => ({
+      backups: 1,
+      async handle(key, value) {
+        if (value === 'slow') await net.sleep(12_100)
+        return value === undefined ? state.get(key) : void state.set(key, value)
+      },
+    }))
+    const [a, b] = members
+    const key = KEYS.find((one) => a.ring.owns(one)) as string
+    await ask(b, key, 'first')
+    b.ring.request(key, 'slow').catch(() => {})
+    await net.advance(100)
+    net.pause(a.node)
+    await net.advance(9000)
+    await ask(b, key, 'acknowledged')
+    await net.advance(2990)
+    net.resume(a.node)
+    await net.advance(15_000)
+    expect(await ask(b, key)).toBe('acknowledged')
+  })
+
+  it('does not bring back what a short-lived member without backups has deleted', async () => {
+    const slow =
+      (backups: number): Options =>
+      (state: Map<string, never>) => ({
+        ...REGISTER(state),
+        backups,
+        state: {
+          keys: () => state.keys(),
+          get: (key) => net.sleep(60).then(() => state.get(key)),
+          set: (key, value) => net.sleep(60).then(() => state.set(key, value)),
+          delete: (key) => net.sleep(60).then(() => state.delete(key)),
+        },
+      })
+    const { net, members, add, ask, askAll } = await start(2, slow(1))
+    await askAll(members[0], 1)
+    members[1].ring.setWeight(0)
+    const plain = await add(slow(0))
+    await net.advance(30)
+    const keys = KEYS.filter((key) => plain.ring.owner(key).self)
+    await net.settle(Promise.all(keys.map((key) => members[0].ring.deleteState(key))))
+    await net.settle(plain.ring.close())
+    for (const key of keys) expect(await ask(members[0], key)).toBeUndefined()
+  })
+
   it('rejects the release of a hold that has lost its key', async () => {
     const { net, members } = await start(2, register)
     const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]

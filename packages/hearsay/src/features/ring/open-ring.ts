@@ -121,7 +121,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
             hold: (key) => holds.add(key, false).release,
             onProgress: () => this.onProgress(),
             onLoss: (members) => this.#onLoss(members),
-            hasHandedOver: () => this.#scanned === context.ownership.placement && this.#sender.outgoing.size === 0,
+            hasHandedOver: (shard) => this.#scanned === context.ownership.placement && !this.#sender.hasOutgoing(shard),
             reconcile: async (isCurrent) => backed?.reconcile(isCurrent),
             merge: (key, ours, theirs) => (merge ? backed?.merge(key, ours, theirs) : service?.merge(ours, theirs)),
           })

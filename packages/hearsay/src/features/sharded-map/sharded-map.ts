@@ -81,6 +81,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#ring.requiresQuorum
   }
 
+  /** @internal Whether an absent key may exist on the other side of a partition. */
+  get mayBeSplit(): boolean {
+    return this.#ring.backups?.mayBeSplit === true
+  }
+
   /** @internal Makes a value win against any other that was written on another side of a partition. */
   prefer(value: T): void {
     const service = this.#ring.context.settings.service as MapService

@@ -82,7 +82,10 @@ export class BackedStates extends KeyStates {
     const { key, base, bytes } = state
     const isKnown = base !== this.#versionOf(key) || isSame(bytes, this.#backups.get(key)?.value)
     if (base !== undefined && isKnown && this.#isServed(key)) return undefined
-    return andThen(super.install(state, from, timeout), () => {
+    // Versions decide between saved states, so the local one is no rival.
+    const isSaved = this.#installed.has(key) || this.#received.get(key) !== undefined
+    const replaces = isSaved && (base !== undefined || this.#needsEntry(key))
+    return andThen(replaces ? this.put(key, bytes, timeout) : super.install(state, from, timeout), () => {
       this.#received.set(key, base)
       if (this.#isServed(key)) this.ring.host.defer(() => void this.#touch(key).catch(() => {}))
     })

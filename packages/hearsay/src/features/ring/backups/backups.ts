@@ -62,8 +62,8 @@ export interface BackupsOwner {
   /** Called when a shard may have become available, or the ring settled. */
   onProgress(): void
   onLoss(members: readonly string[]): void
-  /** Returns whether this node has sent all keys to their new owners. An owner without backups has no other source. */
-  hasHandedOver(): boolean
+  /** Returns whether this node has sent a shard's keys, or all keys, to their new owner. One without backups has no other source. */
+  hasHandedOver(shard?: number): boolean
   /** Brings the application's state in line with the served shards. It should stop once `isCurrent` returns false. */
   reconcile?(isCurrent: () => boolean): Promise<void>
   /** Combines two values of a key. Without a result, the later one wins. */
@@ -180,6 +180,11 @@ export class Backups {
     return this.#locks.waiting
   }
 
+  /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
+  get mayBeSplit(): boolean {
+    return this.#ring.host.elapsed() < this.#tombstonesUntil
+  }
+
   /** Whether this node neither owns keys nor has any. It then only answers the others. */
   get #isBystander(): boolean {
     return this.#ring.ownership.self.weight === 0 && this.table.size === 0
@@ -288,6 +293,16 @@ export class Backups {
       this.#round = undefined
     if (this.#round === undefined && ownership.isConfirmed && !this.#isBystander) void this.#run()
     if (this.#round?.phase === 'synced') this.#waiters.notify()
+    if (!this.isSettled) this.#dropUnkept()
+  }
+
+  /** An owner without backups does not update the copies, so they must be gone before it can hand its keys back. */
+  #dropUnkept(): void {
+    if (![...this.#links.values()].some(({ backups, weight }) => backups === 'none' && weight > 0)) return
+    for (const shard of this.table) {
+      const owner = this.#links.get(this.#view.placement.owner(shard.id)?.name ?? '')
+      if (owner?.backups === 'none' && this.#owner.hasHandedOver(shard.id)) this.table.drop(shard)
+    }
   }
 
   close(): void {
