@@ -93,7 +93,9 @@ class Judge {
     if (code === 'ERR_CLOSED') return endedAt <= end
     const isUnavailable = code === 'ERR_UNAVAILABLE' || code === 'ERR_MEMBER_LOST'
     if (isUnavailable && setup.requireQuorum && this.#outages.some(({ from }) => from <= end)) return true
-    if (INDETERMINATE.includes(code) && this.#outages.some((outage) => overlap(outage, span))) return true
+    const lacksQuorum = code === 'ERR_EMPTY_RING' && setup.requireQuorum
+    if ((INDETERMINATE.includes(code) || lacksQuorum) && this.#outages.some((outage) => overlap(outage, span)))
+      return true
     if (code === 'ERR_EMPTY_RING' && !members.some((member) => isReady(member, start) && isReady(member, end)))
       return true
     if (code === 'ERR_MEMBER_LOST' && setup.kind === 'ring' && input.type !== 'get' && during('crash', 'reset'))
@@ -124,8 +126,10 @@ class Judge {
           operations.filter(({ start }) => start >= split.from && start <= split.to),
         ),
       )
-    for (const outage of this.#outages.filter((span) => this.#isReported(span)))
-      steps.push({ start: outage.from, end: outage.to + REPORT_MS, isOptional: true, step: () => [null] })
+    for (const outage of this.#outages.filter((span) => this.#isReported(span))) {
+      const results: State[] = this.#hasOnlyOlderCopies(outage) ? [null, ['unknown', 0, NEVER]] : [null]
+      steps.push({ start: outage.from, end: outage.to + REPORT_MS, isOptional: true, step: () => results })
+    }
     for (const { operation, ...span } of spans) {
       const isCertain = operation.end !== undefined && operation.code === undefined
       if (splits.some((split) => overlap(split, span)) || (!isCertain && !mayChange(operation))) continue
@@ -138,6 +142,15 @@ class Judge {
 
   #of(...kinds: Fault['kind'][]): Fault[] {
     return this.#faults.filter(({ kind }) => kinds.includes(kind))
+  }
+
+  /** Returns whether all members that survive an outage were paused through it, so that nobody knows what they missed. */
+  #hasOnlyOlderCopies(outage: Span): boolean {
+    const survivors = this.#history.members.flatMap((member, client) =>
+      isReady(member, outage.from) && isReady(member, outage.to) ? client : [],
+    )
+    const pauses = this.#of('pause').filter((pause) => overlap(pause, outage))
+    return survivors.length > 0 && survivors.every((client) => pauses.some((pause) => pause.client === client))
   }
 
   /** A loss needs an event, or a report by `leave()`, unless no member was there to see it. */

@@ -23,6 +23,13 @@ const MAX_CONFIGURATIONS = 200_000
  * @throws Error if there are too many possible orders to decide.
  */
 export function findViolation<State, C extends Call<State>>(calls: readonly C[], initial: State): C | undefined {
+  // Most optional calls have had no effect, and the search is much smaller if few of them may.
+  const isSimple = [0, 1, 2, 3].some((maxOptional) => search(calls, initial, maxOptional) === undefined)
+  return isSimple ? undefined : search(calls, initial, Infinity)
+}
+
+/** @param maxOptional - How many unfinished optional calls may have taken effect. */
+function search<State, C extends Call<State>>(calls: readonly C[], initial: State, maxOptional: number): C | undefined {
   const events = calls.flatMap((call) => [
     { call, at: call.start, isEnd: false },
     { call, at: call.end, isEnd: true },
@@ -41,7 +48,7 @@ export function findViolation<State, C extends Call<State>>(calls: readonly C[],
       continue
     }
     const bit = running.get(call) as bigint
-    const ended = advance(configurations, running, bit, optional)
+    const ended = advance(configurations, running, bit, optional, maxOptional)
     configurations = [...ended, ...(call.isOptional ? configurations : [])].map(({ state, done }) => ({
       state,
       done: done & ~bit,
@@ -59,11 +66,13 @@ function advance<State>(
   running: ReadonlyMap<Call<State>, bigint>,
   goal: bigint,
   optional: bigint,
+  maxOptional: number,
 ): Configuration<State>[] {
   const seen = new Map<string, bigint[]>()
   const reached: Configuration<State>[] = []
   const queue = [...from]
   for (const { state, done } of queue) {
+    if ((done & optional & ~goal).toString(2).replaceAll('0', '').length > maxOptional) continue
     const key = `${JSON.stringify(state)} ${done & (~optional | goal)}`
     const known = seen.get(key) ?? []
     if (known.some((other) => (other & ~done) === 0n)) continue

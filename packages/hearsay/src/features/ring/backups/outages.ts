@@ -21,6 +21,8 @@ export class Outages {
   readonly #absences = new Map<number, Absence>()
   /** Whether an absent member may return with its copies, so that its shards must wait for it. */
   readonly #waitsForExit: boolean
+  /** When the ring first settled after the holders of a view were known to be gone. */
+  readonly #lostAt = new WeakMap<View, number>()
   #views: View[] = []
   /** The views in which some shard has no holder left. Undefined if they must be computed again. */
   #affected: View[] | undefined
@@ -46,8 +48,12 @@ export class Outages {
 
   /** Records that each shard has all its copies in `view`. */
   onSettled(view: View, now: number): void {
-    const isKept = (old: View): boolean =>
-      now - old.since < LOSS_US || old.holders.some((holder) => this.#isAbsent(holder) && !this.#isLost(holder))
+    const isKept = (old: View): boolean => {
+      const isAwaited = old.holders.some((holder) => this.#isAbsent(holder) && !this.#isLost(holder))
+      if (isAwaited) return true
+      if (!this.#lostAt.has(old)) this.#lostAt.set(old, now)
+      return now - (this.#lostAt.get(old) as number) < LOSS_US
+    }
     this.#settled = { digest: view.digest, at: now }
     this.#keep([...(this.#waitsForExit ? this.#outages.filter(isKept) : []), view])
   }
