@@ -15,7 +15,7 @@ import { markdownBelow } from './pages.ts'
 const GLOBALS = `
 import type * as hearsay from 'hearsay'
 import type * as plugins from 'hearsay/plugins'
-type Optional = (typeof plugins & typeof import('hearsay-extras'))['cache' | 'catalog' | 'crdt' | 'mailbox' | 'payloads' | 'ring' | 'singleton' | 'store']
+type Optional = (typeof plugins & typeof import('hearsay-extras'))['cache' | 'catalog' | 'crdt' | 'mailbox' | 'payloads' | 'ring' | 'shardedMap' | 'singleton' | 'store']
 declare global {
   const createNode: typeof hearsay.createNode, node: hearsay.HearsayNode<ReturnType<Optional>[]>
   const mailbox: typeof import('hearsay-extras').mailbox, rumor: typeof import('hearsay-extras').rumor, singleton: typeof plugins.singleton

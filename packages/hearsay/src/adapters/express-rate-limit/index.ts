@@ -12,7 +12,9 @@ export interface RateLimitInfo {
  * Counts each client's requests across all members. A client's window starts with its first request.
  *
  * @example
- * app.use(rateLimit({ store: new RateLimitStore(node.shardedMap('limits')), windowMs: 60_000, limit: 100 }))
+ * import { rateLimit } from 'express-rate-limit'
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * const middleware = rateLimit({ store: new RateLimitStore(node.shardedMap('limits')), windowMs: 60_000, limit: 100 })
  */
 export class RateLimitStore {
   /** Tells express-rate-limit that two stores with different maps count separately. */

@@ -32,8 +32,10 @@ const BATCH = 100
  * request that was running during a logout cannot save the session again.
  *
  * @example
+ * const { default: session } = await import('express-session')
+ * const node = await createNode({ plugins: [shardedMap()] })
  * const store = new SessionStore(node.shardedMap('sessions'))
- * app.use(session({ store, secret: 'from your configuration', resave: false, saveUninitialized: false }))
+ * const middleware = session({ store, secret: 'from your configuration', resave: false, saveUninitialized: false })
  */
 export class SessionStore extends Store {
   readonly #map: OpenShardedMap<unknown>

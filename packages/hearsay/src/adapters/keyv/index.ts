@@ -10,6 +10,8 @@ const MAX_TTL_MS = 1e13
  * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a map.
  *
  * @example
+ * import { Keyv } from 'keyv'
+ * const node = await createNode({ plugins: [shardedMap()] })
  * const keyv = new Keyv(new KeyvStore(node.shardedMap('keyv')), { namespace: 'users' })
  * await keyv.set('asha', { plan: 'team' }, 60_000)
  */

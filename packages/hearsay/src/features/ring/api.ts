@@ -202,6 +202,7 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
    *
    * @throws {HearsayError} As {@link request} does.
    * @example
+   * const node = await createNode({ plugins: [ring()] })
    * await node.ring('carts', { state: new Map() }).deleteState('asha')
    */
   deleteState(key: string, options?: RequestOptions): Promise<boolean>

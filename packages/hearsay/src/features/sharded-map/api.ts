@@ -66,6 +66,7 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * Like {@link get}, but also gives the version and the TTL.
    *
    * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
    * const stock = node.shardedMap<number>('stock')
    * const entry = await stock.getEntry('tea')
    * const isSold = entry !== undefined && (await stock.set('tea', entry.value - 1, { if: entry.version }))
@@ -87,6 +88,7 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * @param amount - Any finite number. Default: 1.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the value is not a number, or the codec rejects the sum.
    * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
    * const { value, ttlMs } = await node.shardedMap('limits').increment('10.0.0.7', 1, { ttlMs: 60_000 })
    * if (value > 100) console.log(`try again in ${ttlMs} ms`)
    */

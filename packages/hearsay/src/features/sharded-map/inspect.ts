@@ -12,6 +12,8 @@ const TIMEOUT_MS = 5000
  * @returns `undefined` if the key is absent. `ttlMs` is `Infinity` if it does not expire.
  * @throws {HearsayError} `ERR_BAD_OPTION` if the ring is not a map's; `ERR_UNAVAILABLE`; the errors of `node.request()`.
  * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').set('asha', 'team')
  * for (const ring of (await describeRings(node)).rings) console.log(await readMapKey(node, ring, 'asha'))
  */
 export async function readMapKey(
@@ -29,6 +31,8 @@ export async function readMapKey(
  *
  * @throws {HearsayError} As {@link readMapKey} does.
  * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').set('asha', 'team')
  * for (const ring of (await describeRings(node)).rings) await deleteMapKey(node, ring, 'asha')
  */
 export async function deleteMapKey(node: RpcApi, ring: RingDescription, key: string): Promise<boolean> {
