@@ -8,6 +8,7 @@ const ROUNDS = { small: 1, full: 5 }
 export const check: Check = {
   name: 'sessions',
   title: 'sessions and rate limits are exact through a rolling deploy, and through kill -9 of each process in turn',
+  smallTimeoutMs: 600_000, // it starts 18 processes, which is slow beside other tests
   async run(size, report) {
     if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
     for (const backend of ['redis', 'hearsay'] as const) {
