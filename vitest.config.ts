@@ -45,6 +45,14 @@ const QUICK = [
 
 /** The exceptions to {@link QUICK}. */
 const SLOW = [
+  'packages/hearsay/src/features/sharded-map/sharded-map.test.ts',
+  'packages/hearsay/src/features/cache/cache.test.ts',
+  'packages/hearsay/src/transport/router.test.ts',
+  'packages/hearsay/src/features/store/protocol/replica/store-replica.test.ts',
+  'packages/hearsay/src/features/crdt/protocol/types/laws.test.ts',
+  'packages/hearsay/src/features/partition/partition.test.ts',
+  'packages/hearsay/src/features/crdt/protocol/types/escrow.test.ts',
+  'packages/hearsay/src/features/serf/limits.test.ts',
   'tools/lint-programs.test.ts',
   'packages/hearsay/src/{features/topics/delivery,platform/noise,platform/storage/lmdb-storage}.test.ts',
   'packages/hearsay/src/transport/replay.test.ts',
