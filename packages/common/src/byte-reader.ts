@@ -14,10 +14,12 @@ export class ByteReader {
    */
   readonly maxTimestampMs: number
   readonly #reader: VarintReader
+  readonly #bytes: Uint8Array
   readonly #length: number
 
   constructor(bytes: Uint8Array, maxTimestampMs: number = Number.POSITIVE_INFINITY) {
     this.#reader = new VarintReader(bytes)
+    this.#bytes = bytes
     this.#length = bytes.length
     this.maxTimestampMs = maxTimestampMs
   }
@@ -76,7 +78,11 @@ export class ByteReader {
 
   /** Reads a length-prefixed UTF-8 string. @throws {DecodeError} */
   text(label: string): string {
-    return decodeUtf8(this.raw(label, this.integer(`the length of ${label}`)))
+    const length = this.integer(`the length of ${label}`)
+    const { at } = this.#reader
+    if (at + length > this.#length) this.fail(`${label} is truncated`)
+    this.#reader.skip(length)
+    return decodeUtf8(this.#bytes, at, at + length)
   }
 
   /**

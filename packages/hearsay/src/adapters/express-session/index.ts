@@ -49,7 +49,7 @@ export class SessionStore extends Store {
     checkShardedMap(map)
     this.#map = map as OpenShardedMap<unknown>
     this.#ttlMs = checkOptions(options, { ttlMs: numbers(1, MAX_TTL_MS) }).ttlMs ?? DAY_MS
-    this.#map.prefer(TOMBSTONE)
+    this.#map.useTombstone(TOMBSTONE, MIN_TOMBSTONE_MS)
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {

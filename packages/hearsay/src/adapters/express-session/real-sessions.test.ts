@@ -7,6 +7,7 @@ import express from 'express'
 import session from 'express-session'
 import fastify from 'fastify'
 import { afterAll, describe, expect, it } from 'vitest'
+import { deleteMapKey, describeRings, readMapKey } from '../../admin.ts'
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
@@ -89,6 +90,16 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     duringSlow = () => (end === 'clear()' ? promisify(store.clear.bind(store))() : get('/logout'))
     expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
     if (end === 'clear()') expect(await promisify(store.length.bind(store))()).toBe(0)
+  })
+
+  it("does not let a running request undo an operator's deletion", async () => {
+    const own = node.shardedMap(`${name}-operator`)
+    const get = await logIn(await SERVERS[name](new SessionStore(own)))
+    const ring = (await describeRings(node)).rings.find((one) => one.name === `map:${own.name}`) as never
+    const id = (await own.keys().next()).value as string
+    duringSlow = () => deleteMapKey(node, ring, id)
+    expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
+    expect([await readMapKey(node, ring, id), await deleteMapKey(node, ring, id)]).toEqual([undefined, false])
   })
 })
 

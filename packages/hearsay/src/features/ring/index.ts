@@ -21,6 +21,7 @@ import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
 export { type Backups, tooLarge, type Update } from './backups/backups.ts'
+export { inSteps } from './backups/in-steps.ts'
 export { RESULT_MS } from './backups/shard-table.ts'
 export { DEFAULT_TIMEOUT_MS, emptyRing } from './client.ts'
 export type { RingDescription } from './describe.ts'
@@ -108,7 +109,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const whileLeaving = { [WHILE_LEAVING]: true }
       const nothing = new Uint8Array(0)
       for (const method of [METHODS.collect, METHODS.synced, METHODS.copy]) {
-        const answer = ({ backups }: OpenRing, reader: ByteReader, { from }: RequestContext): Uint8Array =>
+        const answer = ({ backups }: OpenRing, reader: ByteReader, { from }: RequestContext) =>
           backups?.answer(method, reader, from) ?? Uint8Array.of(ANSWERS.noCopies)
         serve(method, nothing, answer, whileLeaving)
       }

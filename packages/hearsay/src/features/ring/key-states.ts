@@ -30,6 +30,8 @@ export class KeyStates {
   /** When keys were last changed, on this node's clock. The later change wins a conflict. */
   readonly #changedAt = new BoundedMap<string, number>(MAX_CHANGES)
   readonly #large = new Set<string>()
+  /** The keys on which work that was cut off is still running, each with the state that it has without that work. */
+  readonly #cutOff = new Map<string, { running: number; bytes: Uint8Array | undefined }>()
 
   constructor(ring: RingContext, state: RingState<unknown>) {
     this.ring = ring
@@ -53,17 +55,35 @@ export class KeyStates {
   begin(key: string): Eventual<Commit> {
     const { settings } = this.ring
     this.assertDecodable(key)
-    if (!settings.checksState || this.#large.has(key)) return () => this.onChanged(key)
+    if (!settings.checksState || (this.#large.has(key) && !this.#cutOff.has(key))) return () => this.onChanged(key)
     const check = (before: Uint8Array | undefined | Error): Eventual<void> =>
       andThen(this.#tryRead(key), (after) => {
         if (after instanceof Error) {
           const isRestorable = !(before instanceof Error || settings.concurrent)
           return andThen(isRestorable ? this.put(key, before) : undefined, () => Promise.reject(after))
         }
+        this.#remember(key, after)
         if ((after?.length ?? 0) > MAX_CHECKED_BYTES) this.#large.add(key)
         return before instanceof Error || !isSame(before, after) ? this.onChanged(key) : undefined
       })
     return andThen(this.#tryRead(key), (before) => () => check(before))
+  }
+
+  /** Called when running work loses its key. {@link onCutOffEnded} follows when that work has ended. */
+  onCutOff(key: string): void {
+    const { checksState, merge } = this.ring.settings
+    if (!checksState || merge !== undefined) return
+    const known = this.#cutOff.get(key)
+    if (known !== undefined) return void known.running++
+    this.#cutOff.set(key, { running: 1, bytes: undefined })
+    void andThen(this.#tryRead(key), (bytes) => bytes instanceof Error || this.#remember(key, bytes))
+  }
+
+  /** Returns a function that undoes the late writes of work that was cut off, if the state without them is known. */
+  onCutOffEnded(key: string): (() => unknown) | undefined {
+    const known = this.#cutOff.get(key)
+    if (known !== undefined && --known.running === 0) this.#cutOff.delete(key)
+    return known && (() => this.put(key, known.bytes))
   }
 
   /** Deletes a key's state, even if it cannot be decoded. Returns whether there was one. */
@@ -82,6 +102,7 @@ export class KeyStates {
   remove(key: string): unknown {
     this.#changedAt.delete(key)
     this.#large.delete(key)
+    this.#remember(key, undefined)
     return this.undecodable.delete(key) || this.state.delete(key)
   }
 
@@ -96,7 +117,7 @@ export class KeyStates {
     }
     return andThen(this.state.get(key), (local) => {
       if (local === undefined) return accept()
-      if (sameBytes(encode(settings, local, 'state'), bytes)) return undefined
+      if (sameBytes(encode(settings, local, 'state'), bytes)) return this.#remember(key, bytes)
       counters.conflicts++
       const received = settings.merge && this.#tryDecode(bytes)
       if (received !== undefined && !(received instanceof Error))
@@ -124,6 +145,7 @@ export class KeyStates {
   /** Replaces a key's state with an encoded one, or with none. */
   protected put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
     const decoded = bytes && this.#tryDecode(bytes)
+    this.#remember(key, bytes)
     this.undecodable.delete(key)
     if (bytes === undefined || decoded === undefined) return this.state.delete(key)
     if (!(decoded instanceof Error)) return this.#set(key, decoded.value, timeout)
@@ -149,6 +171,11 @@ export class KeyStates {
     if (cause === undefined) return
     const message = `key "${key}": ${cause.message}, or delete the state with ring.deleteState()`
     throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+  }
+
+  #remember(key: string, bytes: Uint8Array | undefined): void {
+    const known = this.#cutOff.get(key)
+    if (known !== undefined) known.bytes = bytes
   }
 
   #set(key: string, value: unknown, timeout: AbortController): unknown {

@@ -195,6 +195,30 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     expect(await askAll(members[0])).toEqual(new Set([undefined]))
   })
 
+  it('keeps its state if it has moved away and back before a handler that was cut off writes', async () => {
+    const slow: Options = (state: Map<string, unknown>) => ({
+      backups,
+      async handle(key, value) {
+        if (value === 'late') await net.sleep(25_000)
+        return value === undefined ? state.get(key) : void state.set(key, value)
+      },
+    })
+    const { net, members, add, ask } = await start(1, slow)
+    for (const key of KEYS) members[0].ring.request(key, 'late').catch(() => {})
+    await net.advance(10)
+    const next = await add()
+    await net.advance(10_000)
+    const [returned = '', rewritten = '', deleted = ''] = KEYS.filter((key) => next.ring.owns(key))
+    for (const key of [returned, rewritten, deleted]) await ask(next, key, 'away')
+    await net.settle(next.node.leave())
+    await ask(members[0], rewritten, 'back')
+    await net.settle(members[0].ring.deleteState(deleted))
+    await net.advance(20_000)
+    const values = []
+    for (const key of [returned, rewritten, deleted]) values.push(await ask(members[0], key))
+    expect(values).toEqual(['away', 'back', undefined])
+  })
+
   it('survives an outage in which no member has a majority', async () => {
     const { net, members, askAll } = await start(3, (state) => ({ ...register(state), requireQuorum: true }), 3)
     const [a, b, c] = members

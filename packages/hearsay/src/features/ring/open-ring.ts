@@ -135,7 +135,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       isInDoubt: (shard) => standIns?.doubts(shard) === true,
       delayMs: () => (this.reportAs === undefined ? lifecycle.handlerTimeMs?.() : undefined), // a singleton has its own limit
       onEvicted: (key) => {
-        this.server.abandon(key)
+        states?.onCutOff(key)
         if (this.#isClosing || lifecycle.isStopping) this.#cutOff.add(key)
       },
     })

@@ -4,7 +4,6 @@ import type { TraceContext } from '../../core/trace-context.ts'
 import { trackHandler } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
 import type { Backups } from './backups/backups.ts'
-import { BackedStates } from './backups/backed-states.ts'
 import { type Call, findCycle, readChain } from './call-chain.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
@@ -360,17 +359,13 @@ export class RingServer {
   /** Ends the work on a key: saves its changes, or discards them if the key has been taken away. */
   finish(key: string, hold: Hold, commit: Commit | undefined): Eventual<void> {
     const { ownership, settings, hooks } = this.#ring
-    const { states, sender, backups } = this.#parts
+    const { states, sender, backups, holds } = this.#parts
     if (backups !== undefined) hold.isEvictable = false // a slow backup is not the handler's fault
     if (!hold.isReleased) return commit?.()
-    this.abandon(key)
+    const undo = states?.onCutOffEnded(key)
     const hasMoved = !ownership.isOwner(shardOf(key)) && !sender.outgoing.has(key)
     if (hasMoved && settings.merge === undefined) void hooks.write(key, () => states?.remove(key)).catch(() => {})
-  }
-
-  /** Called when work has lost its key. Its changes must not be saved. */
-  abandon(key: string): void {
-    if (this.#parts.states instanceof BackedStates) this.#parts.states.invalidate(key)
+    else if (undo !== undefined && !holds.has(key)) void hooks.write(key, undo).catch(() => {})
   }
 
   /** A closed ring and a caller that has gone are no errors of the request. */

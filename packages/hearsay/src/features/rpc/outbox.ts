@@ -1,12 +1,17 @@
+import { Slab } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { isLarge, RPC_TAGS, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
+
+const SLAB = new Slab()
+/** A node's requests to itself need no I/O, so a loop of them would keep timers and sockets from ever running. */
+const LOCAL_MESSAGES_PER_TURN = 256
 
 /**
  * Queues outgoing messages until the transport has room for them, so that a burst of requests waits instead of failing.
  */
 export class Outbox {
-  readonly #context: Pick<PluginContext, 'run' | 'membership'>
+  readonly #context: Pick<PluginContext, 'run' | 'membership' | 'host'>
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   /**
    * For each send queue, the messages that are waiting, in order. Each peer has two queues: one for small messages and
@@ -14,8 +19,12 @@ export class Outbox {
    */
   readonly #queues = new Map<number, Set<RpcMessage>>()
   readonly #responseBytes = new Map<PeerId, number>()
+  #localMessages = 0
 
-  constructor(context: Pick<PluginContext, 'run' | 'membership'>, mounted: MountedProtocol<RpcLayer, RpcEvent>) {
+  constructor(
+    context: Pick<PluginContext, 'run' | 'membership' | 'host'>,
+    mounted: MountedProtocol<RpcLayer, RpcEvent>,
+  ) {
     this.#context = context
     this.#mounted = mounted
   }
@@ -24,7 +33,7 @@ export class Outbox {
   send(to: PeerId, message: RpcMessage): void {
     const waiting = this.#queues.get(queueOf(to, message))
     const isEncodedAtOnce = waiting === undefined && to !== this.#context.membership.self
-    if (!isEncodedAtOnce && 'payload' in message) message.payload = new Uint8Array(message.payload)
+    if (!isEncodedAtOnce && 'payload' in message) message.payload = SLAB.copy(message.payload)
     if (waiting === undefined) return void this.#drain(to, message)
     waiting.add(message)
     this.#countResponse(to, responseBytes(message))
@@ -60,6 +69,8 @@ export class Outbox {
       waiting.delete(message)
       if (message !== first) this.#countResponse(to, -responseBytes(message))
       this.#context.run(() => this.#mounted.layer.send(to, message))
+      if (to === this.#context.membership.self && ++this.#localMessages % LOCAL_MESSAGES_PER_TURN === 0)
+        await new Promise<void>((resolve) => this.#context.host.defer(resolve))
       await this.#mounted.drained({ to, key: Number(isLarge(first)) })
     }
     this.#queues.delete(queueOf(to, first))

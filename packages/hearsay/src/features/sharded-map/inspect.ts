@@ -38,7 +38,7 @@ export async function readMapKey(
 export async function deleteMapKey(node: RpcApi, ring: RingDescription, key: string): Promise<boolean> {
   const id = { slot: Number.parseInt(crypto.randomUUID().slice(-12), 16), sequence: 1 }
   const write = { id, condition: CONDITIONS.always, ttlMs: Number.POSITIVE_INFINITY }
-  return (await send(node, ring, key, OPERATIONS.delete, write))[0] === 1
+  return (await send(node, ring, key, OPERATIONS.revoke, write))[0] === 1
 }
 
 async function send(

@@ -4,6 +4,7 @@ import {
   type Backups,
   type Dot,
   Entry,
+  inSteps,
   type OpenRing,
   type Service,
   SHARD_COUNT,
@@ -37,8 +38,8 @@ export class MapService implements Service {
   readonly subject: string
   readonly report: Service['report']
   readonly maxBytes: number
-  /** An encoded value that wins every conflict. */
-  preferred: Uint8Array | undefined
+  /** The encoded value with which an adapter marks a deleted key. It wins every conflict. */
+  tombstone: { readonly value: Uint8Array; readonly minTtlMs: number } | undefined
   readonly #codec: Codec<unknown>
   readonly #ring: () => OpenRing
 
@@ -59,12 +60,15 @@ export class MapService implements Service {
   }
 
   merge(...values: Uint8Array[]): Uint8Array | undefined {
-    const { preferred } = this
-    return preferred && values.find((value) => sameBytes(value, preferred))
+    return values.find((value) => this.#isTombstone(value))
+  }
+
+  #isTombstone(value: Uint8Array | undefined): boolean {
+    return value !== undefined && this.tombstone !== undefined && sameBytes(value, this.tombstone.value)
   }
 
   serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined> {
-    const operation = request.integer('an operation', 0, OPERATIONS.increment)
+    const operation = request.integer('an operation', 0, OPERATIONS.revoke)
     return operation <= OPERATIONS.inspect
       ? this.#read(key, shard, operation)
       : this.#write(key, shard, operation, request)
@@ -77,7 +81,7 @@ export class MapService implements Service {
   async scan(request: ByteReader): Promise<Uint8Array> {
     const kind = request.integer('a kind of scan', 0, SCANS.clear)
     let next = request.integer('a shard', 0, SHARD_COUNT - 1)
-    const { ownership } = this.#ring().context
+    const { ownership, host } = this.#ring().context
     const backups = this.#backups
     const { servedView: view, generation, awaited } = backups
     if (view === undefined || !ownership.isReady || !ownership.isInTerm) return NOTHING
@@ -90,7 +94,13 @@ export class MapService implements Service {
     const keys: string[] = []
     const writes: Promise<boolean>[] = []
     let count = 0
-    for (; next < SHARD_COUNT && (kind === SCANS.size || count < PAGE_KEYS); next++) {
+    if (kind === SCANS.size) {
+      const size = await inSteps(host, this.#countKeys(now), () => backups.servedView === view)
+      if (size === undefined) return NOTHING
+      count = size
+      next = SHARD_COUNT
+    }
+    for (; next < SHARD_COUNT && count < PAGE_KEYS; next++) {
       const copy = backups.table.get(next)?.copy
       if (copy === undefined || !ownership.isOwner(next)) continue
       const live = liveKeys(copy, now)
@@ -108,6 +118,16 @@ export class MapService implements Service {
     for (const number of [view.digest, view.placement.candidates.length, next, count]) writer.integer(number)
     for (const key of keys) writer.text(key)
     return writer.toBytes()
+  }
+
+  *#countKeys(now: number): Generator<void, number> {
+    const { ownership } = this.#ring().context
+    let count = 0
+    for (const { id, copy } of this.#backups.table) {
+      if (ownership.isOwner(id)) count += copy.nextExpiry > now ? copy.size : liveKeys(copy, now).length
+      yield
+    }
+    return count
   }
 
   /** A key that has expired is removed before it is reported as absent, or a backup with a later deadline could revive it. */
@@ -130,6 +150,7 @@ export class MapService implements Service {
 
   #describe(entry: Entry | undefined, now: number, operation: number): Uint8Array {
     if (entry === undefined || entry.isTombstone) return NOTHING
+    if (operation === OPERATIONS.inspect && this.#isTombstone(entry.value)) return NOTHING
     const writer = writerFor()
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
@@ -181,6 +202,11 @@ export class MapService implements Service {
       return current === undefined
         ? { response: NO }
         : { response: YES, entry: new Entry(dot, current.value, now + ttlMs) }
+    if (operation === OPERATIONS.revoke && this.tombstone !== undefined) {
+      const { value, minTtlMs } = this.tombstone
+      const response = current === undefined || this.#isTombstone(current.value) ? NO : YES
+      return { response, entry: new Entry(dot, value, Math.max(current?.expiresAt ?? 0, now + minTtlMs)) }
+    }
     const entry = this.#backups.tombstone(dot) // the other side of a partition may have the key
     if (current !== undefined) return { response: YES, entry }
     return entry === undefined ? { response: NO } : { response: NO, entry }

@@ -39,6 +39,18 @@ const total = (members: readonly Member[], field: string): number =>
   members.reduce((sum, member) => sum + (member.node.isClosed ? 0 : (statsOf(member)[field] ?? 0)), 0)
 
 describe('a sharded map', () => {
+  it('lets timers run while a loop polls a key on its owner', async () => {
+    const { net, members } = await start(1)
+    const [{ map }] = members
+    await net.settle(map.set('lock', 1))
+    const poll = async (): Promise<boolean> => {
+      void net.sleep(0).then(() => map.delete('lock'))
+      for (let i = 0; i < 2000; i++) if (await map.set('lock', 2, { if: 'absent' })) return true
+      return false
+    }
+    expect(await net.settle(poll())).toBe(true)
+  })
+
   it('shows every write on all members at once', async () => {
     const { net, members } = await start(3)
     const [{ map: a }, { map: b }] = members
@@ -302,6 +314,24 @@ describe('the backups of a sharded map', () => {
     const { unconfirmed } = await net.settle(node.leave())
     expect(unconfirmed).toMatchObject([{ kind: 'sharded map', name: 'm', reason: 'no-peer', keys: ['secret'] }])
     expect(unconfirmed[0]?.message).not.toContain('secret')
+  })
+
+  it('keep every increment of a map whose takeover needs many turns of the event loop', async () => {
+    const { net, members, add, all } = await start(3)
+    const [{ map }, b, c] = members
+    for (let i = 0; i < 50; i++) await all((key) => map.set(`${key}/${i}`, i))
+    const increments: Promise<unknown>[] = []
+    const stop = net.setInterval(() => void increments.push(map.increment(`key-${increments.length % 200}`)), 1)
+    for (const { node } of [b, c]) {
+      net.crash(node)
+      await net.settle((await add()).map.ready())
+    }
+    stop()
+    await net.settle(Promise.all(increments))
+    const counts = (await all((key) => map.get(key))) as number[]
+    expect(counts.reduce((sum, count) => sum + count)).toBe(increments.length)
+    await net.advance(1000)
+    expect([await net.settle(map.size()), total(members, 'backupKeys')]).toEqual([10_200, 10_200])
   })
 
   it('cost no packet while nothing happens', async () => {

@@ -86,10 +86,10 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#ring.backups?.mayBeSplit === true
   }
 
-  /** @internal Makes a value win against any other that was written on another side of a partition. */
-  prefer(value: T): void {
+  /** @internal Names the value that marks a deleted key, which is kept for at least `minTtlMs`. */
+  useTombstone(value: T, minTtlMs: number): void {
     const service = this.#ring.context.settings.service as MapService
-    service.preferred = new Uint8Array(encodeValue(this.#codec, value))
+    service.tombstone = { value: new Uint8Array(encodeValue(this.#codec, value)), minTtlMs }
   }
 
   async get(key: string, options: RequestOptions = {}): Promise<T | undefined> {

@@ -8,8 +8,11 @@ export const SCAN_METHOD = 'hearsay.map.scan'
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
 
-/** The operations on one key. `inspect` is a `get` whose value the owner converts to text. */
-export const OPERATIONS = { get: 0, inspect: 1, set: 2, delete: 3, expire: 4, increment: 5 } as const
+/**
+ * The operations on one key. `inspect` and `revoke` are an operator's `get` and `delete`: the owner converts the value to
+ * text, and applies the tombstones of a session store.
+ */
+export const OPERATIONS = { get: 0, inspect: 1, set: 2, delete: 3, expire: 4, increment: 5, revoke: 6 } as const
 /** The operations on all keys. */
 export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */

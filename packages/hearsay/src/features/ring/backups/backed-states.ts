@@ -91,8 +91,16 @@ export class BackedStates extends KeyStates {
     })
   }
 
-  /** Marks a key whose state may have been changed by work that was cut off. */
-  invalidate(key: string): void {
+  override onCutOff(key: string): void {
+    this.#invalidate(key)
+  }
+
+  override onCutOffEnded(key: string): undefined {
+    this.#invalidate(key)
+  }
+
+  /** Marks a key whose state must be replaced by its entry. */
+  #invalidate(key: string): void {
     this.#installed.set(key, INVALID)
     this.#received.delete(key)
   }
@@ -167,7 +175,7 @@ export class BackedStates extends KeyStates {
     if (!this.#needsEntry(key)) return undefined
     const version = this.#versionOf(key)
     const timeout = new AbortController()
-    this.invalidate(key)
+    this.#invalidate(key)
     return this.ring.hooks
       .write(key, () => this.put(key, this.#backups.get(key)?.value, timeout))
       .then(
@@ -207,7 +215,7 @@ export class BackedStates extends KeyStates {
     } catch (error) {
       problem = badState(key, error)
     }
-    if (!wasUnsaved) this.invalidate(key)
+    if (!wasUnsaved) this.#invalidate(key)
     if (this.#isServed(key)) await Promise.resolve(this.#load(key)).catch(() => {}) // the next request tries again
     throw problem
   }

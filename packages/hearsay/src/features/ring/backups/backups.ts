@@ -21,6 +21,7 @@ import {
 } from '../protocol/shard-copy.ts'
 import { METHODS, writerFor } from '../wire.ts'
 import { applyRecords } from './holder.ts'
+import { inSteps } from './in-steps.ts'
 import { BATCH_BYTES, Link, type LinkHost, type Outcome, RECORDS } from './link.ts'
 import { Outages } from './outages.ts'
 import { type Shard, ShardTable } from './shard-table.ts'
@@ -75,11 +76,13 @@ interface Round {
   readonly view: View<Link | Holder>
   /** The shards that were still being handed over when the round began. */
   readonly held: readonly number[]
-  phase: 'collecting' | 'restoring' | 'synced' | 'settled'
+  /** Writes wait while the copies are compared, because that replaces each shard's list of holders. */
+  phase: 'collecting' | 'comparing' | 'restoring' | 'synced' | 'settled'
 }
 
 /** A copy that another member has offered. */
 interface Source extends Dot {
+  readonly shard: number
   readonly link: Link
 }
 
@@ -127,6 +130,8 @@ export class Backups {
   #reservedBytes = 0
   #cancelSweep: (() => void) | undefined
   #cancelExitCheck: (() => void) | undefined
+  /** Whether the table has got something that expires since the last sweep began. */
+  #isSweepDue = false
   #isProgressDue = false
   #isClosed = false
 
@@ -207,11 +212,13 @@ export class Backups {
     const { ownership, settings } = this.#ring
     const { backups = 0 } = settings
     const stats = { backups, keys: 0, backupKeys: 0, keysWithoutBackup: 0, bytes: this.table.bytes }
-    for (const { id, copy, holders } of this.table) {
-      const isOwned = ownership.isOwner(id)
-      stats[isOwned ? 'keys' : 'backupKeys'] += copy.size
-      if (isOwned && holders.filter(({ isClosed }) => !isClosed).length < backups) stats.keysWithoutBackup += copy.size
-    }
+    this.table.forEach((shard, id) => {
+      if (!ownership.isOwner(id)) return
+      const { size } = shard.copy
+      stats.keys += size
+      if (shard.holders.reduce(countOpen, 0) < backups) stats.keysWithoutBackup += size
+    })
+    stats.backupKeys = this.table.keys - stats.keys
     return stats
   }
 
@@ -289,8 +296,8 @@ export class Backups {
     if (this.#tenure.length > 0 && this.#tenure.at(-1) !== ownership.placement)
       if (this.#tenure.push(ownership.placement) > MAX_TENURE) this.#tenure = []
     const round = this.#round
-    if (round !== undefined && round.phase !== 'collecting' && round.held.some((shard) => !ownership.isHeld(shard)))
-      this.#round = undefined
+    const isTakenOver = round !== undefined && round.phase !== 'collecting' && round.phase !== 'comparing'
+    if (isTakenOver && round.held.some((shard) => !ownership.isHeld(shard))) this.#round = undefined
     if (this.#round === undefined && ownership.isConfirmed && !this.#isBystander) void this.#run()
     if (this.#round?.phase === 'synced') this.#waiters.notify()
     if (!this.isSettled) this.#dropUnkept()
@@ -315,7 +322,7 @@ export class Backups {
   }
 
   /** Handles a call of `METHODS.collect`, `METHODS.synced` or `METHODS.copy`. */
-  answer(method: string, reader: ByteReader, from: string): Uint8Array {
+  answer(method: string, reader: ByteReader, from: string): Uint8Array | Promise<Uint8Array> {
     const link = this.#links.get(from)
     const expected = reader.integer('a link id or a digest')
     const isCopy = method === METHODS.copy
@@ -324,27 +331,44 @@ export class Backups {
     this.#readHeader(reader, link)
     const phase = this.#round?.phase
     if (method === METHODS.synced && phase !== 'synced' && phase !== 'settled') return Uint8Array.of(ANSWERS.retry)
+    if (method === METHODS.collect) return this.#onCollect(reader, link)
     const body = writerFor()
     if (isCopy) applyRecords(this.table, reader, body, this.#ring.host.elapsed())
-    else if (method === METHODS.collect) this.#offerCopies(reader, body, link)
-    const writer = writerFor()
-    writer.byte(ANSWERS.done)
-    this.#writeHeader(writer, link)
+    const writer = this.#startAnswer(link)
     writer.raw(body.toBytes())
     return writer.toBytes()
   }
 
-  #offerCopies(reader: ByteReader, writer: ByteWriter, link: Link): void {
-    const { placement } = this.#view
-    if (!this.#isBystander) this.#outages.onView(this.#view)
+  #startAnswer(link: Link): ByteWriter {
+    const writer = writerFor()
+    writer.byte(ANSWERS.done)
+    this.#writeHeader(writer, link)
+    return writer
+  }
+
+  async #onCollect(reader: ByteReader, link: Link): Promise<Uint8Array> {
+    const view = this.#view
+    if (!this.#isBystander) this.#outages.onView(view)
     this.#readHistory(reader, link)
+    const isWanted = (): boolean => this.#view === view && !this.#isClosed
+    return (await inSteps(this.#ring.host, this.#offerCopies(link), isWanted)) ?? Uint8Array.of(ANSWERS.retry)
+  }
+
+  *#offerCopies(link: Link): Generator<void, Uint8Array> {
+    const { placement } = this.#view
+    const offers = writerFor()
+    for (const { id, copy } of this.table) {
+      if (copy.version > 0 && placement.owner(id)?.name === link.name) {
+        offers.integer(id)
+        writeDot(offers, copy)
+      }
+      yield
+    }
+    const writer = this.#startAnswer(link)
     this.#writeHistory(writer)
     this.table.writeSlots(writer)
-    for (const { id, copy } of this.table) {
-      if (copy.version === 0 || placement.owner(id)?.name !== link.name) continue
-      writer.integer(id)
-      writeDot(writer, copy)
-    }
+    writer.raw(offers.toBytes())
+    return writer.toBytes()
   }
 
   #writeHistory(into: ByteWriter): void {
@@ -457,8 +481,7 @@ export class Backups {
     this.#outages.onView(round.view)
     const offers = await Promise.all(links.map((link) => this.#ask(round, link, METHODS.collect)))
     if (!isCurrent()) return
-    this.#takeOver(round, offers.flat())
-    round.phase = 'restoring'
+    await inSteps(this.#ring.host, this.#takeOver(round, offers), isCurrent)
     this.#notify()
     await this.#waiters.wait(() => !isCurrent() || this.#unsynced.size + this.#preparing.shards === 0)
     if (isCurrent()) await this.#owner.reconcile?.(isCurrent)
@@ -468,13 +491,12 @@ export class Backups {
     await Promise.all(owners.map((link) => this.#ask(round, link, METHODS.synced)))
     await this.#waiters.wait(() => !isCurrent() || this.#owner.hasHandedOver())
     if (!isCurrent() || round.view.placement.candidates.length === 0 || !this.#ring.hasQuorum()) return
-    this.#settle(round.view)
-    round.phase = 'settled'
+    await inSteps(this.#ring.host, this.#settle(round), isCurrent)
     this.#notify()
   }
 
   /** Repeats a call until the member, in the round's view, has answered it. Resolves with the copies that it offers. */
-  async #ask(round: Round, link: Link, method: string): Promise<(Source & { readonly shard: number })[]> {
+  async #ask(round: Round, link: Link, method: string): Promise<Source[]> {
     const { host, settings, call } = this.#ring
     const keepsNone = (): [] => {
       link.backups = 'none'
@@ -489,7 +511,10 @@ export class Backups {
         const response = await call(link.name, method, writer.toBytes(), { timeoutMs: CALL_TIMEOUT_MS })
         if (this.#round !== round) break
         if (response[0] === ANSWERS.noCopies) return keepsNone()
-        if (response[0] === ANSWERS.done) return this.#readOffers(new ByteReader(response.subarray(1)), link, method)
+        if (response[0] === ANSWERS.done) {
+          const reading = this.#readOffers(new ByteReader(response.subarray(1)), link, method)
+          return (await inSteps(host, reading, () => this.#round === round)) ?? []
+        }
       } catch (error) {
         const isOlderVersion = error instanceof HearsayError && error.code === 'ERR_NO_HANDLER'
         if (isOlderVersion) return keepsNone()
@@ -499,7 +524,7 @@ export class Backups {
     return []
   }
 
-  #readOffers(reader: ByteReader, link: Link, method: string): (Source & { readonly shard: number })[] {
+  *#readOffers(reader: ByteReader, link: Link, method: string): Generator<void, Source[]> {
     const offers = []
     this.#readHeader(reader, link)
     if (method !== METHODS.collect) return []
@@ -509,39 +534,54 @@ export class Backups {
       const shard = reader.integer('a shard', 0, SHARD_COUNT - 1)
       const { writer, version } = readDot(reader)
       offers.push({ shard, writer, version, link })
+      yield
     }
     return offers
   }
 
-  /** Works out the state of each shard that this node owns, from the copies that all members have offered. */
-  #takeOver({ view, held }: Round, offers: readonly (Source & { readonly shard: number })[]): void {
+  /**
+   * Works out the state of each shard that this node owns, from the copies that all members have offered. The new states
+   * take effect together at the end, and each shard's holders are valid by themselves, so the work can be abandoned.
+   */
+  *#takeOver(round: Round, offers: readonly (readonly Source[])[]): Generator<void, void> {
+    const { view, held } = round
     const states = new Map<number, ShardState>(held.map((shard) => [shard, 'handoff']))
     const isTaken = (id: number): boolean => view.placement.owner(id)?.name === this.#self.name && !states.has(id)
+    const offered = new Map<number, Source[]>()
     const sources = new Map<number, Source[]>()
     const unsynced = new Set<number>()
-    for (const shard of this.table) {
-      shard.isSynced = isTaken(shard.id)
-      if (shard.holders.length > 0) shard.holders = shard.isSynced ? [] : shard.holders.filter((one) => !one.isClosed)
-    }
-    for (const offer of offers) {
-      if (!isTaken(offer.shard)) continue
-      const shard = this.table.open(offer.shard)
-      shard.holders = shard.holders.concat(offer.link)
-      shard.isSynced &&= shard.copy.isAt(offer)
-      if (!shard.copy.covers(offer)) sources.set(shard.id, [...(sources.get(shard.id) ?? []), offer])
-    }
-    for (const shard of this.table) {
-      const { id, holders } = shard
-      if (!isTaken(id) || (shard.copy.version === 0 && holders.length === 0)) {
-        shard.isSynced = false
-        continue
-      }
+    const compare = (shard: Shard, theirs: readonly Source[]): void => {
+      const { id, copy } = shard
+      const holders = theirs.map(({ link }) => link)
       const backups = view.holdersOf(id).slice(1) as Link[]
-      const isSafe = (shard.isSynced && holders.length >= backups.length) || this.stateOf(id) === 'serving'
-      shard.isSynced &&= backups.every((link) => holders.includes(link))
+      const newer = theirs.filter((offer) => !copy.covers(offer))
+      const areEqual = theirs.every((offer) => copy.isAt(offer))
+      const isSafe = (areEqual && holders.length >= backups.length) || this.stateOf(id) === 'serving'
+      shard.holders = holders
+      shard.isSynced = areEqual && backups.every((link) => holders.includes(link))
       if (!shard.isSynced) unsynced.add(id)
-      if (sources.has(id) || !isSafe) states.set(id, sources.has(id) ? 'fetching' : 'restoring')
+      if (newer.length > 0) sources.set(id, newer)
+      if (newer.length > 0 || !isSafe) states.set(id, newer.length > 0 ? 'fetching' : 'restoring')
     }
+    for (const ofMember of offers) {
+      for (const offer of ofMember) {
+        if (isTaken(offer.shard)) offered.set(offer.shard, offered.get(offer.shard)?.concat(offer) ?? [offer])
+        yield
+      }
+    }
+    round.phase = 'comparing'
+    for (const shard of this.table) {
+      if (isTaken(shard.id) && shard.copy.version > 0) {
+        compare(shard, offered.get(shard.id) ?? [])
+        offered.delete(shard.id)
+      } else {
+        shard.isSynced = false
+        if (shard.holders.length > 0) shard.holders = shard.holders.filter((one) => !one.isClosed && !isTaken(shard.id))
+      }
+      yield
+    }
+    for (const [id, theirs] of offered) yield compare(this.table.open(id), theirs)
+    round.phase = 'restoring'
     this.#collected = view
     this.#tenure = [view.placement]
     this.#states = states
@@ -569,13 +609,16 @@ export class Backups {
   }
 
   /** Drops the copies that their owners have replaced. */
-  #settle(view: View): void {
+  *#settle(round: Round): Generator<void, void> {
+    this.#outages.onSettled(round.view, this.#now)
     for (const shard of this.table) {
-      if (view.holdersOf(shard.id).includes(this.#self)) continue
-      invariant(this.stateOf(shard.id) === 'foreign', 'an owner would drop its shard')
-      this.table.drop(shard)
+      if (!round.view.holdersOf(shard.id).includes(this.#self)) {
+        invariant(this.stateOf(shard.id) === 'foreign', 'an owner would drop its shard')
+        this.table.drop(shard)
+      }
+      yield
     }
-    this.#outages.onSettled(view, this.#now)
+    round.phase = 'settled'
   }
 
   #prepareMore(): void {
@@ -701,6 +744,10 @@ export class Backups {
     const { version } = copy
     const stored: Link[] = []
     while (generation === this.generation && shard.copy === copy && copy.version === version) {
+      if (this.#round?.phase === 'comparing') {
+        await this.#waiters.wait(() => this.#round?.phase !== 'comparing')
+        continue
+      }
       const targets = this.#targetsOf(shard)
       const collected = this.#collected
       // A member has gone. Its replacement is known when all others have seen that too.
@@ -765,17 +812,30 @@ export class Backups {
   }
 
   #scheduleSweep(delayMs: number): void {
+    this.#isSweepDue = true
     if (!this.#isClosed) this.#cancelSweep ??= this.#ring.host.schedule(delayMs, () => void this.#sweep())
   }
 
   /** Removes expired entries. Only the owner does so, as a write, so that no failover brings one back. */
   async #sweep(): Promise<void> {
+    const writes: Promise<boolean>[] = []
+    this.#isSweepDue = false
+    this.table.forgetOldResults()
+    const mayExpire = await inSteps(this.#ring.host, this.#removeExpired(writes), () => !this.#isClosed)
+    await Promise.all(writes)
+    this.#cancelSweep = undefined
+    if (mayExpire === true || this.#isSweepDue || this.table.hasResults)
+      this.#scheduleSweep(writes.length === SWEEP.maxShards ? SWEEP.busyIntervalMs : SWEEP.intervalMs)
+  }
+
+  /** Starts the writes of one sweep. Returns whether any entry has a TTL. */
+  *#removeExpired(writes: Promise<boolean>[]): Generator<void, boolean> {
     const { host, ownership } = this.#ring
     const now = host.elapsed()
-    const writes: Promise<boolean>[] = []
     let mayExpire = false
-    this.table.forgetOldResults()
-    for (const { id, copy } of this.table) {
+    for (const shard of this.table) {
+      yield
+      const { id, copy } = shard
       mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
       if (copy.nextExpiry > now || this.stateOf(id) !== 'serving' || !ownership.serves(id)) continue
       const [key] = copy.expired(now)
@@ -786,10 +846,7 @@ export class Backups {
       })
       if (writes.push(this.update(key, this.generation, remove, id)) === SWEEP.maxShards) break
     }
-    await Promise.all(writes)
-    this.#cancelSweep = undefined
-    if (mayExpire || this.table.hasResults)
-      this.#scheduleSweep(writes.length === SWEEP.maxShards ? SWEEP.busyIntervalMs : SWEEP.intervalMs)
+    return mayExpire
   }
 }
 
@@ -799,6 +856,10 @@ export function tooLarge(bytes: number): HearsayError {
     'ERR_TOO_LARGE',
     `the value has ${bytes} bytes, but the limit with backups is ${MAX_COPIED_BYTES}`,
   )
+}
+
+function countOpen(count: number, { isClosed }: Link): number {
+  return isClosed ? count : count + 1
 }
 
 function invariant(holds: boolean, problem: string): asserts holds {

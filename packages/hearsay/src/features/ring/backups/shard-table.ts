@@ -35,6 +35,8 @@ interface Slot {
 export class ShardTable {
   /** The approximate memory of all entries, in bytes. */
   bytes = 0
+  /** The number of entries that have a value. */
+  keys = 0
   readonly #shards = new Map<number, Shard>()
   readonly #slots = new Map<number, Slot>()
   readonly #now: () => number
@@ -58,6 +60,10 @@ export class ShardTable {
     return this.#shards.values()
   }
 
+  forEach(visit: (shard: Shard, id: number) => void): void {
+    this.#shards.forEach(visit)
+  }
+
   get(id: number): Shard | undefined {
     return this.#shards.get(id)
   }
@@ -71,15 +77,16 @@ export class ShardTable {
   apply(shard: Shard, change: Change): void {
     const { copy } = shard
     const isCurrent = change.result === undefined || this.#register(shard, change.result)
-    this.bytes -= copy.bytes
+    this.#count(copy, -1)
     copy.apply(isCurrent ? change : { ...change, result: undefined })
-    this.bytes += copy.bytes
+    this.#count(copy, 1)
     if (change.result !== undefined || copy.nextExpiry < Number.POSITIVE_INFINITY) this.#onExpiring()
   }
 
   replace(shard: Shard, copy: ShardCopy): void {
     const { results = [] } = copy
-    this.bytes += copy.bytes - shard.copy.bytes
+    this.#count(shard.copy, -1)
+    this.#count(copy, 1)
     shard.copy = copy
     copy.results = undefined
     for (const result of results) if (this.#register(shard, result)) (copy.results ??= []).push(result)
@@ -87,7 +94,7 @@ export class ShardTable {
   }
 
   drop(shard: Shard): void {
-    this.bytes -= shard.copy.bytes
+    this.#count(shard.copy, -1)
     shard.copy = new ShardCopy()
     this.#shards.delete(shard.id)
   }
@@ -122,6 +129,11 @@ export class ShardTable {
       if (sequence > (this.#slots.get(slot)?.sequence ?? 0)) this.#set(slot, { sequence, forgetAt, shard: undefined })
     }
     if (this.hasResults) this.#onExpiring()
+  }
+
+  #count({ bytes, size }: ShardCopy, sign: 1 | -1): void {
+    this.bytes += sign * bytes
+    this.keys += sign * size
   }
 
   /** Makes a result the latest of its slot, unless there is a later one. */
