@@ -2,7 +2,7 @@
 import { callbackify } from 'node:util'
 import { type Session, type SessionData, Store } from 'express-session'
 import { checkOptions, numbers } from 'hearsay-common'
-import type { OpenShardedMap, ShardedMap } from '../../features/sharded-map/index.ts'
+import { DESTROYED_SESSION, type OpenShardedMap, type ShardedMap } from '../../features/sharded-map/index.ts'
 import { checkShardedMap } from '../../plugin-api/check-node.ts'
 
 /** Options for {@link SessionStore}. */
@@ -21,9 +21,7 @@ interface Stored {
 
 const DAY_MS = 86_400_000
 const MAX_TTL_MS = 1e13
-/** The value of a destroyed session. */
-const TOMBSTONE = ''
-const MIN_TOMBSTONE_MS = 3_600_000
+const { value: TOMBSTONE, minTtlMs: MIN_TOMBSTONE_MS } = DESTROYED_SESSION
 /** How many sessions `all()`, `length()` and `clear()` work on at once. */
 const BATCH = 100
 
@@ -42,6 +40,8 @@ export class SessionStore extends Store {
   readonly #ttlMs: number
   /** What is known of the sessions that were loaded or saved. Any other session of express-session is new. */
   readonly #stored = new WeakMap<object, Stored | undefined>()
+  /** How long a session that only the other side of a partition has may still last. */
+  #longestTtlMs: number
 
   /** @param map - A map for sessions only. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMap, options: SessionStoreOptions = {}) {
@@ -49,7 +49,8 @@ export class SessionStore extends Store {
     checkShardedMap(map)
     this.#map = map as OpenShardedMap<unknown>
     this.#ttlMs = checkOptions(options, { ttlMs: numbers(1, MAX_TTL_MS) }).ttlMs ?? DAY_MS
-    this.#map.useTombstone(TOMBSTONE, MIN_TOMBSTONE_MS)
+    this.#longestTtlMs = this.#ttlMs
+    this.#map.useForSessions()
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {
@@ -153,7 +154,7 @@ export class SessionStore extends Store {
     const entry = await this.#map.getEntry(id)
     if (entry === undefined && !this.#map.mayBeSplit) await this.#map.delete(id)
     else if (entry?.value !== TOMBSTONE)
-      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry?.ttlMs ?? 0, MIN_TOMBSTONE_MS) })
+      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry?.ttlMs ?? this.#longestTtlMs, MIN_TOMBSTONE_MS) })
   }
 
   /** Prefers `maxAge`, because `touch()` does not update the stored `expires`. */
@@ -161,7 +162,9 @@ export class SessionStore extends Store {
     const { cookie } = session as Partial<SessionData>
     const untilExpiry = cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : undefined
     const maxAge = typeof cookie?.originalMaxAge === 'number' ? cookie.originalMaxAge : undefined // it can be `false`
-    return Math.min(maxAge ?? untilExpiry ?? this.#ttlMs, MAX_TTL_MS)
+    const ttlMs = Math.min(maxAge ?? untilExpiry ?? this.#ttlMs, MAX_TTL_MS)
+    if (ttlMs > this.#longestTtlMs) this.#longestTtlMs = ttlMs
+    return ttlMs
   }
 
   async #forEach(action: (id: string) => Promise<void>): Promise<void> {

@@ -134,25 +134,30 @@ it('keeps a session whose cookie ends with the browser, and lets no touch shorte
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
 })
 
-it.each([0, 2])('keeps a logout on member %i through a partition', async (side) => {
+it.each([
+  { side: 0, beforeMs: 15_000, afterMs: 1000, maxAge: 120_000 },
+  { side: 2, beforeMs: 15_000, afterMs: 1000, maxAge: 120_000 },
+  { side: 2, beforeMs: 1.1 * HOUR_MS, afterMs: 1.1 * HOUR_MS, maxAge: 24 * HOUR_MS },
+])('keeps a logout through a partition, also on an owner without a store: %j', async (plan) => {
+  const { side, beforeMs, afterMs, maxAge } = plan
+  const data = { user: 'asha', cookie: { originalMaxAge: maxAge } }
   const net = virtualNetwork({ seed: 1, plugins: [shardedMap()] })
   const nodes = await net.createCluster(3)
   const maps = nodes.map((member) => member.shardedMap('sessions'))
-  const stores = maps.map((map) => new SessionStore(map))
+  const stores = maps.map((map, i) => i !== 1 && new SessionStore(map))
   const [ending, saving] = [stores[side], stores[2 - side]] as [SessionStore, SessionStore]
   const ids = Array.from({ length: 30 }, (_, i) => `id-${i}`)
   const save = () =>
-    net.settle(
-      Promise.all(ids.map((id) => promisify<string, object, void>(saving.set.bind(saving))(id, { user: 'asha' }))),
-    )
+    net.settle(Promise.all(ids.map((id) => promisify<string, object, void>(saving.set.bind(saving))(id, data))))
   await net.settle(Promise.all(maps.map((map) => map.ready())))
   await save()
   net.partition(nodes.slice(0, 2), nodes.slice(2))
-  await net.advance(15_000)
+  await net.advance(beforeMs)
   await net.settle(Promise.all(ids.map((id) => promisify(ending.destroy.bind(ending))(id))))
-  await net.advance(1000)
+  await net.advance(afterMs)
   await save()
   net.heal()
-  await net.advance(30_000)
+  await net.advance(180_000)
+  await save()
   expect(await net.settle(promisify(saving.length.bind(saving))())).toBe(0)
 })

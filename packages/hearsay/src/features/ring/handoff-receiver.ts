@@ -3,7 +3,7 @@ import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Holds } from './holds.ts'
-import type { KeyStates } from './key-states.ts'
+import { andThen, type KeyStates } from './key-states.ts'
 import { shardOf } from './protocol/placement.ts'
 
 /** Installs the state of each key that a previous owner hands over. Acknowledges a state only after installing it. */
@@ -41,7 +41,12 @@ export class HandoffReceiver {
       return number === 0 ? undefined : number - 1
     }
     const states = Array.from({ length }, () => ({ key: reader.text('a key'), bytes: reader.bytes('a state') })).map(
-      (state) => ({ ...state, ageMs: readOptional('an age'), base: readOptional('a version') }),
+      (state) => ({
+        ...state,
+        ageMs: readOptional('an age'),
+        base: readOptional('a version'),
+        origin: readOptional('a version'),
+      }),
     )
     const outcomes = new Uint8Array(length).fill(OUTCOMES.pending)
     const installs = states.map(async (state, i) => {
@@ -60,13 +65,15 @@ export class HandoffReceiver {
     if (previous !== undefined) await previous
     if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
     if (hooks.isWriting(key)) return OUTCOMES.failed // a hook that has timed out could overwrite this state
+    const states = this.#states
+    const isIdle = !this.#holds.has(key)
     const hold = this.#holds.add(key, false) // eviction would leave the state behind
     const timeout = new AbortController()
     try {
       const install = (): unknown => {
-        if (this.#states === undefined) throw new Error('this member opened the ring without the option "state"')
+        if (states === undefined) throw new Error('this member opened the ring without the option "state"')
         this.#onReceived(key)
-        return this.#states.install(state, from, timeout)
+        return andThen(isIdle && states.undoLateWrites(key), () => states.install(state, from, timeout))
       }
       await hooks.write(key, install, hold.release)
       counters.keysReceived++

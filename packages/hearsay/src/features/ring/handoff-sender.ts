@@ -2,7 +2,7 @@ import { errorMessage, HearsayError } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
-import type { KeyStates } from './key-states.ts'
+import { andThen, type KeyStates } from './key-states.ts'
 import { Loans } from './loans.ts'
 import { shardOf } from './protocol/placement.ts'
 import { METHODS, writerFor } from './wire.ts'
@@ -222,7 +222,7 @@ export class HandoffSender {
         continue
       }
       this.#sending.set(key, owner)
-      const read = this.#ring.hooks.call(() => states.outgoing(key))
+      const read = this.#ring.hooks.call(() => andThen(states.undoLateWrites(key), () => states.outgoing(key)))
       void this.#move(key, read, owner, batch, states)
       reads.push(read)
     }
@@ -281,8 +281,8 @@ export class HandoffSender {
       writer.text(key)
       writer.bytes(bytes)
     }
-    for (const { ageMs, base } of states)
-      for (const number of [ageMs, base]) writer.integer(Math.ceil(number ?? -1) + 1)
+    for (const { ageMs, base, origin } of states)
+      for (const number of [ageMs, base, origin]) writer.integer(Math.ceil(number ?? -1) + 1)
     const options = { timeoutMs: settings.handoffTimeoutMs }
     const outcomes = await call(owner, METHODS.handoff, writer.toBytes(), options).catch(() => refused)
     return outcomes.length === states.length ? outcomes : refused

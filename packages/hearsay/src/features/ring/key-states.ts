@@ -15,6 +15,9 @@ export type Commit = () => Eventual<void>
 const MAX_CHECKED_BYTES = 65_536
 /** The number of keys whose latest change is remembered. */
 const MAX_CHANGES = 100_000
+/** How long backups may outlive their key's move to a member that keeps none. They are dropped when the ring settles. */
+const ORIGIN_MS = 3_600_000
+const DELETED = new Uint8Array(0)
 
 /** Calls `use` with a value, at once if it is not a promise. */
 export function andThen<T, R>(value: Eventual<T>, use: (value: T) => Eventual<R>): Eventual<R> {
@@ -27,11 +30,16 @@ export class KeyStates {
   protected readonly state: RingState<unknown>
   /** The states that this node's codec rejects. They stay encoded, and move on like any other. */
   protected readonly undecodable: Map<string, { readonly bytes: Uint8Array; readonly error: Error }> = new Map()
+  /** The keys that have arrived with backups which this node has not updated. Their deletion must be handed over too. */
+  protected readonly origins: Map<string, { readonly version: number; readonly until: number }> = new Map()
   /** When keys were last changed, on this node's clock. The later change wins a conflict. */
   readonly #changedAt = new BoundedMap<string, number>(MAX_CHANGES)
   readonly #large = new Set<string>()
   /** The keys on which work that was cut off is still running, each with the state that it has without that work. */
-  readonly #cutOff = new Map<string, { running: number; bytes: Uint8Array | undefined }>()
+  readonly #cutOff = new Map<
+    string,
+    { running: number; valid?: { readonly bytes: Uint8Array | undefined } | undefined }
+  >()
 
   constructor(ring: RingContext, state: RingState<unknown>) {
     this.ring = ring
@@ -39,12 +47,25 @@ export class KeyStates {
   }
 
   keys(): string[] {
-    return [...this.state.keys(), ...this.undecodable.keys()]
+    const now = this.ring.host.elapsed()
+    for (const [key, { until }] of this.origins) if (until <= now) this.origins.delete(key)
+    const keys = [...this.state.keys(), ...this.undecodable.keys()]
+    const deleted = [
+      ...this.origins.keys(),
+      ...[...this.#cutOff].flatMap(([key, { valid }]) => (valid?.bytes ? key : [])),
+    ]
+    return deleted.length === 0 ? keys : [...new Set([...keys, ...deleted])]
   }
 
   /** Returns whether `state` has the key's current state. */
   isCurrent(key: string): boolean {
     return !this.undecodable.has(key)
+  }
+
+  /** Called when the application may change a key outside of a handler or hold. Such changes must not be undone. */
+  onDirectUse(key: string): void {
+    const known = this.#cutOff.get(key)
+    if (known !== undefined) known.valid = undefined
   }
 
   /**
@@ -53,6 +74,10 @@ export class KeyStates {
    * @throws {HearsayError} `ERR_UNDECODABLE`
    */
   begin(key: string): Eventual<Commit> {
+    return andThen(this.ring.settings.concurrent ? undefined : this.undoLateWrites(key), () => this.prepare(key))
+  }
+
+  protected prepare(key: string): Eventual<Commit> {
     const { settings } = this.ring
     this.assertDecodable(key)
     if (!settings.checksState || (this.#large.has(key) && !this.#cutOff.has(key))) return () => this.onChanged(key)
@@ -62,7 +87,7 @@ export class KeyStates {
           const isRestorable = !(before instanceof Error || settings.concurrent)
           return andThen(isRestorable ? this.put(key, before) : undefined, () => Promise.reject(after))
         }
-        this.#remember(key, after)
+        this.remember(key, after)
         if ((after?.length ?? 0) > MAX_CHECKED_BYTES) this.#large.add(key)
         return before instanceof Error || !isSame(before, after) ? this.onChanged(key) : undefined
       })
@@ -71,43 +96,65 @@ export class KeyStates {
 
   /** Called when running work loses its key. {@link onCutOffEnded} follows when that work has ended. */
   onCutOff(key: string): void {
-    const { checksState, merge } = this.ring.settings
-    if (!checksState || merge !== undefined) return
-    const known = this.#cutOff.get(key)
-    if (known !== undefined) return void known.running++
-    this.#cutOff.set(key, { running: 1, bytes: undefined })
-    void andThen(this.#tryRead(key), (bytes) => bytes instanceof Error || this.#remember(key, bytes))
+    const { checksState, merge, backups } = this.ring.settings
+    if (backups === undefined && (!checksState || merge !== undefined)) return
+    const known = this.#cutOff.get(key) ?? { running: 0 }
+    known.running++
+    known.valid = undefined // the state moves as it is now
+    this.#cutOff.set(key, known)
   }
 
-  /** Returns a function that undoes the late writes of work that was cut off, if the state without them is known. */
-  onCutOffEnded(key: string): (() => unknown) | undefined {
+  /** @param isIdle - Whether no other work is changing the key. */
+  onCutOffEnded(key: string, isIdle: boolean): unknown {
     const known = this.#cutOff.get(key)
-    if (known !== undefined && --known.running === 0) this.#cutOff.delete(key)
-    return known && (() => this.put(key, known.bytes))
+    try {
+      return isIdle ? this.undoLateWrites(key) : undefined
+    } finally {
+      if (known !== undefined && --known.running === 0) this.#cutOff.delete(key)
+    }
+  }
+
+  /** Removes what cut-off work has written since the key's state last left, arrived or was committed. */
+  undoLateWrites(key: string): Eventual<unknown> {
+    const valid = this.#cutOff.get(key)?.valid
+    if (valid === undefined) return undefined
+    return andThen(this.#tryRead(key), (bytes) =>
+      bytes instanceof Error || !isSame(bytes, valid.bytes) ? this.put(key, valid.bytes) : undefined,
+    )
   }
 
   /** Deletes a key's state, even if it cannot be decoded. Returns whether there was one. */
   async discard(key: string): Promise<boolean> {
     const existed = this.undecodable.has(key) || (await this.ring.hooks.call(() => this.state.get(key))) !== undefined
+    const origin = this.origins.get(key)
     await this.ring.hooks.write(key, () => this.remove(key))
+    if (origin !== undefined) this.origins.set(key, origin)
     return existed
   }
 
   /** Returns what a key's next owner needs, or undefined if it needs nothing. */
   outgoing(key: string): Eventual<KeyState | undefined> {
-    return andThen(this.read(key), (bytes) => bytes && this.withAge(key, bytes))
+    return andThen(this.read(key), (bytes) => this.describe(key, bytes))
   }
 
   /** Removes a key from this node. */
   remove(key: string): unknown {
     this.#changedAt.delete(key)
     this.#large.delete(key)
-    this.#remember(key, undefined)
+    this.origins.delete(key)
+    this.remember(key, undefined)
     return this.undecodable.delete(key) || this.state.delete(key)
   }
 
   /** Installs a state from a key's previous owner. If the hooks are synchronous, `get` and `set` run in the same tick. */
-  install({ key, bytes, ageMs }: KeyState, from: string, timeout: AbortController): unknown {
+  install(state: KeyState, from: string, timeout: AbortController): unknown {
+    const { key, base, origin: version = base ?? 0 } = state
+    if (version > 0) this.origins.set(key, { version, until: this.ring.host.elapsed() + ORIGIN_MS })
+    return this.receive(state, from, timeout)
+  }
+
+  protected receive({ key, bytes, ageMs }: KeyState, from: string, timeout: AbortController): unknown {
+    if (bytes.length === 0) return undefined
     const { settings, ownership, counters, host, warn } = this.ring
     const changedAt = ageMs === undefined ? undefined : host.elapsed() - ageMs
     const accept = (): unknown => {
@@ -117,7 +164,7 @@ export class KeyStates {
     }
     return andThen(this.state.get(key), (local) => {
       if (local === undefined) return accept()
-      if (sameBytes(encode(settings, local, 'state'), bytes)) return this.#remember(key, bytes)
+      if (sameBytes(encode(settings, local, 'state'), bytes)) return this.remember(key, bytes)
       counters.conflicts++
       const received = settings.merge && this.#tryDecode(bytes)
       if (received !== undefined && !(received instanceof Error))
@@ -145,7 +192,7 @@ export class KeyStates {
   /** Replaces a key's state with an encoded one, or with none. */
   protected put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
     const decoded = bytes && this.#tryDecode(bytes)
-    this.#remember(key, bytes)
+    this.remember(key, bytes)
     this.undecodable.delete(key)
     if (bytes === undefined || decoded === undefined) return this.state.delete(key)
     if (!(decoded instanceof Error)) return this.#set(key, decoded.value, timeout)
@@ -155,9 +202,12 @@ export class KeyStates {
     return this.state.delete(key)
   }
 
-  protected withAge(key: string, bytes: Uint8Array): KeyState {
+  protected describe(key: string, bytes: Uint8Array | undefined, base?: number): KeyState | undefined {
+    const origin = base === undefined || bytes === undefined ? this.origins.get(key)?.version : undefined
     const changedAt = this.#changedAt.get(key)
-    return { key, bytes, ageMs: changedAt === undefined ? undefined : this.ring.host.elapsed() - changedAt }
+    const ageMs = changedAt === undefined ? undefined : this.ring.host.elapsed() - changedAt
+    if (bytes !== undefined) return { key, bytes, ageMs, base, origin }
+    return origin === undefined ? undefined : { key, bytes: DELETED, ageMs, base: origin }
   }
 
   protected onChanged(key: string, at: number = this.ring.host.elapsed()): void {
@@ -173,9 +223,9 @@ export class KeyStates {
     throw new HearsayError('ERR_UNDECODABLE', message, { cause })
   }
 
-  #remember(key: string, bytes: Uint8Array | undefined): void {
+  protected remember(key: string, bytes: Uint8Array | undefined): void {
     const known = this.#cutOff.get(key)
-    if (known !== undefined) known.bytes = bytes
+    if (known !== undefined) known.valid = { bytes }
   }
 
   #set(key: string, value: unknown, timeout: AbortController): unknown {

@@ -219,6 +219,43 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     expect(values).toEqual(['away', 'back', undefined])
   })
 
+  it.each([
+    'away update back write away',
+    'away update back write read',
+    'away delete write join',
+    'away delete write back',
+  ])('ignores the write of a cut-off hold that is still running: %s', async (plan) => {
+    const { net, members, add, ask } = await start(2, register)
+    const [a, b] = members
+    const key = KEYS.find((one) => a.ring.owns(one)) as string
+    const steps: Record<string, () => unknown> = {
+      away: () => a.ring.setWeight(0),
+      back: () => a.ring.setWeight(1),
+      read: () => ask(b, key),
+      update: () => ask(b, key, 'new'),
+      delete: () => net.settle(b.ring.deleteState(key)),
+      write: () => a.state.set(key, 'late'),
+      join: () => add(),
+    }
+    await ask(b, key, 'old')
+    await net.settle(a.ring.acquire(key))
+    for (const step of plan.split(' ')) {
+      await steps[step]?.()
+      await net.advance(8000)
+    }
+    expect(await ask(b, key)).toBe(plan.includes('update') ? 'new' : undefined)
+  })
+
+  it('lets timers run during a loop of holds', async () => {
+    const { net, members } = await start(1, register)
+    const startedAt = net.now
+    const loop = async (): Promise<number> => {
+      for (let i = 0; i < 1000; i++) await (await members[0].ring.acquire('k'))?.release()
+      return net.now
+    }
+    expect(await net.settle(loop())).toBeGreaterThan(startedAt)
+  })
+
   it('survives an outage in which no member has a majority', async () => {
     const { net, members, askAll } = await start(3, (state) => ({ ...register(state), requireQuorum: true }), 3)
     const [a, b, c] = members
@@ -268,6 +305,37 @@ describe('a ring with backups', () => {
       expect(await askAll(members[0])).toEqual(new Set([1]))
     },
   )
+
+  it('loses nothing if a member without backups comes and goes while a new owner is blocked', async () => {
+    const { net, members, add, askAll } = await start(1, register)
+    net.addLatency(5)
+    await askAll(members[0], 1)
+    const blocked = await add()
+    while (blocked.state.size === 0) await net.advance(1)
+    await net.advance(1)
+    net.block(blocked.node, 1500)
+    const plain = await add(REGISTER)
+    await net.advance(700)
+    await net.settle(plain.node.leave())
+    expect(await askAll(members[0])).toEqual(new Set([1]))
+  })
+
+  it('does not bring back what a member without backups has deleted while a holder was blocked', async () => {
+    const { net, members, add, ask, askAll } = await start(2, register)
+    const [a, blocked] = members
+    const plain = await add(REGISTER)
+    const leaver = await add()
+    net.addLatency(5)
+    await net.advance(5000)
+    await askAll(a, 1)
+    net.block(blocked.node, 2000)
+    const leaving = leaver.node.leave()
+    await net.advance(300)
+    const keys = [...plain.state.keys()]
+    await net.settle(Promise.all(keys.map((key) => a.ring.deleteState(key))))
+    await net.settle(Promise.all([leaving, plain.node.leave()]))
+    for (const key of keys) expect(await ask(a, key)).toBeUndefined()
+  })
 
   it('lets requests wait for a frozen backup while their keys move', async () => {
     const { net, members, add, askAll } = await start(2, register)

@@ -39,6 +39,8 @@ import { checkKey, METHODS, writerFor } from './wire.ts'
 /** How long a leaving member waits for its peers to learn that it no longer serves requests. */
 const ANNOUNCE_MS = 1000
 const SCAN_RETRY_MS = 500
+/** A hold needs no I/O, so a loop of them would keep timers and sockets from ever running. */
+const HOLDS_PER_TURN = 256
 /** The most keys that a report lists for the copies that a leaving member could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
 
@@ -91,6 +93,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   /** The values of the handoff counters when they were last logged. */
   readonly #logged = { keysSent: 0, keysReceived: 0 }
+  #acquired = 0
   #isReadyDue = true
   #isProgressDue = false
   /** Whether this node has ever had a quorum. */
@@ -121,7 +124,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
             hold: (key) => holds.add(key, false).release,
             onProgress: () => this.onProgress(),
             onLoss: (members) => this.#onLoss(members),
-            hasHandedOver: (shard) => this.#scanned === context.ownership.placement && !this.#sender.hasOutgoing(shard),
+            hasHandedOver: () => this.#scanned === context.ownership.placement && !this.#sender.hasOutgoing(),
+            hasOutgoing: (shard) => this.#sender.hasOutgoing(shard),
             reconcile: async (isCurrent) => backed?.reconcile(isCurrent),
             merge: (key, ours, theirs) => (merge ? backed?.merge(key, ours, theirs) : service?.merge(ours, theirs)),
           })
@@ -199,6 +203,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.context.host.reportLag()
     if (!this.server.serves(checkString('a key', key)) || this.#isStopped) return false
     this.standIns?.onServed(shardOf(key))
+    this.#states?.onDirectUse(key)
     return this.#states?.isCurrent(key) !== false
   }
 
@@ -287,6 +292,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
           hold.release()
         }
       }
+      if (run !== undefined && ++this.#acquired % HOLDS_PER_TURN === 0)
+        await new Promise<void>((resolve) => this.context.host.defer(resolve))
       return { release: () => (releasing ??= release()), signal: controller.signal }
     } catch (error) {
       hold.release()

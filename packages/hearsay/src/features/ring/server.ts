@@ -362,10 +362,11 @@ export class RingServer {
     const { states, sender, backups, holds } = this.#parts
     if (backups !== undefined) hold.isEvictable = false // a slow backup is not the handler's fault
     if (!hold.isReleased) return commit?.()
-    const undo = states?.onCutOffEnded(key)
     const hasMoved = !ownership.isOwner(shardOf(key)) && !sender.outgoing.has(key)
-    if (hasMoved && settings.merge === undefined) void hooks.write(key, () => states?.remove(key)).catch(() => {})
-    else if (undo !== undefined && !holds.has(key)) void hooks.write(key, undo).catch(() => {})
+    const isRemoved = hasMoved && settings.merge === undefined
+    const clean = (): unknown =>
+      andThen(states?.onCutOffEnded(key, !isRemoved && !holds.has(key)), () => isRemoved && states?.remove(key))
+    void hooks.write(key, clean).catch(() => {})
   }
 
   /** A closed ring and a caller that has gone are no errors of the request. */

@@ -10,6 +10,7 @@ import { OpenShardedMap } from './sharded-map.ts'
 import { RING_PREFIX, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
+export { DESTROYED_SESSION } from './wire.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 
 const DEFAULT_MAX_BYTES = 512 * 1024 * 1024

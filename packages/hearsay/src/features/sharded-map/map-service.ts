@@ -1,4 +1,4 @@
-import { badOption, type ByteReader, encodeUtf8, HearsayError, sameBytes } from 'hearsay-common'
+import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import {
   type Backups,
@@ -12,7 +12,7 @@ import {
   type Update,
   writerFor,
 } from '../ring/index.ts'
-import { CONDITIONS, OPERATIONS, readTtl, SCANS, writeTtl } from './wire.ts'
+import { CONDITIONS, DESTROYED_SESSION, OPERATIONS, readTtl, SCANS, writeTtl } from './wire.ts'
 
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
@@ -38,8 +38,7 @@ export class MapService implements Service {
   readonly subject: string
   readonly report: Service['report']
   readonly maxBytes: number
-  /** The encoded value with which an adapter marks a deleted key. It wins every conflict. */
-  tombstone: { readonly value: Uint8Array; readonly minTtlMs: number } | undefined
+  hasSessions = false
   readonly #codec: Codec<unknown>
   readonly #ring: () => OpenRing
 
@@ -64,7 +63,11 @@ export class MapService implements Service {
   }
 
   #isTombstone(value: Uint8Array | undefined): boolean {
-    return value !== undefined && this.tombstone !== undefined && sameBytes(value, this.tombstone.value)
+    try {
+      return value !== undefined && this.#decode(value) === DESTROYED_SESSION.value
+    } catch {
+      return false // a read of the key reports that it cannot be decoded
+    }
   }
 
   serve(key: string, shard: number, request: ByteReader): Uint8Array | Promise<Uint8Array | undefined> {
@@ -202,10 +205,13 @@ export class MapService implements Service {
       return current === undefined
         ? { response: NO }
         : { response: YES, entry: new Entry(dot, current.value, now + ttlMs) }
-    if (operation === OPERATIONS.revoke && this.tombstone !== undefined) {
-      const { value, minTtlMs } = this.tombstone
+    if (operation === OPERATIONS.revoke && this.hasSessions) {
+      const { value, minTtlMs } = DESTROYED_SESSION
       const response = current === undefined || this.#isTombstone(current.value) ? NO : YES
-      return { response, entry: new Entry(dot, value, Math.max(current?.expiresAt ?? 0, now + minTtlMs)) }
+      return {
+        response,
+        entry: new Entry(dot, encodeValue(this.#codec, value), Math.max(current?.expiresAt ?? 0, now + minTtlMs)),
+      }
     }
     const entry = this.#backups.tombstone(dot) // the other side of a partition may have the key
     if (current !== undefined) return { response: YES, entry }

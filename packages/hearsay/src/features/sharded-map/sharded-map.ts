@@ -86,10 +86,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#ring.backups?.mayBeSplit === true
   }
 
-  /** @internal Names the value that marks a deleted key, which is kept for at least `minTtlMs`. */
-  useTombstone(value: T, minTtlMs: number): void {
-    const service = this.#ring.context.settings.service as MapService
-    service.tombstone = { value: new Uint8Array(encodeValue(this.#codec, value)), minTtlMs }
+  /** @internal Makes an operator's deletion of a key a logout. */
+  useForSessions(): void {
+    ;(this.#ring.context.settings.service as MapService).hasSessions = true
   }
 
   async get(key: string, options: RequestOptions = {}): Promise<T | undefined> {

@@ -8,6 +8,9 @@ export const SCAN_METHOD = 'hearsay.map.scan'
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
 
+/** The value of a destroyed session, and the least time for which it is kept. On every member, it wins a conflict. */
+export const DESTROYED_SESSION = { value: 'hearsay:destroyed', minTtlMs: 3_600_000 } as const
+
 /**
  * The operations on one key. `inspect` and `revoke` are an operator's `get` and `delete`: the owner converts the value to
  * text, and applies the tombstones of a session store.

@@ -44,7 +44,7 @@ export class BackedStates extends KeyStates {
     return super.isCurrent(key) && !this.#needsEntry(key)
   }
 
-  override begin(key: string): Eventual<Commit> {
+  protected override prepare(key: string): Eventual<Commit> {
     const { generation } = this.#backups
     return andThen(this.#load(key), () => {
       this.assertDecodable(key)
@@ -68,7 +68,7 @@ export class BackedStates extends KeyStates {
     const isUncollected = this.#received.has(key) && (base ?? 0) > saved
     const isOutdated = this.#needsEntry(key) && !isUncollected
     const bytes = isOutdated ? this.#backups.get(key)?.value : await this.read(key)
-    return bytes && { ...this.withAge(key, bytes), base: isOutdated ? saved : base }
+    return this.describe(key, bytes, isOutdated ? saved : base)
   }
 
   override remove(key: string): unknown {
@@ -78,25 +78,24 @@ export class BackedStates extends KeyStates {
     })
   }
 
-  override install(state: KeyState, from: string, timeout: AbortController): unknown {
-    const { key, base, bytes } = state
+  protected override receive(state: KeyState, from: string, timeout: AbortController): unknown {
+    const { key, base } = state
+    const bytes = state.bytes.length === 0 ? undefined : state.bytes
     const isKnown = base !== this.#versionOf(key) || isSame(bytes, this.#backups.get(key)?.value)
-    if (base !== undefined && isKnown && this.#isServed(key)) return undefined
+    if (base !== undefined && isKnown && this.#isServed(key)) return this.origins.delete(key)
+    if (bytes === undefined && this.#received.has(key)) return undefined
     // Versions decide between saved states, so the local one is no rival.
     const isSaved = this.#installed.has(key) || this.#received.get(key) !== undefined
     const replaces = isSaved && (base !== undefined || this.#needsEntry(key))
-    return andThen(replaces ? this.put(key, bytes, timeout) : super.install(state, from, timeout), () => {
+    return andThen(replaces ? this.put(key, bytes, timeout) : super.receive(state, from, timeout), () => {
       this.#received.set(key, base)
       if (this.#isServed(key)) this.ring.host.defer(() => void this.#touch(key).catch(() => {}))
     })
   }
 
   override onCutOff(key: string): void {
-    this.#invalidate(key)
-  }
-
-  override onCutOffEnded(key: string): undefined {
-    this.#invalidate(key)
+    super.onCutOff(key)
+    if (!this.#received.has(key)) this.#invalidate(key)
   }
 
   /** Marks a key whose state must be replaced by its entry. */
@@ -189,6 +188,7 @@ export class BackedStates extends KeyStates {
 
   #setVersion(key: string, version: number): void {
     this.#received.delete(key)
+    this.origins.delete(key)
     if (version === 0) this.#installed.delete(key)
     else this.#installed.set(key, version)
   }
@@ -200,6 +200,7 @@ export class BackedStates extends KeyStates {
     let problem: unknown
     try {
       const bytes = await this.read(key)
+      this.remember(key, bytes)
       const build = (copy: ShardCopy, dot: Dot): Update | undefined => {
         if (isSame(bytes, copy.get(key)?.value)) return undefined
         const entry = bytes === undefined ? backups.tombstone(dot) : new Entry(dot, bytes, Number.POSITIVE_INFINITY)

@@ -63,8 +63,9 @@ export interface BackupsOwner {
   /** Called when a shard may have become available, or the ring settled. */
   onProgress(): void
   onLoss(members: readonly string[]): void
-  /** Returns whether this node has sent a shard's keys, or all keys, to their new owner. One without backups has no other source. */
-  hasHandedOver(shard?: number): boolean
+  /** Returns whether this node has sent all keys to their new owners. One without backups has no other source. */
+  hasHandedOver(): boolean
+  hasOutgoing(shard: number): boolean
   /** Brings the application's state in line with the served shards. It should stop once `isCurrent` returns false. */
   reconcile?(isCurrent: () => boolean): Promise<void>
   /** Combines two values of a key. Without a result, the later one wins. */
@@ -300,16 +301,24 @@ export class Backups {
     if (isTakenOver && round.held.some((shard) => !ownership.isHeld(shard))) this.#round = undefined
     if (this.#round === undefined && ownership.isConfirmed && !this.#isBystander) void this.#run()
     if (this.#round?.phase === 'synced') this.#waiters.notify()
-    if (!this.isSettled) this.#dropUnkept()
   }
 
-  /** An owner without backups does not update the copies, so they must be gone before it can hand its keys back. */
-  #dropUnkept(): void {
-    if (![...this.#links.values()].some(({ backups, weight }) => backups === 'none' && weight > 0)) return
-    for (const shard of this.table) {
-      const owner = this.#links.get(this.#view.placement.owner(shard.id)?.name ?? '')
-      if (owner?.backups === 'none' && this.#owner.hasHandedOver(shard.id)) this.table.drop(shard)
-    }
+  /** An owner without backups does not update the copies. If it fails, nobody knows which of them are outdated. */
+  #dropUnkept({ name }: Link): void {
+    for (const shard of this.table)
+      if (this.#view.placement.owner(shard.id)?.name === name && !this.#owner.hasOutgoing(shard.id))
+        this.table.drop(shard)
+  }
+
+  /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */
+  #watchFailed(link: Link, exit = { isKnown: false }): void {
+    const { host, node, checkExit } = this.#ring
+    this.#keepTombstones(TOMBSTONES.ttlMs)
+    host.schedule(TOMBSTONES.ttlMs / 3, () => {
+      if (this.#isClosed || exit.isKnown || node.member(link.name)?.status !== 'failed') return
+      checkExit(link.name, link.instance, () => (exit.isKnown = true))
+      this.#watchFailed(link, exit)
+    })
   }
 
   close(): void {
@@ -329,8 +338,11 @@ export class Backups {
     if (link === undefined || expected !== (isCopy ? link.id : this.#view.digest))
       return Uint8Array.of(isCopy ? ANSWERS.unknownLink : ANSWERS.retry)
     this.#readHeader(reader, link)
-    const phase = this.#round?.phase
-    if (method === METHODS.synced && phase !== 'synced' && phase !== 'settled') return Uint8Array.of(ANSWERS.retry)
+    if (
+      method === METHODS.synced &&
+      !((this.#round?.phase === 'synced' || this.isSettled) && this.#owner.hasHandedOver())
+    )
+      return Uint8Array.of(ANSWERS.retry)
     if (method === METHODS.collect) return this.#onCollect(reader, link)
     const body = writerFor()
     if (isCopy) applyRecords(this.table, reader, body, this.#ring.host.elapsed())
@@ -446,7 +458,7 @@ export class Backups {
   }
 
   #updateView(): void {
-    const { ownership, host, node } = this.#ring
+    const { ownership, host, node, settings } = this.#ring
     const { members } = ownership
     const digest = digestOf([...members, { instance: this.#self.instance, version: ownership.version }])
     if (digest === this.#view.digest) return
@@ -457,7 +469,8 @@ export class Backups {
       this.#links.delete(link.name)
       link.close()
       if (hasFailed || link.weight > 0) this.#outages.onAbsent(link.instance, !hasFailed)
-      if (hasFailed) this.#keepTombstones(TOMBSTONES.ttlMs)
+      if (hasFailed && !settings.requireQuorum) this.#watchFailed(link)
+      if (hasFailed && link.backups === 'none') this.#dropUnkept(link)
     }
     for (const { candidate, instance } of members) {
       const { name, weight } = candidate
@@ -487,8 +500,10 @@ export class Backups {
     if (isCurrent()) await this.#owner.reconcile?.(isCurrent)
     if (!isCurrent() || round.held.length > 0) return this.#notify()
     round.phase = 'synced'
-    const owners = links.filter(({ weight, backups }) => weight > 0 && backups !== 'none')
-    await Promise.all(owners.map((link) => this.#ask(round, link, METHODS.synced)))
+    // An owner without backups does not say when it has its keys, so every member must say that it has sent them.
+    const isMixed = links.some(({ weight, backups }) => weight > 0 && backups === 'none')
+    const awaited = links.filter(({ weight, backups }) => (weight > 0 || isMixed) && backups !== 'none')
+    await Promise.all(awaited.map((link) => this.#ask(round, link, METHODS.synced)))
     await this.#waiters.wait(() => !isCurrent() || this.#owner.hasHandedOver())
     if (!isCurrent() || round.view.placement.candidates.length === 0 || !this.#ring.hasQuorum()) return
     await inSteps(this.#ring.host, this.#settle(round), isCurrent)
@@ -683,7 +698,7 @@ export class Backups {
     if (later === 0 || (ours.isTombstone && theirs.isTombstone)) return winner
     counters.conflicts++
     const merged = ours.value && theirs.value && this.#owner.merge(key, ours.value, theirs.value)
-    if (merged !== undefined) return new Entry(dot, merged, winner.expiresAt)
+    if (merged !== undefined) return new Entry(dot, merged, Math.max(ours.expiresAt, theirs.expiresAt))
     warn(
       'ERR_HANDOFF_CONFLICT',
       `${settings.describeKey(key)} was changed on both sides of a partition: the later change wins`,
