@@ -49,6 +49,7 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['POST respond', 'RespondResponse', 'Respond to a query', { body: node.respondBody }],
   ],
   Stores: [
+    ['GET cluster-stores', 'ClusterStoresResponse', 'List the stores of all members'],
     ['GET stores', 'StoresResponse', 'List the stores'],
     ['GET store', 'EntryResponse', 'Read a key', { query: store.keyQuery }],
     ['PUT store', 'WriteResponse', 'Write a key', { body: store.setBody }],

@@ -7,9 +7,10 @@ import {
   type ReplicatedStore,
   type StoreInfo,
 } from 'hearsay'
-import { nearest } from 'hearsay-common'
+import { isVisitor, nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/plugin-api'
 import type { StoreApi } from 'hearsay/plugins'
+import { surveyStores } from './diagnosis/inventory.ts'
 import { RequestError } from './http/request-error.ts'
 import {
   hasLastingFolder,
@@ -83,6 +84,7 @@ export class AgentStores {
 
   /** Finds the stores that no other agent has, and registers them for handover when this agent leaves. */
   offerAll(): void {
+    if (isVisitor(this.#node.name)) return
     for (const [name, { isProvisional }] of this.#opened) if (!isProvisional) invitationsOf(this.#node).offer(name)
   }
 
@@ -274,11 +276,21 @@ export class AgentStores {
     return slot
   }
 
+  /** A visitor opens only the stores that members have, because its own would end with the command. */
+  async #settingsOfMembers(name: string): Promise<AgentStoreOptions> {
+    const { stores, silent } = await surveyStores(this.#node)
+    const found = stores.find((store) => store.name === name)
+    if (found !== undefined) return found.settings
+    if (silent.length > 0) throw this.#notFound(name, false)
+    const advice = 'list the stores with "hearsay stores", and choose one with --store'
+    throw new RequestError(404, 'ERR_NO_SUCH_STORE', `store "${name}" not found on any member: ${advice}`)
+  }
+
   /** Opens a store, and reports whether it is temporary (`isProvisional`). */
   async #openStore(name: string): Promise<{ readonly store: ReplicatedStore; readonly isProvisional: boolean }> {
     await this.#removing.get(name)
     const dataDir = this.#dataDir
-    const settings = this.#settings.get(name)
+    const settings = isVisitor(this.#node.name) ? await this.#settingsOfMembers(name) : this.#settings.get(name)
     if (dataDir === undefined)
       return {
         store: await this.#node.store(name, { codec: ANY_CODEC, ...settings }),

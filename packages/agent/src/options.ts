@@ -1,4 +1,5 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
+import { isVisitor } from 'hearsay-common'
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import {
   alertmanager,
@@ -158,7 +159,7 @@ export function toNodeOptions(
   wan?: HearsayNode,
 ): NodeOptions<AgentPlugins> {
   const {
-    datacenter = 'dc1',
+    datacenter = isVisitor(options.name) ? undefined : 'dc1', // a node without one can join any
     restartGraceMs,
     plugins: ownPlugins = [],
     insecureGossip,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { HearsayError } from 'hearsay'
-import { errorMessage } from 'hearsay-common'
+import { errorMessage, isVisitor } from 'hearsay-common'
 import type { Role } from '../consul/acl.ts'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import { checkHttps } from '../http/https.ts'
@@ -77,7 +77,8 @@ export class AgentAccess {
    * @throws {HearsayError} `ERR_FILE` if the write fails and clients need the generated token to authenticate.
    */
   async writeFile(): Promise<void> {
-    const { token, tokenDir, logger } = this.#options
+    const { name, token, tokenDir, logger } = this.#options
+    if (isVisitor(name)) return // its client is in the same process
     try {
       this.#file = await writeTokenFile(this.token, tokenDir)
     } catch (cause) {

@@ -167,3 +167,25 @@ export interface SessionsResponse extends Versioned {
   /** Whether some sessions or locks were left out of the response. */
   readonly isTruncated: boolean
 }
+
+/** The response of `GET /v1/hearsay/cluster-stores`: the replicated stores of all members. */
+export interface ClusterStoresResponse extends Versioned {
+  readonly stores: readonly {
+    readonly name: string
+    /** The number of keys in the largest replica. */
+    readonly size: number
+    readonly replicas: number
+    /** The name of the codec, or null if it is a custom one, or only agents have the store. */
+    readonly codec: string | null
+    /** The options that all replicas should share. A merge function is listed as `all`. */
+    readonly settings: {
+      readonly conflicts: Readonly<Record<string, 'all' | 'last-writer'>>
+      readonly tombstoneMs: number
+      readonly maxValueBytes: number
+      readonly maxKeys: number
+      readonly causalMs: number
+    }
+  }[]
+  /** The members that gave no valid answer. */
+  readonly silent: readonly string[]
+}

@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { AgentStores } from '../agent-stores.ts'
+import { surveyStores } from '../diagnosis/inventory.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import { validate } from '../http/validate.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
@@ -26,6 +27,7 @@ export function addBrowseRoutes(
     describeService(node, dns.domain, validate(requests.serviceQuery, query)),
   )
   http.get('/v1/hearsay/topics', ({ query }) => surveyTopics(node, validate(requests.topicsQuery, query).name))
+  http.get('/v1/hearsay/cluster-stores', () => surveyStores(node))
   http.get('/v1/hearsay/tail', ({ query }, reply) =>
     sendTail(node.topic(validate(requests.tailQuery, query).topic), reply),
   )

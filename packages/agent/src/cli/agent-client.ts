@@ -8,6 +8,7 @@ import type {
   CoordinatesResponse,
   DebugResponse,
   DataLossResponse,
+  ClusterStoresResponse,
   DifferenceResponse,
   DnsResponse,
   DoctorResponse,
@@ -48,6 +49,7 @@ import type {
   StoresResponse,
   TagsResponse,
   TopicLine,
+  TopicsResponse,
   TraceResponse,
   ViewResponse,
   ViewsResponse,
@@ -194,6 +196,14 @@ export class AgentClient {
   /** Returns the quarantined members. If `change` is given, it is applied first. */
   reputation(change?: object): Promise<ReputationResponse> {
     return this.#request(change === undefined ? 'GET' : 'POST', 'quarantine', change)
+  }
+
+  topics(): Promise<TopicsResponse> {
+    return this.#request('GET', 'topics')
+  }
+
+  clusterStores(): Promise<ClusterStoresResponse> {
+    return this.#request('GET', 'cluster-stores')
   }
 
   rings(): Promise<RingsResponse> {

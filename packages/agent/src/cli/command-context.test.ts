@@ -19,6 +19,15 @@ describe('the agent address', () => {
     expect(addressOf(undefined, '')).toBe('127.0.0.1:8500')
   })
 
+  // regression: consul-variables-break-the-cli
+  it("takes its scheme from CONSUL_HTTP_SSL only if it is Consul's", () => {
+    vi.stubEnv('CONSUL_HTTP_SSL', 'true')
+    vi.stubEnv('CONSUL_HTTP_ADDR', '127.0.0.1:3')
+    expect(addressOf('127.0.0.1:1', undefined)).toBe('127.0.0.1:1')
+    expect(addressOf(undefined, '127.0.0.1:2')).toBe('127.0.0.1:2')
+    expect(addressOf(undefined, undefined)).toBe('https://127.0.0.1:3')
+  })
+
   it('may be written as a URL', () => {
     expect(addressOf('http://127.0.0.1:1/', undefined)).toBe('127.0.0.1:1')
     expect(addressOf(undefined, 'http://[::1]:2')).toBe('[::1]:2')

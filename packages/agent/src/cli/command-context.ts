@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import type { Agent } from '../index.ts'
 import { AgentClient } from './agent-client.ts'
 import { accessFromEnvironment } from './agent-connection.ts'
 import { type ClientTls, TLS_OPTIONS } from './client-tls.ts'
@@ -15,6 +16,8 @@ export interface CommandContext {
 export interface ClientOptions extends ClientTls {
   readonly http?: string
   readonly json?: boolean
+  /** The agent in this process, if the command has joined the cluster itself. */
+  readonly visitor?: Agent
 }
 
 /** Adds the options shared by all commands that call an agent. */
@@ -31,11 +34,15 @@ export function addClientOptions(command: Command): Command {
 }
 
 /** Creates the client and output writer from a command's options. */
-export function createContext({ http, json = false, ...tls }: ClientOptions): CommandContext {
+export function createContext({ http, json = false, visitor, ...tls }: ClientOptions): CommandContext {
+  const output = new Output(outputMode(json))
+  if (visitor?.httpAddress !== undefined)
+    return { client: new AgentClient(visitor.httpAddress, undefined, { token: visitor.token, verify: true }), output }
   const { HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL = '' } = process.env
-  const configured = http || HEARSAY_HTTP_ADDR || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
-  const scheme = /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
+  const own = http || HEARSAY_HTTP_ADDR
+  const configured = own || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
+  const scheme = !own && /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
   const address = scheme + configured.replace(/^http:\/\//, '').replace(/\/+$/, '')
   const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
-  return { client, output: new Output(outputMode(json)) }
+  return { client, output }
 }

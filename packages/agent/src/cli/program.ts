@@ -3,6 +3,7 @@ import { VERSION } from '../version.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { examples } from './help.ts'
 import { runCommandLine } from './run-command-line.ts'
+import { allowVisit, endVisit } from './visit.ts'
 
 type CommandLoader = () => Promise<Command>
 
@@ -42,6 +43,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     watch: async () => (await import('./commands/watch.ts')).watchCommand(),
   },
   'Send and receive messages:': {
+    topics: async () => (await import('./commands/lists.ts')).topicsCommand(),
     publish: async () => (await import('./commands/publish.ts')).publishCommand(),
     subscribe: async () => (await import('./commands/subscribe.ts')).subscribeCommand(),
     event: async () => (await import('./commands/event.ts')).eventCommand(),
@@ -49,6 +51,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     monitor: async () => (await import('./commands/monitor.ts')).monitorCommand(),
   },
   'Read and write shared state:': {
+    stores: async () => (await import('./commands/lists.ts')).storesCommand(),
     store: async () => (await import('./commands/store.ts')).storeCommand(),
     kv: async () => (await import('./commands/kv.ts')).kvCommand(),
     lock: async () => (await import('./commands/lock.ts')).lockCommand(),
@@ -79,7 +82,7 @@ const LAB_COMMANDS = ['sim', 'plan', 'sweep', 'experiment', 'claims', 'maelstrom
 
 /** Runs the `hearsay` CLI and sets `process.exitCode`. */
 export async function main(args: readonly string[]): Promise<void> {
-  await runCommandLine(await createProgram(args), args)
+  await runCommandLine(await createProgram(args), args, endVisit)
 }
 
 /**
@@ -90,7 +93,7 @@ async function createProgram(args: readonly string[]): Promise<Command> {
   if (name === '--version' || name === '-V') return createRoot()
   if (LAB_COMMANDS.includes(name)) return createRoot().addCommand(labCommandStub(name))
   const load = Object.values(COMMAND_GROUPS).find((group) => Object.hasOwn(group, name))?.[name]
-  return load === undefined ? createFullProgram() : createRoot().addCommand(await load())
+  return load === undefined ? createFullProgram() : createRoot().addCommand(allowVisit(await load()))
 }
 
 /** Creates the program with all of its commands. */
@@ -98,7 +101,7 @@ export async function createFullProgram(): Promise<Command> {
   const root = createRoot()
   for (const [heading, loaders] of Object.entries(COMMAND_GROUPS)) {
     const commands = await Promise.all(Object.values(loaders).map((load) => load()))
-    for (const command of commands) root.addCommand(command.helpGroup(heading))
+    for (const command of commands) root.addCommand(allowVisit(command).helpGroup(heading))
   }
   root.commandsGroup(OTHER_GROUP).helpCommand('help [command]', 'show the help of a command')
   root.addHelpText('after', '\nThe simulator and the experiments are in a separate package, hearsay-lab.')

@@ -5,11 +5,16 @@ import { CliError, EXIT } from './exit-codes.ts'
  * Runs a commander program, reports any error on standard error, and sets `process.exitCode`. Never rejects.
  *
  * @param args - The command line, without the paths of Node.js and the script.
+ * @param cleanUp - Runs after the command. Its error replaces the command's.
  */
-export async function runCommandLine(program: Command, args: readonly string[]): Promise<void> {
+export async function runCommandLine(
+  program: Command,
+  args: readonly string[],
+  cleanUp?: () => unknown,
+): Promise<void> {
   throwInsteadOfExit(program)
   try {
-    await program.parseAsync([...args], { from: 'user' })
+    await program.parseAsync([...args], { from: 'user' }).finally(cleanUp)
   } catch (error) {
     process.exitCode = reportError(program.name(), error)
   }

@@ -1,5 +1,5 @@
 import type { Finding, Member } from 'hearsay'
-import { formatDurationUnits } from 'hearsay-common'
+import { formatDurationUnits, plural } from 'hearsay-common'
 import type { Findings } from './findings.ts'
 import type { SurveyedMember } from './survey.ts'
 
@@ -60,6 +60,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NOT_CAUGHT_UP: 'ready',
   ERR_LOCKED_OUT: 'ready',
   ERR_EXPECTED_TOO_LOW: 'voters',
+  ERR_NO_BACKUP: 'backups',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',
   ERR_FOREIGN_CLUSTER: 'datacenter',
@@ -81,7 +82,7 @@ export function diagnose(findings: Findings): CheckResult[] {
 function checkMembers({ members }: Findings): CheckOutcome {
   const dead = members.filter(({ status }) => status === 'failed').map(({ name }) => name)
   const live = members.filter(({ status }) => status === 'alive' || status === 'suspect').length
-  const found = live === 1 ? '1 live member (this node)' : `${live} live members`
+  const found = plural(live, 'live member') + (live === 1 && members.some(({ self }) => self) ? ' (this node)' : '')
   if (dead.length === 0) return ok(`${found}, none failed`)
   const advice = dead.length === 1 ? `hearsay why ${dead[0]}` : `hearsay why ${dead[0]}, and likewise for the others`
   return warning(`${found}, ${dead.length} failed: ${list(dead)}`, advice)
@@ -146,7 +147,7 @@ function checkViews({ comparison }: Findings): CheckOutcome {
 }
 
 function checkPartition({ partition, comparison }: Findings): CheckOutcome {
-  if (partition === undefined) return unknown('detection is disabled: see the "partition" setting')
+  if (partition === undefined) return checkVoters(comparison?.survey.members ?? [])
   const { quorumStatus, members, missing, brokenLinks } = partition
   const detail = missing.length === 0 ? '' : `, missing ${list(missing)}`
   if (quorumStatus === 'minority')
@@ -172,6 +173,15 @@ function checkPartition({ partition, comparison }: Findings): CheckOutcome {
     )
   if (missing.length === 0) return ok(`all ${members} members are reachable`)
   return warning(`this node is in the majority of the ${members} members${detail}`, `hearsay why ${missing[0]}`)
+}
+
+/** A node without a vote can only ask the voters. */
+function checkVoters(members: readonly SurveyedMember[]): CheckOutcome {
+  const voters = members.filter(({ quorumStatus }) => quorumStatus)
+  const without = voters.filter(({ quorumStatus }) => quorumStatus !== 'majority').map(({ name }) => name)
+  if (voters.length === 0) return unknown('detection is disabled: see the "partition" setting')
+  if (without.length === 0) return ok('all voters that responded are in the majority')
+  return failed(`no quorum on ${list(without)}`, 'Check the network between the voters, and start the missing ones')
 }
 
 function checkLag({ stats, comparison, self }: Findings): CheckOutcome {
@@ -271,10 +281,10 @@ function checkSeeds({ seeds }: Findings): CheckOutcome {
 }
 
 function checkStores({ stores, reported, now, members }: Findings): CheckOutcome {
-  if (stores.length === 0) return ok('none open on this node')
   const findings = reported.filter(isAboutStore)
   if (findings.length > 0)
     return warningFor(findings.map((one) => ({ ...one, message: `${one.code}: ${one.message}` })))
+  if (stores.length === 0) return ok('none open on this node')
   const single = stores.filter(({ size, peers }) => size > 0 && peers.length === 0).map(({ name }) => name)
   if (single.length > 0 && members.some(({ self, status }) => !self && isLive(status)))
     return warning(`only this node has ${list(single)}`, 'Add it to the "stores" setting of several agents')

@@ -4,6 +4,7 @@ import type { StoreApi } from 'hearsay/plugins'
 import { redactSeed } from '../config/redact.ts'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 import { revokedMembers } from './explain-strict.ts'
+import { takeInventory } from './inventory.ts'
 
 /** The data that the doctor's checks examine. */
 export interface Findings {
@@ -44,11 +45,12 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     node.join(addresses, { timeoutMs: STREAM_TIMEOUT_MS, replay: true }), // with replay, this is an ordinary push/pull that skips no events
     node.diagnosis.seeds(),
   ])
+  const inventory = await takeInventory(node)
   const revoked = revokedMembers(node)
   return {
     self: node.name,
     now: node.diagnosis.now,
-    members: node.members().filter(({ name, self }) => self || !revoked.has(name)),
+    members: inventory.members.filter(({ name, self }) => self || !revoked.has(name)),
     stats: node.stats(),
     comparison,
     streams,
@@ -57,7 +59,7 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     partition: node.partition?.view,
     stores: node.stores(),
     reported: [
-      ...node.findings(),
+      ...inventory.findings,
       ...(wan?.findings() ?? []).map((one) => ({ ...one, message: `WAN pool: ${one.message}` })),
     ],
     wanKeys: wan?.keys.ring,

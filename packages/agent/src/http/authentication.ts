@@ -52,7 +52,7 @@ const READER_ROUTES: ReadonlySet<string> = new Set([
       'evidence',
     ],
     ['services', 'service', 'dns', 'topics', 'rings', 'ring', 'ring/owners'],
-    ['stores', 'store/keys', 'store/value', 'kv', 'kv/keys', 'kv/sessions'],
+    ['stores', 'cluster-stores', 'store/keys', 'store/value', 'kv', 'kv/keys', 'kv/sessions'],
   ].flatMap((names) => names.map((name) => `GET /v1/hearsay/${name}`)),
 ])
 

@@ -1,8 +1,9 @@
 import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent, TraceOptions } from 'hearsay'
-import { badOption } from 'hearsay-common'
+import { badOption, isVisitor } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
+import { takeInventory } from '../diagnosis/inventory.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
@@ -124,7 +125,13 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
 
 function addReadRoutes(http: FastifyInstance, agent: RouteTarget): void {
   const { node } = agent
-  http.get('/v1/hearsay/members', (): MembersResponse => ({ schema: SCHEMA, members: node.members() }))
+  http.get(
+    '/v1/hearsay/members',
+    async (): Promise<MembersResponse> => ({
+      schema: SCHEMA,
+      members: isVisitor(node.name) ? (await takeInventory(node)).members : node.members(),
+    }),
+  )
   http.get('/v1/hearsay/stats', (): StatsResponse => ({ schema: SCHEMA, ...node.stats() }))
   http.get('/v1/hearsay/info', (): InfoResponse => agent.info())
   http.get('/v1/hearsay/status', (): StatusResponse => agent.status())

@@ -173,7 +173,7 @@ async function callBrowseRoutes(): Promise<void> {
   const request = { method: 'PUT', headers: { 'x-consul-token': agent.token } }
   const session = await fetch(`http://${agent.httpAddress}/v1/session/create`, request)
   const reads =
-    'services service?name=web topics?name=t store/keys?store=s store/value?store=s&key=k kv/keys kv?key=k kv/sessions'
+    'cluster-stores services service?name=web topics?name=t store/keys?store=s store/value?store=s&key=k kv/keys kv?key=k kv/sessions'
   for (const path of reads.split(' ')) await call(agent, `GET ${path}`)
   await call(agent, 'DELETE kv?key=k')
   await call(agent, `DELETE kv/session?id=${((await session.json()) as { ID: string }).ID}`)

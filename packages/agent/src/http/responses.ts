@@ -19,6 +19,7 @@ import type {
   UserEventDelivery,
 } from 'hearsay'
 import type { MessageArrival } from 'hearsay/admin'
+import { describeStructured } from '../browse/preview.ts'
 import type { CatalogStats, FederationStats, PayloadsStats } from 'hearsay/plugins'
 import type { HandlerStats } from '../handlers/handler-stats.ts'
 
@@ -200,6 +201,8 @@ export interface PayloadLine {
   readonly payload: string
   /** The payload as text, or null if it is not valid UTF-8. */
   readonly text: string | null
+  /** The value in JavaScript's notation, if the payload is in the format of the `structured` codec. */
+  readonly structured?: string
 }
 
 /** A user event in JSON form. */
@@ -300,7 +303,8 @@ export function toQueryResponseLine({ type, from, afterMs, payload }: QueryAnswe
 /** Converts a payload to JSON form. */
 export function payloadLine(payload: Uint8Array): PayloadLine {
   const bytes = Buffer.from(payload)
-  return { payload: bytes.toString('base64'), text: decodeText(bytes) }
+  const structured = describeStructured(bytes)
+  return { payload: bytes.toString('base64'), text: decodeText(bytes), ...(structured && { structured }) }
 }
 
 function decodeText(bytes: Buffer): string | null {

@@ -1,4 +1,4 @@
-import { DurationHistogram } from 'hearsay-common'
+import { DurationHistogram, isVisitor } from 'hearsay-common'
 import { decodeTags } from '../codec/index.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
@@ -68,9 +68,10 @@ export class Members {
     })
   }
 
-  /** Returns all members, including this node, sorted by name. */
+  /** Returns all members, including this node, sorted by name. Visitors are left out. */
   all(): readonly Member[] {
-    const members = [...this.#layers.serf.layer.members()].map((row) => this.#toMember(row))
+    const rows = [...this.#layers.serf.layer.members()].filter(({ node }) => !isVisitor(node))
+    const members = rows.map((row) => this.#toMember(row))
     return members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
   }
 
@@ -139,7 +140,7 @@ export class Members {
     }
     const member = this.#toMember(row, this.#events.isObserved(type))
     if (type === 'reap') this.#views.delete(member.name)
-    if (!member.self) this.#events.dispatch({ type, member })
+    if (!member.self && !isVisitor(member.name)) this.#events.dispatch({ type, member })
   }
 
   #release(name: string, peer: PeerId): void {
@@ -149,7 +150,7 @@ export class Members {
   }
 
   #emitAbout(name: string, type: string, details: object): Member | undefined {
-    const member = this.find(name)
+    const member = isVisitor(name) ? undefined : this.find(name)
     if (member !== undefined) this.#events.dispatch({ type, member, ...details })
     return member
   }

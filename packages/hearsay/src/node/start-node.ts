@@ -6,6 +6,7 @@ import {
   errorMessage,
   HearsayError,
   isError,
+  isVisitor,
   type NodeWarning,
   parseAddress,
   WAIT_RULES,
@@ -227,7 +228,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
     })
     this.#serf.on('leave', ({ member }) => {
-      if (member.node !== name && instanceIn(member.meta) !== undefined)
+      if (member.node !== name && instanceIn(member.meta) !== undefined && !isVisitor(member.node))
         this.#seeds.watcher.onMemberLeft(member.node, member.peer)
     })
     for (const type of ['join', 'reap'] as const)

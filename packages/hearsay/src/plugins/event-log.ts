@@ -1,4 +1,4 @@
-import { BoundedMap } from 'hearsay-common'
+import { BoundedMap, isVisitor } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
 import type { BaseNodeEvent, Logger, Member } from '../node/api.ts'
 import type { EventOf, Plugin } from '../node/plugin.ts'
@@ -56,6 +56,10 @@ export function eventLog(logger: Logger): Plugin {
       const instances = new Map<string, string | undefined>()
       let joinedAt = Number.POSITIVE_INFINITY
       void context.joined.then(() => (joinedAt = context.host.now()))
+      context.membership.serf.on('join', ({ member: { node, peer } }) => {
+        if (isVisitor(node))
+          limited.info({ visitor: node, address: context.membership.addressOf(peer) }, 'visitor joined')
+      })
       context.onEvent((baseEvent) => {
         const event = baseEvent as NodeEvent
         if (event.type === 'update' && isRestart(event.member, instances.get(event.member.name)))

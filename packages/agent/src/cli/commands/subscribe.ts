@@ -10,6 +10,7 @@ import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
 import { describeGap } from '../output/describe.ts'
 import type { Output } from '../output/output.ts'
+import { valueCell } from '../store/stored-cells.ts'
 
 interface SubscribeOptions extends ClientOptions {
   readonly order: OrderName
@@ -58,8 +59,8 @@ function print(output: Output, line: TopicLine): void {
   if (output.mode === 'json') output.json(line)
   else if (line.type === 'gap') process.stderr.write(`${describeGap(line.gap)}\n`)
   else {
-    const { id, from, text, payload } = line.message
-    const cells = [id, from, text ?? `(${payload})`].map(escapeForTerminal)
+    const { id, from } = line.message
+    const cells = [id, from, valueCell(line.message)].map(escapeForTerminal)
     output.line(output.mode === 'tsv' ? cells.join('\t') : `${pc.dim(timeOfDay(line.at))} ${cells[1]}: ${cells[2]}`)
   }
 }

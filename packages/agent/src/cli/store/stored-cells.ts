@@ -7,8 +7,8 @@ export function dateAndTime(at: number): string {
 }
 
 /** Returns a value as text, or as base64 in parentheses if it is not valid UTF-8. */
-export function valueCell({ text, payload }: Pick<EntryLine, 'text' | 'payload'>): string {
-  return text ?? `(${payload})`
+export function valueCell({ structured, text, payload }: Pick<EntryLine, 'structured' | 'text' | 'payload'>): string {
+  return structured ?? text ?? `(${payload})`
 }
 
 /** Returns a table cell that shows who wrote the entry. The cell exists only in strict mode. */

@@ -48,15 +48,20 @@ async function set(key: string, value: string, { ttl, ...options }: SetOptions):
   const ttlMs = ttl === undefined ? undefined : timerMs(ttl)
   printResult(
     options,
-    await client.setKey({ ...storeParameter(options), key }, await readValue(value), ttlMs, options.replicas),
+    await client.setKey({ ...storeParameter(options), key }, await readValue(value), ttlMs, replicasOf(options)),
   )
 }
 
 async function remove(key: string, options: WriteOptions): Promise<void> {
   printResult(
     options,
-    await createContext(options).client.deleteKey({ ...storeParameter(options), key }, options.replicas),
+    await createContext(options).client.deleteKey({ ...storeParameter(options), key }, replicasOf(options)),
   )
+}
+
+/** A visitor's own copy ends with the command, so it does not count. */
+function replicasOf({ replicas, visitor }: WriteOptions): number | undefined {
+  return visitor === undefined ? replicas : 1 + (replicas ?? 1)
 }
 
 /** Prints the result of a write if JSON output is requested. Otherwise prints nothing. */

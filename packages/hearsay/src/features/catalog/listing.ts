@@ -1,4 +1,4 @@
-import { decodeUtf8 } from 'hearsay-common'
+import { decodeUtf8, isVisitor } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import type { HealthCheck, NodeDescription, Service } from './api.ts'
 import { type CatalogRecord, decodeRecord, keyOf, type RestartPolicy } from './entries.ts'
@@ -168,7 +168,7 @@ export class Listing {
 
   /** Returns the current listing for a member. */
   #update(name: string): Owner | undefined {
-    const member = this.#context.node.member(name)
+    const member = isVisitor(name) ? undefined : this.#context.node.member(name)
     const [state, owner] = [this.#stateOf(name), this.#owners.get(name)]
     const { trust } = this.#context
     if (member === undefined || trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true) return undefined

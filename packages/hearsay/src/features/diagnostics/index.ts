@@ -1,3 +1,4 @@
+import { VISITOR_METHODS } from 'hearsay-common'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import { accrual } from '../accrual/index.ts'
 import { partition } from '../partition/index.ts'
@@ -6,7 +7,7 @@ import { queryEngine } from '../serf/index.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { JoinRefusals } from './join-refusals.ts'
 import { MemberHistoryLog } from './member-history-log.ts'
-import { handleDiagnosticQueries, REPORT, respondWithReport } from './responders.ts'
+import { describeNode, handleDiagnosticQueries, REPORT, respondWithReport } from './responders.ts'
 
 export type { Diagnosis } from './diagnosis.ts'
 export type * from './history-api.ts'
@@ -36,6 +37,7 @@ export function diagnostics(): Plugin<DiagnosticsApi> {
       // Not during setup, because that would install rpc early, and change the order of the leave hooks.
       context.hook('start', () => {
         context.use(rpc()).handle(REPORT, (payload) => respondWithReport(context, history, payload))
+        context.use(rpc()).handle(VISITOR_METHODS.node, (_payload, { from }) => describeNode(context, from))
       })
       return { diagnosis: new Diagnosis(context, queries, history, refusals) }
     },

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import { decodeUtf8, encodeUtf8, HearsayError, isVisitor, MAX_DESCRIBED } from 'hearsay-common'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
@@ -61,6 +61,17 @@ export function viewRequest(groups: readonly number[], after: string): Uint8Arra
     groups.reduce((bits, group) => bits | (1 << group), 0),
   )
   return request
+}
+
+/** Tells a visitor this node's findings, and the members that have failed or left. */
+export function describeNode({ node }: PluginContext, caller: string): string {
+  if (!isVisitor(caller)) throw new HearsayError('ERR_UNSUPPORTED', 'a node describes itself only to visitors')
+  const gone = ['failed', 'left'].flatMap((wanted) => node.members().filter(({ status }) => status === wanted))
+  const findings = node.findings().map((finding) =>
+    // The URL of a seed may contain a secret.
+    finding.code === 'ERR_NO_SEED' ? { ...finding, message: 'it is waiting for its seeds' } : finding,
+  )
+  return JSON.stringify({ findings: findings.slice(0, MAX_DESCRIBED), gone: gone.slice(0, MAX_DESCRIBED) })
 }
 
 function buildSurvey(

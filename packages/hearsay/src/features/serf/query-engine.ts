@@ -1,4 +1,4 @@
-import { copyPayload, HearsayError } from 'hearsay-common'
+import { copyPayload, HearsayError, isVisitor } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { QueryEvent } from '../../membership/serf/events.ts'
 import type { Query, SerfMessage } from '../../membership/serf/messages.ts'
@@ -45,7 +45,7 @@ export class QueryEngine {
     serf.layer.queries.setTagMatcher((filters) => matchesTags(context.node.tags, filters))
     serf.on('query', (event) => this.#onQuery(event))
     serf.on('query-answer', ({ query, isAck, from, payload }) => {
-      const running = this.#running.get(query)
+      const running = isVisitor(from) ? undefined : this.#running.get(query)
       running?.stream.push({ type: isAck ? 'ack' : 'response', from, payload, afterMs: this.#now() - running.sentAt })
     })
     serf.on('query-end', ({ query }) => this.#running.get(query)?.stream.end())

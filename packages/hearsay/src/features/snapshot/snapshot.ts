@@ -1,4 +1,4 @@
-import { HearsayError, type NodeWarning } from 'hearsay-common'
+import { HearsayError, isVisitor, type NodeWarning } from 'hearsay-common'
 import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io'
 import { maxLamportTime } from '../../core/lamport-clock.ts'
 import type { SerfMember } from '../../membership/serf/events.ts'
@@ -129,6 +129,7 @@ export class Snapshot {
   }
 
   #onAlive({ node, peer }: SerfMember): void {
+    if (isVisitor(node)) return
     const address = this.#context.membership.addressOf(peer)
     const isChanged = this.#state.alive.get(node) !== address
     this.#unconfirmed.delete(node)

@@ -130,6 +130,16 @@ export class OpenStore<T> {
       context.run(() => this.replica.mergeUnsaved(reserve.records, reserve.file.hasGap, () => this.#clearReserve()))
   }
 
+  /** Returns what a visitor needs to list the store, and to open it with the same settings. */
+  describe(): object {
+    const { codecName: codec, conflicts: policies, settings: limits } = this.#options
+    const conflicts = Object.entries(policies).map(([prefix, policy]) => [
+      prefix,
+      policy === 'last-writer' ? policy : 'all',
+    ])
+    return { name: this.name, size: this.replica.size, codec, conflicts, limits }
+  }
+
   /** Whether the handle is closed. The replica can outlive the handle while it copies its records to a peer. */
   get isClosed(): boolean {
     return this.#isClosed

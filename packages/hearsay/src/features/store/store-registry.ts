@@ -1,4 +1,12 @@
-import { badOption, checkName, HearsayError, type NodeWarning } from 'hearsay-common'
+import {
+  badOption,
+  checkName,
+  HearsayError,
+  isVisitor,
+  MAX_DESCRIBED,
+  type NodeWarning,
+  VISITOR_METHODS,
+} from 'hearsay-common'
 import { forkSignal, Waiters } from 'hearsay-common/io'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Drain } from '../../node/leave.ts'
@@ -12,6 +20,7 @@ import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
+import { rpc } from '../rpc/index.ts'
 import { type AnyOpenStore, OpenStore, type StoreServices } from './open-store.ts'
 import { STORE_PROTOCOL } from './protocol/protocol.ts'
 import { MAX_TOMBSTONE_MS } from './protocol/replica/options.ts'
@@ -60,7 +69,12 @@ export class StoreRegistry {
     const detector = context.use(partition())
     const discovery = context.use(rendezvous())
     const instance = Number.parseInt(context.node.instance, 16)
-    const ports = { rendezvous: discovery.layer, instance, hasJoined: () => this.#hasJoined }
+    const ports = {
+      rendezvous: discovery.layer,
+      instance,
+      hasJoined: () => this.#hasJoined,
+      isVisitor: isVisitor(context.node.name),
+    }
     const mounted = context.mount(STORE_PROTOCOL, (env, members) => new StoreMultiplexer(env, { ...ports, members }), {
       listensTo: [discovery],
     })
@@ -88,6 +102,15 @@ export class StoreRegistry {
     detector.partition?.healWith(new StoreHealing(context, () => this.#open().map(({ multiplexed }) => multiplexed)))
     context.diagnose(() => this.#open().flatMap((store) => this.#findingsOf(store)))
     context.hook('start', () => void context.joined.then(() => this.#onJoined()))
+    context.hook('start', () => {
+      const describe = (): string =>
+        JSON.stringify(
+          this.#open()
+            .slice(0, MAX_DESCRIBED)
+            .map((store) => store.describe()),
+        )
+      context.use(rpc()).handle(VISITOR_METHODS.stores, describe)
+    })
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
       for (const waiters of this.#openingSteps.values())

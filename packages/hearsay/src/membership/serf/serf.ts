@@ -1,4 +1,4 @@
-import { sameBytes, utf8Length } from 'hearsay-common'
+import { isVisitor, sameBytes, utf8Length } from 'hearsay-common'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import { LamportClock } from '../../core/lamport-clock.ts'
@@ -325,7 +325,7 @@ export class Serf implements Layer<SerfMessage> {
     if (entry === undefined || (entry.status !== 'alive' && entry.status !== 'leaving')) return
     update(entry, view)
     // Serf checks only the intent. Here, SWIM's `left` state also counts as a graceful leave.
-    entry.status = entry.status === 'leaving' || view.state === 'left' ? 'left' : 'failed'
+    entry.status = entry.status === 'leaving' || view.state === 'left' || isVisitor(view.node) ? 'left' : 'failed'
     entry.goneAt = this.#env.now()
     if (entry.status === 'failed' && !this.#pruned.has(view.node)) this.#reconnector.add(view, 'failed')
     this.#emit({ type: entry.status === 'left' ? 'leave' : 'fail', member: snapshot(entry) })
@@ -614,7 +614,7 @@ export class Serf implements Layer<SerfMessage> {
       if (entry.status === 'alive') continue
       const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
-      if (isGone && now - entry.goneAt > retentionMs) this.#expire(entry)
+      if (isGone && (now - entry.goneAt > retentionMs || isVisitor(entry.node))) this.#expire(entry)
       if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
     }
     for (const entry of this.#members.excessGone()) this.#expire(entry)

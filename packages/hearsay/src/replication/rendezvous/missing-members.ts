@@ -1,3 +1,4 @@
+import { isVisitor } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { MissingMember, MissingMembers } from './protocol/witness.ts'
@@ -39,7 +40,7 @@ export function trackMissingMembers({
   let joinedAt = 0
   swim.on('joined', () => {
     const others = swim.layer.liveCount > MAX_PREDECESSORS + 1 ? [] : [...swim.layer.members()]
-    const live = others.filter(({ node, state }) => node !== swim.layer.node && state === 'alive')
+    const live = others.filter(({ node, state }) => node !== swim.layer.node && state === 'alive' && !isVisitor(node))
     predecessors = new Map(live.map(({ node }) => [node, predecessors.get(node) ?? false]))
     joinedAt = host.now()
   })

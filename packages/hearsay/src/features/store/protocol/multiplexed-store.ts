@@ -28,6 +28,8 @@ export interface StoreMultiplexerPorts {
   readonly instance: number
   /** Returns whether this node has joined its cluster, or knows that it is the first member. */
   readonly hasJoined: () => boolean
+  /** Whether this node is a visitor. No member then waits for its copy, or compares its settings. */
+  readonly isVisitor?: boolean
 }
 
 /** The configuration of a {@link MultiplexedStore}. */
@@ -105,8 +107,9 @@ export class MultiplexedStore {
       random: () => env.random(),
       isCatchingUp: () => this.isCatchingUp,
     })
-    this.replica = new StoreReplica(this.#env, this.peers, { ...setup, regions: this.peers }, options)
-    this.#settings = sharedSettings(setup, this.replica.options)
+    const isVisitor = (peer: PeerId): boolean => this.peers.isVisitor(peer)
+    this.replica = new StoreReplica(this.#env, this.peers, { ...setup, regions: this.peers, isVisitor }, options)
+    this.#settings = ports.isVisitor === true ? [] : sharedSettings(setup, this.replica.options)
   }
 
   get recordsSent(): number {
@@ -146,7 +149,7 @@ export class MultiplexedStore {
     const { replica } = this
     replica.start()
     const hasState = (): boolean => !this.isCatchingUp || !replica.isLoaded || replica.size + replica.tombstones > 0
-    this.#ports.rendezvous.register(this.interest, hasState)
+    this.#ports.rendezvous.register(this.interest, () => this.#ports.isVisitor !== true && hasState())
     this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
   }
 
@@ -207,7 +210,7 @@ export class MultiplexedStore {
   /** Tells the peers that the store is closed. */
   close(): void {
     this.#ports.rendezvous.leave(this.interest)
-    for (const { id } of this.peers.live) this.#env.send(id, { tag: STORES_TAGS.closed })
+    for (const { id } of [...this.peers.live, ...this.peers.visitors]) this.#env.send(id, { tag: STORES_TAGS.closed })
   }
 
   /** Sends a hello to the members that have reportedly opened the store. */
@@ -232,7 +235,7 @@ export class MultiplexedStore {
 
   onMemberGone(id: PeerId): void {
     const peer = this.peers.get(id)
-    if (peer !== undefined && hasStatus(peer, 'leaving') === true) this.peers.remove(id)
+    if (peer !== undefined && (peer.isVisitor || hasStatus(peer, 'leaving') === true)) this.peers.remove(id)
     this.peers.invalidate()
     this.replica.onPeerLost(id)
     this.#advance()
@@ -345,7 +348,8 @@ export class MultiplexedStore {
   #setStatus(status: number): void {
     if (status === this.#status) return
     this.#status = status
-    for (const { id } of [...this.peers.live, ...this.peers.failed]) this.#sendHello(id, false, [])
+    for (const { id } of [...this.peers.live, ...this.peers.failed, ...this.peers.visitors])
+      this.#sendHello(id, false, [])
   }
 
   #sendHello(to: PeerId, wantsReply: boolean, peers: readonly PeerId[]): void {

@@ -1,4 +1,4 @@
-import { randomInt, sampleItems } from 'hearsay-common'
+import { isVisitor, randomInt, sampleItems } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberLocation, PeerSampler } from '../../../core/ports.ts'
 import { REPLICA_STATUS } from './messages.ts'
@@ -9,6 +9,7 @@ export interface StoreMembers extends PeerSampler {
   /** The names of the live members whose store protocol version is incompatible with this node's. */
   readonly incompatible?: readonly string[]
   includes(peer: PeerId): boolean
+  nameOf?(peer: PeerId): string | undefined
   /** Returns a peer's location. Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation
   /** Returns a live peer's instance id: a random number that identifies the peer on all nodes. */
@@ -18,6 +19,7 @@ export interface StoreMembers extends PeerSampler {
 /** The state of a peer that has opened the store, or is reported to have done so. */
 export interface StorePeer {
   readonly id: PeerId
+  readonly isVisitor: boolean
   location: MemberLocation
   /** The `REPLICA_STATUS` flags in the peer's last message. Undefined until the peer has responded. */
   status: number | undefined
@@ -72,6 +74,15 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   /** The peers that are live members, but whose storage has failed. */
   get failed(): readonly StorePeer[] {
     return [...this.#known.values()].filter((peer) => this.#members.includes(peer.id) && hasStatus(peer, 'failed'))
+  }
+
+  /** The visitors that have the store open. They get new records, but count as no replica. */
+  get visitors(): readonly StorePeer[] {
+    return [...this.#known.values()].filter((peer) => peer.isVisitor && this.#members.includes(peer.id))
+  }
+
+  isVisitor(peer: PeerId): boolean {
+    return isVisitor(this.#members.nameOf?.(peer))
   }
 
   /**
@@ -131,7 +142,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
    */
   add(id: PeerId, mayEvict: boolean): StorePeer | undefined {
     const location = this.#members.locationOf(id)
-    const peer = { id, location, status: undefined, greetedAt: 0, mismatch: undefined }
+    const peer = { id, isVisitor: this.isVisitor(id), location, status: undefined, greetedAt: 0, mismatch: undefined }
     const all = [...this.#known.values()]
     const inRegion = all.filter((other) => other.location.region === location.region)
     const isRegionFull = inRegion.length >= (this.isNearby(peer) ? MAX_LOCAL_PEERS : MAX_REMOTE_PEERS)
@@ -161,7 +172,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
 
   #survey(): Topology {
     const members = [...this.#known.values()].filter(({ id }) => this.#members.includes(id))
-    const live = members.filter((peer) => hasStatus(peer, 'failed') !== true)
+    const live = members.filter((peer) => hasStatus(peer, 'failed') !== true && !peer.isVisitor)
     const failed = this.failed.filter((peer) => this.isNearby(peer))
     live.sort((a, b) => this.#distanceTo(a) - this.#distanceTo(b))
     const nearby = live.filter((peer) => this.isNearby(peer))
@@ -174,7 +185,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     }
     return {
       live,
-      neighbors: [...failed, ...nearby].map(({ id }) => id).reverse(),
+      neighbors: [...this.visitors, ...failed, ...nearby].map(({ id }) => id).reverse(),
       remotePeers: remote.map(({ id }) => id),
       gateways: [...gateways.values()].map(({ id }) => id),
       isCoordinator: nearby.every((peer) => !isSteady(peer) || this.#rankOf(peer) > this.#local.instance),

@@ -14,6 +14,7 @@ export interface AckWaiter {
 export interface ReplicationAcksHost {
   /** The timer kind. When such a timer fires, the owner must call {@link ReplicationAcks.onTimer}. */
   readonly timer: number
+  readonly isVisitor?: ((peer: PeerId) => boolean) | undefined
   /** Returns all live peers. */
   readonly peers: () => readonly PeerId[]
   /** Asks a peer to fetch everything that this replica has. */
@@ -95,6 +96,7 @@ export class ReplicationAcks {
   }
 
   #count(waiters: readonly AckWaiter[], peer: PeerId): void {
+    if (this.#host.isVisitor?.(peer) === true) return
     for (const waiter of waiters)
       if (waiter.peers.add(peer).size >= waiter.others && this.#waiting.delete(waiter)) waiter.callback()
   }

@@ -49,6 +49,8 @@ const SETTLE_MS = 30_000
 
 /** The dependencies and per-prefix configuration of a {@link StoreReplica}. */
 export interface StoreReplicaSetup {
+  /** Returns whether a peer's copy is too short-lived to confirm a write. Default: never. */
+  readonly isVisitor?: (peer: PeerId) => boolean
   /** By default, the records are kept in memory. */
   readonly storage?: RecordStorage | undefined
   /** Returns the wall-clock time in milliseconds since the Unix epoch. */
@@ -155,6 +157,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#pulls = new PullRequests(env, bandwidth, TIMER.pull)
     this.#acks = new ReplicationAcks(env, {
       timer: TIMER.acks,
+      isVisitor: setup.isVisitor,
       peers: () => [...sampler.neighbors, ...regions.remotePeers],
       requestPull: (peer, callback) => this.requestPull(peer, callback),
     })

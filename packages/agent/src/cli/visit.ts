@@ -1,0 +1,77 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { type Command, Option } from 'commander'
+import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import type { Agent } from '../index.ts'
+import { CliError, EXIT } from './exit-codes.ts'
+import { collect } from './repeatable-options.ts'
+
+/** The commands that are about the cluster, and so need no agent of their own host. */
+const COMMANDS = [
+  ['members', 'doctor', 'diff-views', 'ping', 'reach', 'monitor', 'ui'],
+  ['topics', 'subscribe', 'publish', 'stores', 'store', 'ring'],
+].flat()
+/** The subcommands of `store` that are about one agent's replica. */
+const OWN_REPLICA = ['diff', 'repair', 'quarantine', 'accept-data-loss']
+
+/** Each flag sets the agent's setting of the same name. */
+const FLAGS = {
+  join: ['--join <SEED>', 'join through this member for as long as the command runs (HEARSAY_JOIN); repeatable'],
+  keyFile: ['--key-file <FILE>', 'file with the cluster key (HEARSAY_KEY_FILE or HEARSAY_KEY)'],
+  bind: ['--bind <HOST:PORT>', 'gossip address of this command (default: a free port)'],
+  advertise: ['--advertise <HOST:PORT>', 'address at which the members reach it'],
+} as const
+
+/** The values of the flags, by setting. */
+export type VisitFlags = Readonly<Record<string, readonly string[]>>
+
+/** An agent in this process, which has joined a cluster for one command. */
+export interface Visit {
+  readonly agent: Agent
+  /** Leaves the cluster. @throws {CliError} If the visit was cut short, or no member has its writes. */
+  end(): Promise<void>
+}
+
+let visit: Visit | undefined
+
+/** Lets a command join the cluster itself, if that suits it. Call {@link endVisit} after it has run. */
+export function allowVisit(parent: Command): Command {
+  if (!COMMANDS.includes(parent.name())) return parent
+  const commands = parent.commands.length > 0 ? parent.commands : [parent]
+  for (const command of commands.filter((one) => !OWN_REPLICA.includes(one.name()))) {
+    for (const [flags, help] of Object.values(FLAGS)) {
+      const option = new Option(flags, help).conflicts('http').helpGroup('Without an agent:')
+      command.addOption(option.argParser((value, previous?: readonly string[]) => collect(value, previous ?? [])))
+    }
+    command.hook('preAction', async () => {
+      const flags: VisitFlags = Object.fromEntries(Object.entries(command.opts()).filter(([name]) => name in FLAGS))
+      if (!(await wantsVisit(flags, command.opts()['http']))) return
+      visit = await (await import('./visitor.ts')).startVisit(flags)
+      command.setOptionValue('visitor', visit.agent)
+    })
+  }
+  return parent
+}
+
+/** Leaves the cluster, if a command has joined one. */
+export async function endVisit(): Promise<void> {
+  await visit?.end().finally(() => (visit = undefined))
+}
+
+/** An agent's own container has `HEARSAY_JOIN` too, so the variable counts only where there is no agent. */
+async function wantsVisit(flags: VisitFlags, http: unknown): Promise<boolean> {
+  const { HEARSAY_JOIN, HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR } = process.env
+  if (Object.keys(flags).length > 0) {
+    if ('join' in flags || HEARSAY_JOIN) return true
+    throw new CliError(EXIT.usage, '--key-file, --bind and --advertise need a seed: add --join, or set HEARSAY_JOIN')
+  }
+  if (!HEARSAY_JOIN || http || HEARSAY_HTTP_ADDR || CONSUL_HTTP_ADDR) return false
+  const { hostname, port } = new URL(`http://${DEFAULT_HTTP_ADDRESS}`)
+  const socket = connect(Number(port), hostname)
+  const isAbsent = await once(socket, 'connect', { signal: AbortSignal.timeout(1000) }).then(
+    () => false,
+    () => true,
+  )
+  socket.destroy()
+  return isAbsent
+}

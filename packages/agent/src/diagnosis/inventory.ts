@@ -1,0 +1,98 @@
+import { type Finding, HearsayError, type HearsayNode, type Member } from 'hearsay'
+import { isVisitor, MAX_DESCRIBED, VISITOR_METHODS } from 'hearsay-common'
+import * as v from 'valibot'
+import type { ClusterStoresResponse } from '../browse/responses.ts'
+import { SCHEMA } from '../http/responses.ts'
+
+const TIMEOUT_MS = 2000
+const MAX_RESPONSE_BYTES = 1024 * 1024
+/** How many members a visitor asks for their findings, and for the members that have gone. */
+const MAX_ASKED = 32
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+const text = (max: number) => v.pipe(v.string(), v.maxLength(max))
+const list = <Item extends v.GenericSchema>(item: Item) => v.pipe(v.array(item), v.maxLength(MAX_DESCRIBED))
+
+const storeList = list(
+  v.object({
+    name: text(128),
+    size: count,
+    codec: v.optional(text(16)),
+    conflicts: list(v.tuple([text(1024), v.picklist(['all', 'last-writer'])])),
+    limits: v.object({ tombstoneMs: count, maxValueBytes: count, maxKeys: count, causalMs: count }),
+  }),
+)
+
+const transport = v.picklist(['up', 'down', 'unknown'])
+const nodeReport = v.object({
+  findings: list(v.object({ code: text(64), message: text(4096), advice: text(4096) })),
+  gone: list(
+    v.object({
+      name: text(128),
+      instance: v.optional(text(12)),
+      address: text(64),
+      host: text(64),
+      port: count,
+      region: v.optional(text(64)),
+      zone: v.optional(text(64)),
+      status: v.picklist(['failed', 'left']),
+      tags: v.record(text(512), text(512)),
+      incarnation: count,
+      versions: v.tuple([count, count, count, count, count, count]),
+      statusLtime: count,
+      transports: v.object({ datagram: transport, stream: transport }),
+      self: v.literal(false),
+    }),
+  ),
+})
+
+/** Asks all members for their stores. */
+export async function surveyStores(node: HearsayNode): Promise<ClusterStoresResponse> {
+  const { answers, silent } = await askMembers(node, VISITOR_METHODS.stores, storeList)
+  const stores = new Map<string, ClusterStoresResponse['stores'][number]>()
+  for (const { name, size, codec = null, conflicts, limits } of answers.flatMap(([, own]) => own)) {
+    const known = stores.get(name)
+    const settings = { ...limits, conflicts: Object.fromEntries(conflicts) }
+    const isBetter = known === undefined || (known.codec === null && codec !== null) // an agent's store has no codec
+    const store = isBetter ? { name, codec, settings } : known
+    stores.set(name, { ...store, size: Math.max(size, known?.size ?? 0), replicas: 1 + (known?.replicas ?? 0) })
+  }
+  return { schema: SCHEMA, stores: [...stores.values()].sort(byName), silent }
+}
+
+/**
+ * Returns the node's members and findings. A visitor has not seen who failed before it joined, and runs none of the
+ * application's features, so it adds what the members report.
+ */
+export async function takeInventory(node: HearsayNode): Promise<{ members: Member[]; findings: Finding[] }> {
+  const { answers } = await askMembers(node, VISITOR_METHODS.node, nodeReport, isVisitor(node.name) ? MAX_ASKED : 0)
+  const members = [...answers.flatMap(([, { gone }]) => gone as Member[]), ...node.members()]
+  const reported = answers.flatMap(([name, { findings }]) =>
+    findings.map((finding) => ({ ...finding, message: `${name}: ${finding.message}` })),
+  )
+  return {
+    members: [...new Map(members.map((member) => [member.name, member])).values()].sort(byName),
+    findings: [...node.findings(), ...reported],
+  }
+}
+
+async function askMembers<T>(node: HearsayNode, method: string, schema: v.GenericSchema<unknown, T>, max = Infinity) {
+  const live = node.members().filter(({ instance, status }) => instance && (status === 'alive' || status === 'suspect'))
+  const answers: [member: string, answer: T][] = []
+  const silent: string[] = []
+  const ask = async ({ name }: Member): Promise<void> => {
+    try {
+      const response = await node.request(name, method, '', { timeoutMs: TIMEOUT_MS })
+      if (response.length > MAX_RESPONSE_BYTES) silent.push(name)
+      else answers.push([name, v.parse(schema, JSON.parse(Buffer.from(response).toString()), { abortEarly: true })])
+    } catch (error) {
+      if (!(error instanceof HearsayError && error.code === 'ERR_NO_HANDLER')) silent.push(name)
+    }
+  }
+  await Promise.all(live.slice(0, max).map(ask))
+  return { answers, silent: silent.sort() }
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name < b.name ? -1 : 1
+}

@@ -1,0 +1,39 @@
+import { VISITOR_PREFIX } from 'hearsay-common'
+import { expect, it } from 'vitest'
+import { store } from '../plugins/index.ts'
+import { virtualNetwork } from '../testing/index.ts'
+
+async function start(size: number) {
+  const net = virtualNetwork({ seed: 1, plugins: [store()] })
+  const seen: string[] = []
+  const logger = { debug() {}, info() {}, warn: (_: object, text: string) => seen.push(text), error() {} }
+  const app = await net.createNode({ name: 'app', logger })
+  for (let i = 1; i < size; i++) await net.createNode({ join: 'app', logger })
+  const flags = await app.store('flags')
+  await net.advance(10_000)
+  for (const type of ['join', 'suspect', 'fail', 'leave', 'reap'] as const) app.on(type, () => seen.push(type))
+  const visitor = await net.createNode({ name: `${VISITOR_PREFIX}1`, join: 'app' })
+  const copy = await visitor.store('flags', { maxKeys: 10 })
+  visitor.topic('news').messages()
+  await net.advance(3000)
+  return { net, app, flags, visitor, copy, seen }
+}
+
+it.each(['crash', 'cutPower', 'pause'] as const)('hides a visitor and its %s from the application', async (fault) => {
+  const { net, app, flags, visitor, seen } = await start(3)
+  const summary = await net.settle(app.query('ping', '', { timeoutMs: 500 }).summary)
+  expect(JSON.stringify([app.members(), app.stores(), summary])).not.toContain(VISITOR_PREFIX)
+  net.setInterval(() => void Promise.all([flags.set('k', 'v'), app.topic('news').publish('x')]), 200)
+  net[fault](visitor)
+  await net.advance(60_000)
+  expect([seen, app.findings(), app.member(visitor.name)]).toEqual([[], [], undefined])
+})
+
+it("sends a visitor a store's writes, but does not count it as a replica", async () => {
+  const { net, app, flags, copy } = await start(1)
+  const writing = flags.set('k', 'v', { replicas: 2, timeoutMs: 5000 }).catch(({ code }: { code: string }) => code)
+  await net.advance(50)
+  expect(copy.get('k')?.text).toBe('v')
+  expect(await net.settle(writing)).toMatch(/^ERR_/)
+  expect((await net.settle(app.leave())).unconfirmed).toMatchObject([{ name: 'flags', reason: 'no-peer' }])
+})
