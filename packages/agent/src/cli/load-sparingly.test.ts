@@ -13,9 +13,7 @@ describe('loadSparingly', () => {
   it('turns the compilers on again, even if loading fails', async () => {
     await expect(loadSparingly(() => Promise.reject(new Error('no')))).rejects.toThrow('no')
     const flags = vi.mocked(setFlagsFromString).mock.calls.flat()
-    expect(flags.slice(flags.length / 2)).toEqual(
-      flags.slice(0, flags.length / 2).map((flag) => flag.replace('no-', '').replace('=1', '=2')),
-    )
+    expect(flags.slice(-4)).toEqual(['--no-sparkplug', '--no-turbofan', '--sparkplug', '--turbofan'])
   })
 
   it('leaves the flags alone if the operator has set any', async () => {

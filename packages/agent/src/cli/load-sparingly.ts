@@ -1,23 +1,21 @@
 import { setFlagsFromString } from 'node:v8'
 
-/** Pairs of V8 flags. In each pair, the first flag reduces memory use and the second flag restores the default. */
-const FLAGS = [
-  ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
-  ['--no-sparkplug', '--sparkplug'],
-  ['--no-turbofan', '--turbofan'],
-] as const
+/** By default, V8 lets the heap grow to several times its live data, which doubles a busy agent's memory. */
+const HEAP_FLAGS = ['--semi-space-growth-factor=1', '--heap-growing-percent=50']
+/** The compilers that would spend memory on code which runs only once. */
+const COMPILERS = ['sparkplug', 'turbofan']
 
-/** The newest major version of Node.js on which `FLAGS` were tested. */
+/** The newest major version of Node.js on which these flags were tested. */
 const MAX_NODE_VERSION = 24
 
-/** Sets V8 flags that save memory while `load` imports modules. Restores the default flags afterward. */
+/** Keeps V8's heap small from now on, and turns its compilers off while `load` imports modules. */
 export async function loadSparingly<T>(load: () => Promise<T>): Promise<T> {
   if (!hasDefaultFlags()) return load()
-  for (const [flag] of FLAGS) setFlagsFromString(flag)
+  for (const flag of [...HEAP_FLAGS, ...COMPILERS.map((name) => `--no-${name}`)]) setFlagsFromString(flag)
   try {
     return await load()
   } finally {
-    for (const [, flag] of FLAGS) setFlagsFromString(flag)
+    for (const name of COMPILERS) setFlagsFromString(`--${name}`)
   }
 }
 
@@ -30,6 +28,6 @@ function hasDefaultFlags(): boolean {
   return (
     Number.parseInt(process.versions.node, 10) <= MAX_NODE_VERSION &&
     ['x64', 'arm64'].includes(process.arch) &&
-    !/jitless|lite.mode|sparkplug|turbofan|-opt|semi.space/.test(options)
+    !/jitless|lite.mode|sparkplug|turbofan|-opt|semi.space|heap.growing/.test(options)
   )
 }

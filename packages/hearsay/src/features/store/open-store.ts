@@ -43,6 +43,7 @@ export type AnyOpenStore = Pick<
   OpenStore<unknown>,
   | 'name'
   | 'subject'
+  | 'describe'
   | 'missing'
   | 'multiplexed'
   | 'siblings'
