@@ -14,6 +14,7 @@ import {
 import { mask } from './lint/mask.ts'
 import { parseFindings } from './lint/program-rules.ts'
 import { type Finding, createProject } from './lint/project.ts'
+import { regexRule } from './lint/regex-rule.ts'
 import type { Rule } from './lint/rule.ts'
 import { sourceRules } from './lint/rules.ts'
 import { testRules } from './lint/test-rules.ts'
@@ -211,6 +212,15 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
       'packages/hearsay/src/sim/a.test.ts': 'new Simulation({ seed: 1 })',
       'test/support/a.ts': 'new Stack(env)',
     },
+  },
+  {
+    rule: regexRule,
+    caught: {
+      'packages/agent/src/a.ts': 'key.replace(/ (?= *$)/g, "")',
+      'packages/agent/src/b.ts': 'const b = /^(a+)+$/',
+      'packages/agent/src/c.ts': 'new RegExp(`^${name}a*a*$`)',
+    },
+    allowed: { 'packages/agent/src/a.ts': 'const a = /^a+$/ // not /a+$/', 'packages/agent/src/a.test.ts': '/a+$/' },
   },
   {
     rule: namesRule,

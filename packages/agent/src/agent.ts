@@ -140,7 +140,7 @@ export class Agent implements AsyncDisposable {
       leave: () => this.#leaveThenClose(),
     })
     this.#addConsulRoutes(this.#servers.consul)
-    this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul)
+    this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul, options.kvIgnoreConsistent)
     void this.#closeWithNode()
   }
 
@@ -455,7 +455,10 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [] } = options
   handlers.forEach(checkHandler)
   checkAccess(options)
-  checkOptions({ ui: options.ui }, { ui: 'boolean' })
+  checkOptions(
+    { ui: options.ui, kvIgnoreConsistent: options.kvIgnoreConsistent },
+    { ui: 'boolean', kvIgnoreConsistent: 'boolean' },
+  )
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)

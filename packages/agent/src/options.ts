@@ -138,6 +138,11 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    * operations are refused.
    */
   readonly strongStore?: StrongStoreOptions | undefined
+  /**
+   * Whether an agent without a strong store answers KV reads with `?consistent` from its own copy, which may be stale.
+   * Use it for clients that always send the parameter, such as Traefik. Default: `false`, which refuses these reads.
+   */
+  readonly kvIgnoreConsistent?: boolean | undefined
   /** How long a leaving agent waits for peers to confirm that they have its data, in milliseconds. Default: 10,000. */
   readonly leaveTimeoutMs?: number | undefined
   /** Programs to run on membership events, user events and queries. */
@@ -186,6 +191,8 @@ export function toNodeOptions(
     services: _services,
     checks: _checks,
     scriptChecks: _scriptChecks,
+    checkTls: _checkTls,
+    kvIgnoreConsistent: _kvIgnoreConsistent,
     checkUpdateIntervalMs: _checkUpdateIntervalMs,
     nodeMeta: _nodeMeta,
     kubernetes,

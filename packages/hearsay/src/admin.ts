@@ -51,7 +51,7 @@ export type { ReputationReport } from './features/reputation/api.ts'
 export { describeRings, type RingDescription, type RingParticipant } from './features/ring/describe.ts'
 export { shardOf } from './features/ring/protocol/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
-export { assertWithinStepLimit } from './features/serf/tag-expression.ts'
+export { ExpressionBudget } from './features/serf/expression-budget.ts'
 export { deleteMapKey, readMapKey } from './features/sharded-map/inspect.ts'
 export type {
   BackupProgress,

@@ -47,6 +47,18 @@ describe('a health check', () => {
     expect(await outputOf(a, { http, headers: { Host: ['localhost'], ...padding(1100) } })).toContain(': 431 ')
   })
 
+  // regression: check-of-own-api-is-critical
+  it('gets the status, but not the body, of a harmless path of its own agent', async () => {
+    const a = await KvAgent.start('a', OPEN)
+    const get = (path: string, from = a): Promise<string> =>
+      outputOf(from, { http: `http://${from.agent.httpAddress}/v1/${path}` })
+    for (const path of ['status/leader', 'agent/self', 'health/checks/consul', 'health/node/a'])
+      expect(await get(path)).toMatch(/: 200 OK Output: $/)
+    for (const path of ['kv/secret', 'health/node/a?filter=Output==guess', 'status/leader?dc=dc1'])
+      expect(await get(path)).toMatch(/: 403 .*check \/v1\/hearsay\/health\/ready/)
+    expect(await get('status/leader', await startWithRules([]))).toContain(': 403 ')
+  })
+
   it('gets none from another agent, under another name for loopback, or after a redirect', async () => {
     const [a, b] = [await KvAgent.start('a'), await KvAgent.start('b', OPEN)]
     const urls = ['localhost', '0.0.0.0', '0x7f.1'].map(

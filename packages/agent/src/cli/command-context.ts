@@ -35,7 +35,7 @@ export function createContext({ http, json = false, ...tls }: ClientOptions): Co
   const { HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL = '' } = process.env
   const configured = http || HEARSAY_HTTP_ADDR || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
   const scheme = /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
-  const address = scheme + configured.replace(/^http:\/\//, '').replace(/\/+$/, '')
+  const address = scheme + configured.replace(/^http:\/\//, '').replace(/(?<!\/)\/+$/, '')
   const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
   return { client, output: new Output(outputMode(json)) }
 }

@@ -56,6 +56,8 @@ export class ClientConnection {
   client: string
   /** Whether the client has the rights of a local client. */
   isLoopback: boolean
+  /** Whether the client is a health check on this host. `isLoopback` is then false. */
+  isLocalCheck = false
   readonly #socket: Socket
   readonly #evict: (reason: string) => void
   readonly #closed = new AbortController()

@@ -92,15 +92,19 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     rpc: parseOff(settingValue<string>(settings, 'rpc')),
     rpcAuthKey: readSecret(settings, 'rpcAuthFile'),
     monitor: settingValue(settings, 'monitor'),
-    dns: [...settings.keys()].some((key) => key.startsWith('dns')) ? readDns(settings) : undefined,
+    dns: [...settings.keys()].some((key) => key.startsWith('dns') || key === 'recursors')
+      ? readDns(settings)
+      : undefined,
     metricsCompat: listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS),
     dataDir: settingValue(settings, 'dataDir'),
     stores: readStores(settings.get('stores')),
     strongStore: readStrongStore(settings),
+    kvIgnoreConsistent: settingValue(settings, 'kvIgnoreConsistent'),
     kubernetes: coerceSettings(settings.get('kubernetes'), KUBERNETES_DEFAULTS),
     handlers: readHandlers(settings.get('handlers')),
     ...readDefinitions(settings),
     scriptChecks: oneOf(settings, 'scriptChecks', ['off', 'local', 'all']),
+    checkTls: coerceSettings(settings.get('checkTls'), { cert: '', key: '' }),
     checkUpdateIntervalMs: readNumber(settings, 'checkUpdateIntervalMs'),
     nodeMeta: settingValue(settings, 'nodeMeta'),
   }

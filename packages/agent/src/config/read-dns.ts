@@ -23,6 +23,7 @@ export function readDns(settings: SettingsMap): DnsOptions {
     serviceTtlSeconds: Object.fromEntries(ttls.map(([name, text]) => [name, seconds('dnsServiceTtl', text) as number])),
     nodeTtlSeconds: seconds('dnsNodeTtl'),
     negativeTtlSeconds: seconds('dnsNegativeTtl'),
+    recursors: settingValue(settings, 'recursors'),
     onlyPassing: settingValue(settings, 'dnsOnlyPassing'),
     rateLimit: rateLimit === undefined ? undefined : Number(rateLimit),
   }

@@ -80,6 +80,12 @@ export const SETTINGS: readonly Setting[] = [
     help: 'UDP queries per second from one /24 network; further ones must use TCP (default 1000)',
   },
   {
+    key: 'recursors',
+    kind: 'list',
+    placeholder: 'IP[:PORT]',
+    help: 'name server that resolves the host names of services and nodes in DNS answers; repeatable',
+  },
+  {
     key: 'metricsCompat',
     kind: 'list',
     placeholder: 'NAMES',
@@ -160,6 +166,12 @@ export const SETTINGS: readonly Setting[] = [
     help: 'etcd setting: prefix, user, passwordFile, or the PEM files ca, cert and key; repeatable',
   },
   {
+    key: 'kvIgnoreConsistent',
+    kind: 'switch',
+    placeholder: '',
+    help: 'without a strong store, answer KV reads with ?consistent from a copy that may be stale',
+  },
+  {
     key: 'leaveTimeoutMs',
     kind: 'text',
     placeholder: 'MS',
@@ -192,6 +204,12 @@ export const SETTINGS: readonly Setting[] = [
     kind: 'text',
     placeholder: 'WHICH',
     help: 'checks that may run programs: off (default), local for those in the configuration, or all',
+  },
+  {
+    key: 'checkTls',
+    kind: 'map',
+    placeholder: 'KEY=FILE',
+    help: 'PEM files of the client certificate that checks present: cert and key; repeatable',
   },
   {
     key: 'checkUpdateIntervalMs',

@@ -79,7 +79,7 @@ async function metrics({ query }: ConsulRequest, agent: ConsulTarget): Promise<C
     const { contentType, text } = await agent.metrics.read()
     return { body: text, headers: { 'Content-Type': contentType } }
   }
-  const Timestamp = new Date().toISOString().replace(/T(.*)\..*/, ' $1 +0000 UTC')
+  const Timestamp = new Date().toISOString().replace(/T(.{8}).*/, ' $1 +0000 UTC')
   const Gauges = agent.metrics.series().map(([Name, Labels, Value]) => ({ Name, Value, Labels }))
   return { json: { Timestamp, Gauges, Points: [], Counters: [], Samples: [] } }
 }

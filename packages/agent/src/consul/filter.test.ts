@@ -43,7 +43,7 @@ describe('filters', () => {
     ['(ID == a', /expected "\)"/],
     ['ID == a b', /expected "and"/],
     ['ID matches "("', /Failed to compile/],
-    ['ID matches "(a?b?){999}"', /limited to 1000 steps/],
+    ['ID matches "(a?b?){999}"', /limited to 1000 states/],
     [`${'not '.repeat(40)}ID == a`, /nested more than 32/],
     [`ID == "${'x'.repeat(2048)}"`, /longer than 2048/],
   ])('rejects filter %# even without items', async (filter, message) => {

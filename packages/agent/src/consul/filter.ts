@@ -1,5 +1,5 @@
 import { errorMessage } from 'hearsay-common'
-import { assertWithinStepLimit, compileExpression } from 'hearsay/admin'
+import { compileExpression, ExpressionBudget } from 'hearsay/admin'
 import { SLICE_MS, takeTurn } from '../clients/turns.ts'
 import { type Expression, filterError, type Match, parseFilter } from './filter-parser.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'
@@ -14,11 +14,6 @@ type Predicate = (value: unknown) => boolean
 
 const MAX_EVALUATION_MS = 2000
 const MAX_SUBJECT_LENGTH = 8192
-/**
- * The maximum number of steps that regex matching may take for one item. It limits how long a filter blocks the event
- * loop.
- */
-const MAX_ITEM_STEPS = 1000 * MAX_SUBJECT_LENGTH
 
 /** Returns the items that match the request's `?filter`. @throws ConsulError 400 for an invalid filter. */
 export async function applyFilter<T>(
@@ -28,21 +23,23 @@ export async function applyFilter<T>(
 ): Promise<readonly T[]> {
   const text = request.query.get('filter')
   if (!text) return items
-  const patterns: { readonly expression: string }[] = []
-  let [itemSteps, spentMs] = [0, 0]
+  const budget = new ExpressionBudget()
+  let spentMs = 0
   const test = compile(parseFilter(text), shape, (expression) => {
-    const matches = compileRegex(expression, patterns)
-    const steps = assertWithinStepLimit([{ expression }])
+    const matches = compileRegex(expression, budget)
     return (value) => {
-      const { length } = String(value)
-      if (length > MAX_SUBJECT_LENGTH || (itemSteps += steps * length) > MAX_ITEM_STEPS) throw tooExpensive()
-      return matches(String(value))
+      if (String(value).length > MAX_SUBJECT_LENGTH) throw tooExpensive()
+      try {
+        return matches(String(value))
+      } catch {
+        throw tooExpensive()
+      }
     }
   })
   const selected: T[] = []
   let sliceStart = performance.now()
   for (const item of items) {
-    itemSteps = 0
+    budget.nextItem()
     if (test(item)) selected.push(item)
     const ms = performance.now() - sliceStart
     if (ms < SLICE_MS) continue
@@ -53,15 +50,9 @@ export async function applyFilter<T>(
   return selected
 }
 
-/**
- * Compiles a regular expression, and appends it to `patterns`.
- * @param patterns - The filter's patterns so far. Together, they must stay within the step limit.
- */
-function compileRegex(expression: string, patterns: { readonly expression: string }[]): (text: string) => boolean {
+function compileRegex(expression: string, budget: ExpressionBudget): (text: string) => boolean {
   try {
-    patterns.push({ expression })
-    assertWithinStepLimit(patterns)
-    return compileExpression(expression)
+    return compileExpression(expression, budget)
   } catch (error) {
     throw filterError(`Failed to compile regular expression ${JSON.stringify(expression)}: ${errorMessage(error)}`)
   }

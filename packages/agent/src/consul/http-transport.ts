@@ -6,6 +6,8 @@ import { promisify } from 'node:util'
 import { ClientConnection } from '../clients/client-connection.ts'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
+import { CHECK_HEADER } from '../services/probes/probe.ts'
+import { tokenOf } from './acl.ts'
 import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
 import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMatch, routeOf } from './router.ts'
@@ -25,6 +27,11 @@ const DISCONNECTED = new ConsulError(499, 'The client has disconnected')
 const SHUTDOWN_GRACE_MS = 1000
 const MIN_GZIP_BYTES = 1024
 const NO_BODY = Buffer.alloc(0)
+/** Matches the reads that have no effect, and whose status code reveals nothing about the catalog. */
+const HARMLESS_READ =
+  /^GET \/v1\/(?:status\/(?:leader|peers)|agent\/(?:self|version|members)|health\/(?:checks|node|service|state)\/[^?]+)$/
+const CHECK_REFUSAL =
+  'Permission denied: a health check has none of the rights of loopback: check /v1/hearsay/health/ready, or give the check an X-Consul-Token header'
 
 /** Serves a {@link ConsulRouter} over HTTP. */
 export class HttpTransport {
@@ -79,12 +86,17 @@ export class HttpTransport {
     const signal = this.#signalOf(socket)
     const hasBody = headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
     const query = queryOf(url)
+    const check = anonymousCheck(request, query)
     const startedAt = performance.now()
     let result: ConsulResponse
     this.#handling++
     try {
       if (this.#isClosing) throw new ConsulError(503, 'The agent is shutting down')
-      const permissions = this.#authorizer.permissionsOf({ query, headers, isLoopback })
+      const permissions = this.#authorizer.permissionsOf({
+        query,
+        headers,
+        isLoopback: isLoopback || check === 'harmless',
+      })
       // A web page has no token, so a client with a token may use any host name.
       const hostProblem =
         permissions.tokenName === undefined ? foreignHostProblem(request, this.#authorizer.hosts()) : undefined
@@ -94,7 +106,7 @@ export class HttpTransport {
       if (problem !== undefined) throw new ConsulError(403, `Permission denied: ${problem}`)
       const body = hasBody ? await readBody(request, routeOf(match, method)) : NO_BODY
       const call = { method, url, headers, body, isLoopback, client, permissions, signal }
-      result = await this.#router.dispatch(call, match)
+      result = forCheck(check, await this.#router.dispatch(call, match))
     } catch (error) {
       result = errorResponse(error)
       if (hasBody) discardBody(request)
@@ -108,6 +120,22 @@ export class HttpTransport {
       this.#handling--
     }
   }
+}
+
+/** Classifies the request of a health check that has no token. Returns undefined for any other request. */
+function anonymousCheck(
+  { method, url, headers, socket }: IncomingMessage,
+  query: URLSearchParams,
+): 'harmless' | 'other' | undefined {
+  if (!(CHECK_HEADER in headers) || tokenOf({ query, headers }) !== '') return undefined
+  return ClientConnection.of(socket).isLocalCheck && HARMLESS_READ.test(`${method} ${url}`) ? 'harmless' : 'other'
+}
+
+/** Withholds what a check has read with the rights of loopback, because remote clients can read the check's output. */
+function forCheck(check: ReturnType<typeof anonymousCheck>, response: ConsulResponse): ConsulResponse {
+  const { status = 200 } = response
+  if (check !== undefined && status === 403) return { status, body: CHECK_REFUSAL }
+  return check === 'harmless' ? { status } : response
 }
 
 function readBody(request: IncomingMessage, route: ConsulRoute | undefined): Promise<Buffer> {

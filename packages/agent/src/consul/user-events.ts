@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { Logger } from 'hearsay'
 import { errorMessage, KeyedListeners } from 'hearsay-common'
 import { blob, int, MsgpackReader, MsgpackWriter, struct, text } from 'hearsay-common/msgpack'
-import { assertWithinStepLimit, compileExpression } from 'hearsay/admin'
+import { compileExpression, ExpressionBudget } from 'hearsay/admin'
 import type { AgentNode } from '../options.ts'
 import { requireSomeRead } from './acl.ts'
 import type { BlockingQueries } from './blocking.ts'
@@ -34,6 +34,7 @@ const PREFIX = 'consul:event:'
 /** The event name that makes Consul agents run a command (`consul exec`). */
 const REMOTE_EXEC = '_rexec'
 const MAX_EVENTS = 256
+const WARNING_INTERVAL_MS = 60_000
 
 /**
  * Implements Consul's user events. The events use Consul's encoding, so they also reach Consul agents in the same
@@ -45,6 +46,8 @@ export class UserEvents {
   readonly #events: (WireEvent & { readonly ltime: number })[] = []
   /** The callbacks that wake blocking queries, by event name. Callbacks under the key `''` wake on every event. */
   readonly #watchers = new KeyedListeners<string>()
+  readonly #budget = new ExpressionBudget()
+  #nextWarningAt = 0
 
   constructor(node: AgentNode, blocking: BlockingQueries, log: Logger) {
     this.#node = node
@@ -55,7 +58,9 @@ export class UserEvents {
         else if (!name.startsWith('consul:'))
           this.#receive({ ID: randomUUID(), n: name, p: payload, nf: '', sf: '', tf: '', v: 1 }, ltime)
       } catch (error) {
-        log.debug({ event: name, error: errorMessage(error) }, 'ignored an invalid Consul event')
+        const level = performance.now() < this.#nextWarningAt ? 'debug' : 'warn'
+        if (level === 'warn') this.#nextWarningAt = performance.now() + WARNING_INTERVAL_MS
+        log[level]({ event: name, error: errorMessage(error) }, 'ignored a Consul event')
       }
     })
   }
@@ -74,7 +79,7 @@ export class UserEvents {
     const [nf = '', sf = '', tf = ''] = ['node', 'service', 'tag'].map((key) => request.query.get(key) ?? '')
     if (tf !== '' && sf === '') throw new ConsulError(500, 'Cannot provide tag filter without service filter')
     const event = { ID: randomUUID(), n: name, p: request.body, nf, sf, tf, v: 1 }
-    compileFilters(event)
+    compileFilters(event, new ExpressionBudget())
     const writer = new MsgpackWriter()
     WIRE_EVENT.write(writer, event)
     this.#node.sendEvent(PREFIX + name, writer.copy(), { coalesce: false })
@@ -83,7 +88,7 @@ export class UserEvents {
 
   #receive(event: WireEvent, ltime: number): void {
     if (!isUuid(event.ID)) throw new Error('its id is not a UUID')
-    const { node, service, tag } = compileFilters(event)
+    const { node, service, tag } = compileFilters(event, this.#budget.nextMessage(performance.now()))
     const { name, catalog } = this.#node
     const hasService = (): boolean =>
       catalog.view.instancesOn(name).some(({ id, tags }) => service(id) && (event.tf === '' || tags.some(tag)))
@@ -109,11 +114,13 @@ export class UserEvents {
   }
 }
 
-function compileFilters({ nf, sf, tf }: WireEvent): Record<'node' | 'service' | 'tag', (text: string) => boolean> {
+function compileFilters(
+  { nf, sf, tf }: WireEvent,
+  budget: ExpressionBudget,
+): Record<'node' | 'service' | 'tag', (text: string) => boolean> {
   const compile = (kind: string, expression: string): ((text: string) => boolean) => {
     try {
-      assertWithinStepLimit([{ expression }])
-      return expression === '' ? () => true : compileExpression(expression)
+      return expression === '' ? () => true : compileExpression(expression, budget)
     } catch (error) {
       throw new ConsulError(500, `Invalid ${kind} filter: ${errorMessage(error)}`)
     }

@@ -1,5 +1,6 @@
+import { isIP } from 'node:net'
 import { HearsayError } from 'hearsay'
-import { checkOptions } from 'hearsay-common'
+import { checkOptions, formatHostPort, parseAddress } from 'hearsay-common'
 import { DEFAULT_DNS_ADDRESS } from '../default-address.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import { isHostName } from './records.ts'
@@ -32,6 +33,11 @@ export interface DnsOptions {
    * clients are told to retry over TCP. Loopback is not limited. Default: 1000.
    */
   readonly rateLimit?: number | undefined
+  /**
+   * The name servers, as `IP` or `IP:PORT`, that resolve services and nodes whose address is a host name. Queries for
+   * names outside the domain are still refused. Default: none, so such an answer has only a CNAME record.
+   */
+  readonly recursors?: readonly string[] | undefined
 }
 
 /** {@link DnsOptions} with their defaults. */
@@ -55,6 +61,7 @@ export function dnsSettings(dns: string | false | DnsOptions = false): DnsSettin
     negativeTtlSeconds: 'number',
     onlyPassing: 'boolean',
     rateLimit: 'number',
+    recursors: 'array',
   })
   const { address = DEFAULT_DNS_ADDRESS, serviceTtlSeconds = {}, onlyPassing = false } = options
   const { nodeTtlSeconds = 0, negativeTtlSeconds = 0, rateLimit = 1000 } = options
@@ -68,7 +75,14 @@ export function dnsSettings(dns: string | false | DnsOptions = false): DnsSettin
     if (!Number.isInteger(value) || value < 0 || value > MAX_INTEGER)
       throw badOption(name, value, `a whole number from 0 to ${MAX_INTEGER}`)
   }
-  return { address, domain, serviceTtlSeconds, onlyPassing, ...numbers }
+  const recursors = (options.recursors ?? []).map(checkRecursor)
+  return { address, domain, serviceTtlSeconds, onlyPassing, recursors, ...numbers }
+}
+
+function checkRecursor(recursor: unknown): string {
+  const { host, port } = parseAddress(String(recursor), 53)
+  if (isIP(host) === 0 || port === 0) throw badOption('recursors', recursor, 'an IP address with an optional port')
+  return formatHostPort(host, port)
 }
 
 /** Returns the TTL of a service's records. */

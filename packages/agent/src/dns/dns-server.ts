@@ -8,6 +8,7 @@ import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { DnsSettings } from './dns-options.ts'
 import { type Answer, decodeQuery, type DnsStatus, encodeResponse, MAX_MESSAGE_BYTES, type Query } from './message.ts'
 import { TYPE } from './records.ts'
+import { Recursors } from './recursors.ts'
 import { Resolver, type ResolverSources } from './resolver.ts'
 import { serveConnection } from './tcp-session.ts'
 import { PUBLIC_UDP_BYTES, UdpLimits } from './udp-limits.ts'
@@ -46,6 +47,7 @@ export class DnsServer {
   }
   readonly #settings: DnsSettings
   readonly #logger: Logger | undefined
+  readonly #recursors: Recursors | undefined
   readonly #limits: UdpLimits
   readonly #onEvicted: OnEvicted
   readonly #connections = new Set<Socket>()
@@ -53,7 +55,8 @@ export class DnsServer {
   #address: string | undefined
 
   constructor(sources: ResolverSources, settings: DnsSettings, logger?: Logger) {
-    this.resolver = new Resolver(sources, settings)
+    this.#recursors = settings.recursors.length > 0 ? new Recursors(settings, logger) : undefined
+    this.resolver = new Resolver({ ...sources, recursors: this.#recursors }, settings)
     this.#settings = settings
     this.#logger = logger
     this.#limits = new UdpLimits(settings.rateLimit)
@@ -100,6 +103,7 @@ export class DnsServer {
   async close(): Promise<void> {
     const { udp, tcp } = this.#listeners ?? {}
     this.#listeners = undefined
+    this.#recursors?.cancel()
     for (const socket of this.#connections) socket.destroy()
     await Promise.all([udp && once(udp.close(), 'close'), tcp?.listening && once(tcp.close(), 'close')])
   }

@@ -4,6 +4,7 @@ import type { DnsSettings } from './dns-options.ts'
 import type { Answer } from './message.ts'
 import { type ParsedName, parseName, type ServiceName } from './names.ts'
 import { addressRecord, type DnsRecord, isHostName, metaRecords, nameRecord, soaRecord, TYPE } from './records.ts'
+import type { Recursors } from './recursors.ts'
 import type { RemoteLookup, RemoteResult } from './remote-lookup.ts'
 import { hostRecord, nodeHost, nodeName, type Selection, selectRecords } from './selection.ts'
 
@@ -17,6 +18,7 @@ export interface ResolverSources {
   readonly catalog: Pick<Catalog, 'isReady' | 'view'>
   /** The name of this node, which is the zone's name server. */
   readonly nodeName: string
+  readonly recursors?: Recursors | undefined
   readonly remote?: RemoteLookup | undefined
   /** Resolves when the agent has its catalog, or has waited long enough for it. Earlier queries wait until then. */
   readonly started?: Promise<unknown> | undefined
@@ -39,7 +41,7 @@ const NO_DATA = 'the name has no record of this type'
 
 /**
  * Answers DNS questions from the catalog, using Consul's naming scheme. Answers are synchronous unless the agent
- * is starting, or another datacenter must be asked.
+ * is starting, or another datacenter or a recursor must be asked.
  */
 export class Resolver {
   readonly #sources: ResolverSources
@@ -80,7 +82,7 @@ export class Resolver {
     switch (parsed.kind) {
       case 'service':
       case 'node':
-        return this.#resolveInCatalog(parsed, type, client)
+        return this.#resolveHosts(this.#resolveInCatalog(parsed, type, client), type)
       case 'address': {
         const record = addressRecord(undefined, nodeTtlSeconds, parsed.ip)
         return this.#positive(type === TYPE.ANY || type === TYPE[record.type] ? [record] : [])
@@ -100,6 +102,11 @@ export class Resolver {
         return this.#negative(status, `expected [TAG.]NAME.service.${domain} or NAME.node.${domain}`)
       }
     }
+  }
+
+  #resolveHosts(answer: Resolution | Promise<Resolution>, type: number): Resolution | Promise<Resolution> {
+    if (answer instanceof Promise) return answer.then((remote) => this.#resolveHosts(remote, type))
+    return this.#sources.recursors?.complete(answer, type) ?? answer
   }
 
   #resolveInCatalog(name: CatalogName, type: number, client?: string): Resolution | Promise<Resolution> {

@@ -50,7 +50,10 @@ export function serveClients(server: Server, policy: ClientPolicy, listener: Req
     if (socket.destroyed || count(socket, 1) > MAX_PIPELINED_REQUESTS) return void socket.destroy()
     if (rawHeaders.length > 2 * MAX_HEADERS) return refuse(response, 431, `Send at most ${MAX_HEADERS} headers`)
     const connection = ClientConnection.of(socket)
-    if (CHECK_HEADER in headers) connection.isLoopback = false
+    if (CHECK_HEADER in headers) {
+      connection.isLocalCheck ||= connection.isLoopback
+      connection.isLoopback = false
+    }
     const tokenName = connection.isAuthenticated ? undefined : policy.tokenNameOf(request)
     if (tokenName !== undefined) connection.authenticate(tokenName)
     response.once('prefinish', () => connection.chargeOutput())

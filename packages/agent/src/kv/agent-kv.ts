@@ -22,7 +22,13 @@ export class AgentKv {
   readonly #strong: StrongParts | undefined
   readonly #stop = new AbortController()
 
-  constructor(node: AgentNode, stores: AgentStores, store: StrongStore | undefined, consul: ConsulApi) {
+  constructor(
+    node: AgentNode,
+    stores: AgentStores,
+    store: StrongStore | undefined,
+    consul: ConsulApi,
+    ignoresConsistent = false,
+  ) {
     const { signal } = this.#stop
     this.#node = node
     this.#stores = stores
@@ -36,6 +42,7 @@ export class AgentKv {
       blocking: consul.blocking,
       gossip: new GossipKv(() => this.#openGossipStore()),
       strong: this.#strong,
+      ignoresConsistent,
       catalog: () => node.catalog.ready({ timeoutMs: 10_000 }).then(() => node.catalog.view),
     }
     this.target = target

@@ -27,7 +27,12 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   // A prefix below which the token can read nothing gets an error: an empty list would reveal whether keys exist there.
   if (!isTree || !permissions.rules.some((rule) => rule.startsWith(`kv:${rest}`)))
     permissions.require('kv', rest, 'read')
-  if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')
+  if (isConsistentRead(request) && target.strong === undefined) {
+    if (target.ignoresConsistent)
+      query.delete('consistent') // the response then says that it is stale
+    else
+      requireStrong(target, 'Consistent reads', '. If stale values are acceptable, use --kv-ignore-consistent instead')
+  }
   const read = query.has('keys') ? target.strong?.kv.readKeys : undefined
   return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range, read], (entries) => {
     const visible = entries.filter(({ key }) => permissions.allows('kv', key, 'read'))

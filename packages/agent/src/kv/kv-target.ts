@@ -20,16 +20,18 @@ export interface KvTarget {
   readonly blocking: BlockingQueries
   readonly gossip: GossipKv
   readonly strong: StrongParts | undefined
+  /** The agent's option `kvIgnoreConsistent`. */
+  readonly ignoresConsistent: boolean
   /** Returns the catalog, once its first copy has arrived. */
   catalog(): Promise<CatalogView>
 }
 
 /** @throws ConsulError 500 if the agent has no strong store. */
-export function requireStrong({ strong }: KvTarget, feature: string): StrongParts {
+export function requireStrong({ strong }: KvTarget, feature: string, alternative = ''): StrongParts {
   if (strong !== undefined) return strong
   const advice = 'start all agents with --strong-store etcd:URL, or with --strong-store embedded:NODE for development'
   throw new ConsulError(
     500,
-    `${feature} need a strong store: ${advice}. Existing keys do not move there: save them first with "hearsay kv export"`,
+    `${feature} need a strong store: ${advice}. Existing keys do not move there: save them first with "hearsay kv export"${alternative}`,
   )
 }

@@ -190,3 +190,23 @@ describe('ChangeIndex', () => {
     expect(Math.min(changes.indexOf({ key: 'first' }), changes.indexOf({ prefix: 'f' }))).toBeGreaterThan(5)
   })
 })
+
+describe('?consistent without a strong store', () => {
+  // regression: traefik-kv-provider-gets-500
+  it('is answered from gossip only with kvIgnoreConsistent, and is then marked as stale', async () => {
+    const read = 'GET kv/traefik?consistent=&recurse='
+    const refused = await (await KvAgent.start('b')).call(read)
+    expect(refused).toMatchObject({ status: 500, text: expect.stringContaining('--kv-ignore-consistent') })
+    for (const [options, consistency] of [
+      [{}, 'stale'],
+      [STRONG, 'consistent'],
+    ] as const) {
+      const a = await KvAgent.start('a', { kvIgnoreConsistent: true, ...options })
+      await a.call('PUT kv/traefik/rule', 'x')
+      const { text, headers } = await a.call(read)
+      expect(JSON.parse(text)).toMatchObject([{ Key: 'traefik/rule' }])
+      expect(headers.get('x-consul-effective-consistency')).toBe(consistency)
+      expect((await a.call('PUT kv/lock?cas=0')).status).toBe(consistency === 'stale' ? 500 : 200)
+    }
+  })
+})

@@ -1,4 +1,4 @@
-import { assertWithinStepLimit, compileExpression } from 'hearsay/admin'
+import { compileExpression, ExpressionBudget } from 'hearsay/admin'
 import type { MemberBody } from './bodies.ts'
 
 /** RE2 expressions that select members. An empty status or name matches everything. */
@@ -11,10 +11,11 @@ export interface MemberFilter {
 /**
  * Compiles a member filter. As in Serf, each regular expression is anchored with `^` and `$` but not put in
  * parentheses. As a result, `a|b` means "starts with a, or ends with b".
- * @throws {Error} If an expression is invalid.
+ * @throws {Error} If an expression is invalid. The returned function throws once it has done too much work.
  */
 export function memberFilter({ Tags, Status, Name }: MemberFilter): (member: MemberBody) => boolean {
-  assertWithinStepLimit([...Tags.values(), Status, Name].map((expression) => ({ expression })))
+  const budget = new ExpressionBudget()
+  const anchored = (expression: string): ((text: string) => boolean) => compileExpression(`^${expression}$`, budget)
   const tags = [...Tags].map(([tag, expression]) => ({ tag, matches: anchored(expression) }))
   const [hasStatus, hasName] = [Status, Name].map((expression) =>
     expression === '' ? undefined : anchored(expression),
@@ -23,8 +24,4 @@ export function memberFilter({ Tags, Status, Name }: MemberFilter): (member: Mem
     tags.every(({ tag, matches }) => matches(member.Tags.get(tag) ?? '')) &&
     hasStatus?.(member.Status) !== false &&
     hasName?.(member.Name) !== false
-}
-
-function anchored(expression: string): (text: string) => boolean {
-  return compileExpression(`^${expression}$`)
 }

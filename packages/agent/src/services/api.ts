@@ -108,6 +108,11 @@ export interface ServiceOptions {
    */
   readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
   /**
+   * The PEM files of the client certificate that checks present over TLS. Every client that may register a check can
+   * send requests with this certificate, so issue one that grants nothing else. Default: none.
+   */
+  readonly checkTls?: { readonly cert: string; readonly key: string } | undefined
+  /**
    * The interval for publishing a check's new output while its status stays the same, in milliseconds. A change of
    * status is always published immediately. Default: 300000.
    */

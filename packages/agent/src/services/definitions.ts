@@ -86,6 +86,7 @@ const OPTIONS = v.object({
   services: v.optional(v.array(v.unknown())),
   checks: v.optional(v.array(v.unknown())),
   scriptChecks: v.optional(v.picklist(['off', 'local', 'all'])),
+  checkTls: v.optional(v.strictObject({ cert: v.string(), key: v.string() })),
   checkUpdateIntervalMs: duration,
   nodeMeta: SERVICE_FIELDS['meta'] as v.GenericSchema,
 })

@@ -11,6 +11,7 @@ import { CatalogBudget, groupByService, measure, type Reservation } from './budg
 import type { Check, Definitions } from './definitions.ts'
 import { Journal } from './journal.ts'
 import { truncate } from './probes/probe.ts'
+import { CheckTls } from './probes/check-tls.ts'
 import { ProbeScheduler } from './probes/scheduler.ts'
 import { type CheckHost, RunningCheck, type SavedState } from './running-check.ts'
 
@@ -86,7 +87,10 @@ export class Registry {
       nodeName,
       bootId: bootId(),
       catalog,
-      scheduler: new ProbeScheduler(({ serviceId }) => this.service(serviceId)?.name ?? ''),
+      scheduler: new ProbeScheduler(
+        new CheckTls(options.checkTls, log),
+        ({ serviceId }) => this.service(serviceId)?.name ?? '',
+      ),
       updateIntervalMs: options.checkUpdateIntervalMs ?? 300_000,
       mayRunScript: ({ isConfigured }) => options.scriptChecks === 'all' || isConfigured,
       publish: (check, previous) => this.#onResult(check, previous),

@@ -27,7 +27,7 @@ export function navigate(path: readonly string[], query: Query = {}, { replace =
 }
 
 function parse(): Route {
-  const [, path = '', search] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? []
+  const [, path = '', search] = /^#?\/?([^?]*)(?:\?(.*))?$/s.exec(location.hash) ?? []
   // Unlike decodeURIComponent(), URLSearchParams accepts malformed escapes.
   const decode = (segment: string): string =>
     new URLSearchParams(`_=${segment.replace(/[+&]/g, encodeURIComponent)}`).get('_') ?? ''

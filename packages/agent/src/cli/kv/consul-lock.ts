@@ -29,7 +29,7 @@ export class ConsulLock {
 
   constructor(client: AgentClient, prefix: string) {
     this.#client = client
-    this.key = `${prefix.replace(/^\/+|\/+$/g, '').replace(/\/+/g, '/')}/.lock`
+    this.key = `${prefix.split('/').filter(Boolean).join('/')}/.lock`
   }
 
   get session(): string {

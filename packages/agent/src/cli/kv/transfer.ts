@@ -1,3 +1,4 @@
+import { fchmodSync, fstatSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
@@ -30,12 +31,23 @@ export function transferCommands(): Command[] {
 
 async function exportKeys(prefix: string, options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
+  protectOutputFile()
   let previous: string | undefined
   for await (const { Key, Flags, Value } of readPairs(client, prefix)) {
     output.line(previous === undefined ? '[' : `${previous},`)
     previous = `\t{\n\t\t"key": ${JSON.stringify(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": "${Value ?? ''}"\n\t}`
   }
   output.line(previous === undefined ? '[]' : `${previous}\n]`)
+}
+
+/** Values are often secrets, and a shell creates the file of `> kv.json` readable by all users. */
+function protectOutputFile(): void {
+  try {
+    const stats = fstatSync(1)
+    if (stats.isFile() && stats.size === 0 && (stats.mode & 0o004) !== 0) fchmodSync(1, 0o600)
+  } catch (error) {
+    process.stderr.write(`warning: other users may be able to read the export: ${errorMessage(error)}\n`)
+  }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { listOf, mapOf, type Struct, struct, text } from 'hearsay-common/msgpack'
+import { takeTurn, TOKEN_CLIENT } from '../../clients/turns.ts'
 import { MEMBER, type MemberBody } from '../bodies.ts'
 import type { RpcCommand } from '../command.ts'
 import { memberBody } from '../member-body.ts'
@@ -24,7 +25,8 @@ export const membersFiltered: RpcCommand<MemberFilter, MembersBody> = {
     ['Name', text],
   ]),
   body: MEMBERS,
-  run: ({ agent }, filter) => ({
-    body: { Members: agent.node.members().map(memberBody).filter(memberFilter(filter)) },
-  }),
+  run: async ({ agent }, filter) => {
+    await takeTurn(`${TOKEN_CLIENT}agent`) // one chunk can hold many requests
+    return { body: { Members: agent.node.members().map(memberBody).filter(memberFilter(filter)) } }
+  },
 }

@@ -1,5 +1,6 @@
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
 import { type Check, splitTarget } from '../definitions.ts'
+import type { CheckTls } from './check-tls.ts'
 import { type CheckResult, failure } from './probe.ts'
 import { openSocket } from './tcp.ts'
 
@@ -9,11 +10,11 @@ const MAX_RESPONSE_BYTES = 1024
 const PREFIX_BYTES = 5
 
 /** Calls `grpc.health.v1.Health/Check`, and passes if the status is `SERVING`. */
-export async function probeGrpc(check: Check, signal: AbortSignal): Promise<CheckResult> {
+export async function probeGrpc(check: Check, signal: AbortSignal, tls: CheckTls): Promise<CheckResult> {
   const { grpc = '', grpcUseTls } = check
   const what = `gRPC check ${grpc}`
   try {
-    const socket = await openSocket(check, grpc, grpcUseTls && ['h2'], signal)
+    const socket = await openSocket(check, grpc, grpcUseTls && ['h2'], signal, tls)
     try {
       const authority = grpc.replace(/\/.*/, '').replace(/^:/, 'localhost:')
       const session = connect(`${grpcUseTls ? 'https' : 'http'}://${authority}`, { createConnection: () => socket })

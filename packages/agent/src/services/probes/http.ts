@@ -1,6 +1,8 @@
-import { type IncomingMessage, request } from 'node:http'
+import { IncomingMessage, request } from 'node:http'
 import { request as requestTls } from 'node:https'
+import type { Socket } from 'node:net'
 import type { Check } from '../definitions.ts'
+import type { CheckTls } from './check-tls.ts'
 import { CHECK_HEADER, type CheckResult, failure, MAX_OUTPUT_BYTES, socketOptions } from './probe.ts'
 
 const MAX_REDIRECTS = 10
@@ -15,6 +17,9 @@ const DEFAULT_HEADERS = { 'user-agent': 'Consul Health Check', accept: 'text/pla
  * request, or make a proxy strip the `x-hearsay-check` header.
  */
 const FRAMING_HEADER = /^(?:connection|content-length|expect|transfer-encoding|upgrade)$/i
+/** Lenient parsing is safe here, because a connection carries one response, which is not passed on. */
+const PARSER_OPTIONS = { insecureHTTPParser: true, maxHeaderSize: 65_536 }
+const MAX_STATUS_LINE_BYTES = 256
 
 /** One request in a chain of redirects. */
 interface Hop {
@@ -24,12 +29,12 @@ interface Hop {
 }
 
 /** Sends a request to a URL. The status code decides the result. Only the beginning of the response body is read. */
-export async function probeHttp(check: Check, signal: AbortSignal): Promise<CheckResult> {
+export async function probeHttp(check: Check, signal: AbortSignal, tls: CheckTls): Promise<CheckResult> {
   const { http = '', method = 'GET', body } = check
   const what = `HTTP ${method} ${redactUrl(http)}`
   try {
     const url = new URL(http)
-    const response = await follow(check, { url, method, body }, signal)
+    const response = await follow(check, { url, method, body }, signal, tls)
     const { statusCode: code = 0, statusMessage } = response
     const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
     const text = await readBeginning(response)
@@ -51,9 +56,9 @@ function redactUrl(url: string): string {
     .replace(/^(\w+:\/+)[^/]*@/, '$1***@')
 }
 
-async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<IncomingMessage> {
+async function follow(check: Check, first: Hop, signal: AbortSignal, tls: CheckTls): Promise<IncomingMessage> {
   for (let hop = first, redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = await send(check, hop, hop.url.origin === first.url.origin, signal)
+    const response = await send(check, hop, hop.url.origin === first.url.origin, signal, tls)
     const { statusCode = 0, headers } = response
     if (check.disableRedirects || headers.location === undefined || !REDIRECTS.includes(statusCode)) return response
     response.destroy()
@@ -64,27 +69,61 @@ async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<In
 }
 
 /**
- * Sends one request in a redirect chain. The health check's headers may hold credentials, so they are sent only if
+ * Sends one request in a redirect chain. The health check's headers and client certificate are sent only if
  * `isSameOrigin` is true.
  */
-function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal): Promise<IncomingMessage> {
+function send(
+  check: Check,
+  hop: Hop,
+  isSameOrigin: boolean,
+  signal: AbortSignal,
+  tls: CheckTls,
+): Promise<IncomingMessage> {
   const { url, method, body } = hop
   const own = Object.entries((isSameOrigin && check.headers) || {}).filter(([name]) => !FRAMING_HEADER.test(name))
   const headers = { ...DEFAULT_HEADERS, ...Object.fromEntries(own.map(([name, values]) => [name, values.join(', ')])) }
   const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
   const options = { ...socketOptions(check, url.hostname.replaceAll(/[[\]]/g, '')), method, signal, agent: false }
+  const secureContext = url.protocol === 'https:' ? tls.context(isSameOrigin) : undefined
   return new Promise((resolve, reject) => {
     const outgoing = (url.protocol === 'https:' ? requestTls : request)(
       url,
-      { ...options, headers: { [CHECK_HEADER]: '1', ...headers, ...length } },
+      {
+        ...options,
+        ...PARSER_OPTIONS,
+        ...(secureContext && { secureContext }),
+        headers: { [CHECK_HEADER]: '1', ...headers, ...length },
+      },
       resolve,
     )
     let interim = 0
     outgoing.on('information', () => ++interim > 5 && outgoing.destroy(new Error('too many 1xx responses')))
-    outgoing.on('error', reject)
+    let beginning = ''
+    const record = (chunk: Buffer): void =>
+      void (beginning += chunk.toString('latin1', 0, MAX_STATUS_LINE_BYTES - beginning.length))
+    outgoing.on('socket', (socket) => socket.prependListener('data', record))
+    outgoing.on('error', (error) => {
+      const response = fromStatusLine(outgoing.socket as Socket, beginning, error)
+      if (response === undefined) reject(error)
+      else resolve(response)
+    })
     outgoing.on('close', () => reject(new Error('the connection was closed without a response')))
     outgoing.end(body)
   })
+}
+
+/** Recovers the status of a response whose headers even the lenient parser rejects. The body describes the error. */
+function fromStatusLine(socket: Socket, beginning: string, error: NodeJS.ErrnoException): IncomingMessage | undefined {
+  const [, code, statusMessage = ''] = /^HTTP\/1\.[01] +([2-5]\d\d)(?: (.*))?\r?\n/.exec(beginning) ?? []
+  if (code === undefined || !error.code?.startsWith('HPE_')) return undefined
+  const response = Object.assign(new IncomingMessage(socket), {
+    statusCode: Number(code),
+    statusMessage,
+    complete: true,
+  })
+  response.push(`(${error.message})`)
+  response.push(null)
+  return response
 }
 
 async function readBeginning(response: IncomingMessage): Promise<string> {

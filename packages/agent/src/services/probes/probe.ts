@@ -3,6 +3,7 @@ import { isIP, type LookupFunction } from 'node:net'
 import { errorMessage } from 'hearsay-common'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { Check } from '../definitions.ts'
+import type { CheckTls } from './check-tls.ts'
 
 /** The result of one run of a check. */
 export interface CheckResult {
@@ -11,7 +12,7 @@ export interface CheckResult {
 }
 
 /** Runs a check once. When the signal aborts, the probe must settle promptly and release its sockets. */
-export type Probe = (check: Check, signal: AbortSignal) => Promise<CheckResult>
+export type Probe = (check: Check, signal: AbortSignal, tls: CheckTls) => Promise<CheckResult>
 
 /** The most output that a check keeps, in bytes. */
 export const MAX_OUTPUT_BYTES = 4096

@@ -68,6 +68,24 @@ describe.concurrent('an HTTP check', () => {
     expect(await run({ http, disableRedirects: true })).toMatch(/^critical.*302 Found/)
   })
 
+  // regression: healthy-endpoints-turn-critical
+  it.each([
+    ['lines that end in LF', '\nContent-Type: text/plain\n\nok\n'],
+    ['a blank line that is only LF', '\r\n\n ok\n'],
+    ['a length that is too short', '\r\nContent-Length: 2\r\n\r\nok, synced\r\n\r\n'],
+    ['two lengths', '\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\nok'],
+    ['a length and chunks', '\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n'],
+    ['20 kB of headers', `\r\nA: ${'a'.repeat(20_000)}\r\n\r\nok`],
+    ['1 MB of headers', `\r\nA: ${'a'.repeat(1_000_000)}\r\n\r\nok`],
+    ['a folded header', '\r\nA: b\r\n c\r\nContent-Length: 2\r\n\r\nok'],
+  ])('goes by the status of a response with %s', async (_, rest) => {
+    for (const [code, status] of Object.entries({ 200: 'passing', 429: 'warning', 503: 'critical' })) {
+      const server = createTcpServer((socket) => socket.once('data', () => socket.end(`HTTP/1.1 ${code} X${rest}`)))
+      const http = `http://${await listen(server)}`
+      expect(await run({ http })).toContain(`${status}: HTTP GET ${http}: ${code} X Output:`)
+    }
+  })
+
   it('reads only the beginning of an endless body', async () => {
     const closed: number[] = []
     const http = await serve(({ socket }, response) => {

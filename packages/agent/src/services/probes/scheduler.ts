@@ -4,6 +4,7 @@ import { formatGoDuration } from '../../consul/go-duration.ts'
 import { TurnQueue } from '../../turn-queue.ts'
 import { setDeadline } from '../deadline.ts'
 import type { Check } from '../definitions.ts'
+import type { CheckTls } from './check-tls.ts'
 import { type CheckResult, failure, type Probe } from './probe.ts'
 
 const MIN_INTERVAL_MS = 100
@@ -27,13 +28,15 @@ export class ProbeScheduler {
   readonly #running = new Set<Promise<unknown>>()
   readonly #loaded = new Map<string, Promise<Probe>>()
   readonly #budget = new SocketBudget(LIMITS, () => 0, socketShare('checks'))
+  readonly #tls: CheckTls
   readonly #ownerOf: (check: Check) => string
 
   /**
    * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler finds
    *   the service that is running the most probes. It cancels that service's oldest probe.
    */
-  constructor(ownerOf: (check: Check) => string = () => '') {
+  constructor(tls: CheckTls, ownerOf: (check: Check) => string = () => '') {
+    this.#tls = tls
     this.#ownerOf = ownerOf
   }
 
@@ -81,7 +84,7 @@ export class ProbeScheduler {
       const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
       const run = await probe
       this.#loaded.set(check.type, probe)
-      return await run(check, controller.signal)
+      return await run(check, controller.signal, this.#tls)
     } catch (error) {
       return failure(`${check.type} check`, error, controller.signal)
     } finally {

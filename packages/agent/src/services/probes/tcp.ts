@@ -2,13 +2,14 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { type Check, splitTarget } from '../definitions.ts'
+import type { CheckTls } from './check-tls.ts'
 import { type CheckResult, failure, socketOptions } from './probe.ts'
 
 /** Passes if a connection is accepted. */
-export async function probeTcp(check: Check, signal: AbortSignal): Promise<CheckResult> {
+export async function probeTcp(check: Check, signal: AbortSignal, tls: CheckTls): Promise<CheckResult> {
   const what = `TCP${check.tcpUseTls ? '+TLS' : ''} connect ${check.tcp}`
   try {
-    const socket = await openSocket(check, check.tcp as string, check.tcpUseTls && [], signal)
+    const socket = await openSocket(check, check.tcp as string, check.tcpUseTls && [], signal, tls)
     socket.destroy()
     return { status: 'passing', output: `${what}: Success` }
   } catch (error) {
@@ -22,10 +23,13 @@ export async function openSocket(
   target: string,
   tlsProtocols: string[] | false | undefined,
   signal: AbortSignal,
+  tls: CheckTls,
 ): Promise<Socket> {
   const { host, port } = splitTarget(target) as { host: string; port: number }
   const options = { ...socketOptions(check, host), host, port }
-  const socket = tlsProtocols ? connectTls({ ...options, ALPNProtocols: tlsProtocols }) : connect(options)
+  const socket = tlsProtocols
+    ? connectTls({ ...options, ALPNProtocols: tlsProtocols, secureContext: tls.context() })
+    : connect(options)
   socket.on('error', () => {})
   try {
     await once(socket, tlsProtocols ? 'secureConnect' : 'connect', { signal })

@@ -3,14 +3,14 @@ import type { PeerId } from '../../core/env.ts'
 import type { QueryEvent } from '../../membership/serf/events.ts'
 import type { Query, SerfMessage } from '../../membership/serf/messages.ts'
 import { defaultQueryTimeoutMs } from '../../membership/serf/queries.ts'
-import { matchesFilters } from '../../membership/serf/query-filter.ts'
 import type { SerfLayer } from '../../node/membership-layers.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import type { QueryOptions } from './query-api.ts'
-import { validateQuery, toQueryFilters, isInternal, PING } from './query-options.ts'
+import { validateQuery, toQueryFilters, selectRecipients, isInternal, PING } from './query-options.ts'
 import { ReceivedQuery } from './received-query.ts'
 import { RunningQuery } from './running-query.ts'
-import { matchesTags } from './tag-expression.ts'
+import { ExpressionBudget } from './expression-budget.ts'
+import { compileTagFilters } from './tag-expression.ts'
 
 /** The number of bytes reserved for a payload's length prefix, which grows with the payload. */
 const LENGTH_BYTES = 4
@@ -42,7 +42,16 @@ export class QueryEngine {
     const { serf } = context.membership
     this.#context = context
     this.#serf = serf.layer
-    serf.layer.queries.setTagMatcher((filters) => matchesTags(context.node.tags, filters))
+    const budget = new ExpressionBudget()
+    serf.layer.queries.setTagMatcher((filters) => {
+      try {
+        return compileTagFilters(filters, budget.nextMessage(this.#now()))(context.node.tags)
+      } catch (error) {
+        if (error instanceof RangeError)
+          context.warn({ code: 'ERR_TOO_LARGE', message: `ignored a query: ${error.message}` })
+        return false // as in Serf, an invalid expression matches nothing
+      }
+    })
     serf.on('query', (event) => this.#onQuery(event))
     serf.on('query-answer', ({ query, isAck, from, payload }) => {
       const running = this.#running.get(query)
@@ -89,12 +98,9 @@ export class QueryEngine {
     const timeoutMs =
       options.timeoutMs ?? defaultQueryTimeoutMs(settings.swim.gossipIntervalMs, settings.serf, live.length)
     const filters = toQueryFilters(options)
+    const names = selectRecipients(live, filters)
     const query = this.#serf.queries.compose({ name, payload, filters, wantsAcks, relayFactor, timeoutMs })
     this.#assertFits(query, settings.serf.queryLimit, `query "${name}"`)
-    const recipients = live.filter((member) =>
-      matchesFilters(filters, member.name, (tagFilters) => matchesTags(member.tags, tagFilters)),
-    )
-    const names = recipients.map((member) => member.name)
     const stream = new RunningQuery(names, name === PING ? 'ack' : 'response', options, () => this.#end(query))
     this.#running.set(query, { stream, sentAt: this.#now() })
     this.#context.run(() => this.#serf.queries.send(query))

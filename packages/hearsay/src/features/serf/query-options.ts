@@ -12,9 +12,10 @@ import {
 } from 'hearsay-common'
 import type { QueryFilter, TagFilter } from '../../membership/serf/messages.ts'
 import { MAX_QUERY_TIMEOUT_MS } from '../../membership/serf/queries.ts'
+import { matchesFilters } from '../../membership/serf/query-filter.ts'
+import type { Member } from '../../node/api.ts'
 import type { QueryOptions } from './query-api.ts'
-import { compileExpression } from './re2.ts'
-import { assertWithinStepLimit } from './tag-expression.ts'
+import { compileTagFilters } from './tag-expression.ts'
 
 /** The prefix of Serf's internal queries, which applications do not see. */
 const SERF_PREFIX = '_serf_'
@@ -54,23 +55,23 @@ export function validateQueryOptions(name: string, options: QueryOptions): void 
   if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `query "${name}" was aborted before it was sent`)
 }
 
-/**
- * Converts query options to wire filters.
- * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid expression.
- */
+/** Converts query options to wire filters. */
 export function toQueryFilters({ nodes, tags = {} }: QueryOptions): QueryFilter[] {
   const byTag = Object.entries(tags).map(([tag, expression]): TagFilter => ({ kind: 'tag', tag, expression }))
-  validateOption('tags', () => assertWithinStepLimit(byTag))
-  for (const { tag, expression } of byTag) {
-    validateOption(`tags.${tag}: "${expression}" is not a valid RE2 expression`, () => compileExpression(expression))
-  }
   return nodes === undefined ? byTag : [{ kind: 'nodes', nodes: [...nodes] }, ...byTag]
 }
 
-function validateOption(label: string, check: () => void): void {
+/**
+ * Returns the names of the members that match a query's filters.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an expression is invalid or too expensive.
+ */
+export function selectRecipients(members: readonly Member[], filters: readonly QueryFilter[]): string[] {
   try {
-    check()
+    const matches = compileTagFilters(filters.filter((filter) => filter.kind === 'tag'))
+    return members
+      .filter(({ name, tags }) => matchesFilters(filters, name, () => matches(tags)))
+      .map(({ name }) => name)
   } catch (error) {
-    throw badOption(`${label}: ${(error as Error).message}`)
+    throw badOption(`${error instanceof RangeError ? 'tags: ' : ''}${(error as Error).message}`)
   }
 }

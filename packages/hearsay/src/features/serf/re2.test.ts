@@ -48,6 +48,8 @@ describe('RE2 expressions', () => {
   it('limit nested repetitions, however they are written', () => {
     expect(() => compileExpression('(a{100}){11}')).toThrow('invalid repeat count')
     expect(() => compileExpression('a{100}\\Q\\E{100}')).toThrow('invalid repeat count')
-    expect(() => compileExpression(`(${'a?'.repeat(200)})\\Q\\E{200}`)).toThrow('expression too large')
+    expect(() => compileExpression(`(${'a?'.repeat(200)})\\Q\\E{200}`)).toThrow('limited to 1000 states')
+    for (const count of ['999999999999', '0,999999999999', '9'.repeat(400)])
+      expect(() => compileExpression(`a{0}(?i){${count}}`)).toThrow(/invalid repeat count|limited to 1000 states/)
   })
 })

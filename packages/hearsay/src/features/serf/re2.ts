@@ -1,8 +1,9 @@
 /**
  * Regular expressions in the RE2 syntax, which Serf and Consul use for filters. `RegExp` backtracks, so a malicious
  * expression from the network could block the process. This module matches in linear time instead (Thompson, 1968; Cox,
- * "Regular Expression Matching Can Be Simple And Fast", 2007).
+ * "Regular Expression Matching Can Be Simple And Fast", 2007). Unlike a library, it can count its work and stop.
  */
+import { ExpressionBudget } from './expression-budget.ts'
 
 /** Tests one code point. */
 type CharSet = (char: string) => boolean
@@ -26,7 +27,7 @@ interface State {
 
 /** A parsed part of an expression. */
 interface Term {
-  /** The maximum number of states that this term needs. */
+  /** An upper bound on this term's states. It is never 0, so it also bounds the work of `build`. */
   readonly size: number
   /** The product of the nested repetition counts in this term. For `(a{2}){3}`, it is 6. */
   readonly copies: number
@@ -39,7 +40,8 @@ interface Term {
 
 /** RE2's limit on a repetition count, and on the product of nested repetition counts. */
 const MAX_COPIES = 1000
-const MAX_STATES = 10_000
+/** The cost of the operations that `RegExp` does for this module, in steps. */
+const STEPS = { testClass: 2, compileClass: 500, compileUnicodeClass: 50_000 } as const
 const CONTROL_ESCAPES: Readonly<Record<string, string>> = { a: '\x07', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }
 /** The ranges of the POSIX classes, and of `\d`, `\s` and `\w`. */
 const ASCII_CLASSES = new Map([
@@ -65,22 +67,29 @@ const ASCII_CLASSES = new Map([
 /**
  * Compiles a regular expression. The returned function tests whether the expression matches anywhere in a text.
  *
+ * @param budget - Pays for the compilation, and for every call of the returned function. Default: a new budget.
  * @throws {SyntaxError} If the expression is invalid.
+ * @throws {RangeError} If the budget is used up. The returned function throws it too.
  * @example
  * compileExpression('^web-')('web-1') // true
  */
-export function compileExpression(expression: string): (text: string) => boolean {
-  const start = new Parser(expression).parse().build(newState([]))
+export function compileExpression(
+  expression: string,
+  budget: ExpressionBudget = new ExpressionBudget(),
+): (text: string) => boolean {
+  const start = new Parser(expression, budget).parse().build(newState([]))
   let step = 0
   return (text) => {
     let reached: State[] = []
     let before = ''
+    budget.spend(text.length)
     for (const after of [...Array.from(text), '']) {
       const pending = reached
       pending.push(start)
       reached = []
       step++
       for (let state = pending.pop(); state !== undefined; state = pending.pop()) {
+        budget.spend(1)
         if (state.step === step) continue
         state.step = step
         if (state.next.length === 0) return true
@@ -97,19 +106,23 @@ export function compileExpression(expression: string): (text: string) => boolean
 /** A recursive descent parser for https://github.com/google/re2/wiki/Syntax. */
 class Parser {
   readonly #source: string
+  readonly #budget: ExpressionBudget
   readonly #groupNames = new Set<string>()
   #position = 0
   /** The active flags: any of `i`, `m`, `s` and `U`. */
   #flags = ''
 
-  constructor(source: string) {
+  constructor(source: string, budget: ExpressionBudget) {
+    this.#budget = budget
     this.#source = source
   }
 
   parse(): Term {
+    const reserved = this.#source.length + 1 // limits the parser's own work
+    this.#budget.addStates(reserved)
     const term = this.#alternatives()
     if (this.#position < this.#source.length) this.#fail('unexpected )')
-    if (term.size > MAX_STATES) this.#fail('expression too large')
+    this.#budget.addStates(Math.max(0, term.size - 1 - reserved))
     return term
   }
 
@@ -125,8 +138,9 @@ class Parser {
       const bounds = this.#repetition()
       if (bounds === undefined) terms.push(...this.#atoms())
       else {
+        if (bounds[0] > MAX_COPIES) this.#fail('invalid repeat count')
         const term = repeat(terms.pop() ?? this.#fail('missing argument to repetition operator'), ...bounds)
-        if (term.copies > MAX_COPIES) this.#fail('invalid repeat count')
+        if (term.copies > MAX_COPIES) this.#fail('invalid repeat count (use fewer repetitions)')
         if (this.#repetition() !== undefined) this.#fail('invalid nested repetition operator')
         terms.push(term)
       }
@@ -213,9 +227,11 @@ class Parser {
     if (match === undefined) return undefined
     const [, p, short, caret, name = short] = match
     const property = name === 'Any' ? name : `${/^[CLMNPSZ].?$/.test(name ?? '') ? 'gc' : 'sc'}=${name}`
+    this.#budget.spend(STEPS.compileUnicodeClass)
     try {
       return this.#charSet(`\\p{${property}}`, (p === 'P') !== (caret === '^'))
-    } catch {
+    } catch (error) {
+      if (error instanceof RangeError) throw error
       return this.#fail('invalid character class range')
     }
   }
@@ -237,8 +253,12 @@ class Parser {
 
   /** @param ranges - The text between the brackets of a JavaScript character class. */
   #charSet(ranges: string, isNegated = false): CharSet {
+    this.#budget.spend(STEPS.compileClass)
     const pattern = new RegExp(`[${ranges}]`, this.#flags.includes('i') ? 'iu' : 'u')
-    return memoize((char) => pattern.test(char) !== isNegated)
+    return memoize((char) => {
+      this.#budget.spend(STEPS.testClass)
+      return pattern.test(char) !== isNegated
+    })
   }
 
   /** Consumes the match of a sticky pattern, if there is one. */
@@ -281,12 +301,16 @@ function repeat(term: Term, min: number, max: number): Term {
     for (let i = isUnbounded ? 1 : 0; i < min; i++) first = term.build(first)
     return first
   }
-  return { size: count * term.size + (isUnbounded ? 1 : max - min), copies: count * term.copies, build }
+  const size = Math.max(term.size + 1, count * term.size + (isUnbounded ? 1 : max - min))
+  return { size, copies: count * term.copies, build }
 }
+
+const isWordBefore = memoize((char) => /\w/.test(char))
+const isWordAfter = memoize((char) => /\w/.test(char))
 
 function assertion(anchor: string, isMultiline: boolean): Assertion {
   if (anchor === '\\b' || anchor === '\\B')
-    return (before, after) => (/\w/.test(before) !== /\w/.test(after)) === (anchor === '\\b')
+    return (before, after) => (isWordBefore(before) !== isWordAfter(after)) === (anchor === '\\b')
   const boundaries = isMultiline && anchor.length === 1 ? ['', '\n'] : ['']
   return (before, after) => boundaries.includes(anchor === '^' || anchor === '\\A' ? before : after)
 }

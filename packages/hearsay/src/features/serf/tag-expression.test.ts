@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { TagFilter } from '../../membership/serf/messages.ts'
 import { compileExpression } from './re2.ts'
-import { assertWithinStepLimit, matchesTags } from './tag-expression.ts'
+import { ExpressionBudget } from './expression-budget.ts'
+import { compileTagFilters } from './tag-expression.ts'
 
 describe('tag expressions', () => {
   it('match anywhere in the value, with RE2 syntax', () => {
@@ -32,28 +33,35 @@ describe('tag expressions', () => {
     }
   })
 
-  it('are rejected if they exceed the step limit, individually or combined', () => {
+  it('are rejected if they exceed the size limit, individually or combined', () => {
     const large = ['(a?b?c?){1000}', 'a{1000}b{1000}', '((a{10}b){10}c){10}', '(a{2,}){900,}', 'a'.repeat(1001)]
     for (const expression of large) {
-      expect(() => assertWithinStepLimit([{ expression }])).toThrow(
-        'expressions are limited to 1000 steps in total: use fewer repetitions',
-      )
+      expect(() => compileExpression(expression)).toThrow('use fewer repetitions')
     }
     const filters = (count: number): TagFilter[] => {
       return Array.from({ length: count }, () => ({ kind: 'tag', tag: 'a', expression: '' }))
     }
-    expect([1000, 1001].map((count) => matchesTags({}, filters(count)))).toEqual([true, false])
+    expect(compileTagFilters(filters(1000))({})).toBe(true)
+    expect(() => compileTagFilters(filters(1001))).toThrow('limited to 1000 states in total')
   })
 
-  it('treat a missing tag as empty, and never match if invalid', () => {
+  it('share the steps of each second if they are gossiped, without starving cheap ones', () => {
+    const budget = new ExpressionBudget()
+    const receive = (expression: string, nowMs: number): boolean =>
+      compileExpression(expression, budget.nextMessage(nowMs))('a'.repeat(500))
+    expect(() => Array.from({ length: 20 }, () => receive('.{0,480}~', 0))).toThrow('too expensive')
+    expect(() => receive('.{0,480}~', 999)).toThrow('too expensive')
+    expect([receive('a$', 999), receive('.{0,480}~', 1000)]).toEqual([true, false])
+  })
+
+  it('treat a missing tag as empty', () => {
     const matches = (expression: string, tag = 'role'): boolean =>
-      matchesTags({ role: 'web' }, [{ kind: 'tag', tag, expression }])
-    expect([
-      matches('^web$'),
-      matches('db'),
-      matches('('),
-      matches('^$', 'other'),
-      matches('^$', 'constructor'),
-    ]).toEqual([true, false, false, true, true])
+      compileTagFilters([{ kind: 'tag', tag, expression }])({ role: 'web' })
+    expect([matches('^web$'), matches('db'), matches('^$', 'other'), matches('^$', 'constructor')]).toEqual([
+      true,
+      false,
+      true,
+      true,
+    ])
   })
 })

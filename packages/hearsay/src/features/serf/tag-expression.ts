@@ -1,51 +1,25 @@
+import { errorMessage } from 'hearsay-common'
 import type { TagFilter } from '../../membership/serf/messages.ts'
+import { ExpressionBudget } from './expression-budget.ts'
 import { compileExpression } from './re2.ts'
 
 /**
- * The maximum total cost of a query's tag filters. A filter's cost is the number of steps that its regular expression
- * takes per character of a tag. A typical expression costs about 100. The limit prevents an expression such as
- * `(a?b?c?){1000}` from blocking this node.
+ * Returns a function that tests whether a node's tags match every filter. A missing tag counts as empty.
+ * @throws {Error} If an expression is invalid or too large. The function throws once the budget is used up.
  */
-const MAX_STEPS = 1000
-const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g
-
-/** Returns whether a node's tags match every filter. Returns `false` for invalid or overly complex expressions. */
-export function matchesTags(tags: Readonly<Record<string, string>>, filters: readonly TagFilter[]): boolean {
-  try {
-    assertWithinStepLimit(filters)
-    return filters.every(({ tag, expression }) => {
-      return compileExpression(expression)(Object.hasOwn(tags, tag) ? (tags[tag] as string) : '')
-    })
-  } catch {
-    return false
-  }
-}
-
-/**
- * Returns the filters' cost, in regular expression steps per character of a tag. Throws if the cost exceeds the limit.
- *
- * @example
- * assertWithinStepLimit([{ expression: '^web-' }])
- */
-export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): number {
-  let steps = 0
-  for (const { expression } of filters) {
-    steps += estimateSteps(expression)
-    if (steps > MAX_STEPS)
-      throw new Error(`expressions are limited to ${MAX_STEPS} steps in total: use fewer repetitions`)
-  }
-  return steps
-}
-
-/** Returns an upper bound on the number of matching steps that an expression needs per character. */
-function estimateSteps(expression: string): number {
-  let [steps, factor] = [expression.length + 1, 1]
-  if (steps > MAX_STEPS) return steps
-  for (const [, group, min, max] of expression.matchAll(REPETITION)) {
-    const count = Math.max(1, Number(max === undefined || max === '' ? min : max))
-    if (group === '')
-      steps += 2 * count // each optional copy compiles to a branch and a character
-    else factor *= count
-  }
-  return steps * factor
+export function compileTagFilters(
+  filters: readonly TagFilter[],
+  budget: ExpressionBudget = new ExpressionBudget(),
+): (tags: Readonly<Record<string, string>>) => boolean {
+  const compiled = filters.map(({ tag, expression }) => {
+    try {
+      return { tag, matches: compileExpression(expression, budget) }
+    } catch (cause) {
+      if (cause instanceof RangeError) throw cause
+      throw new SyntaxError(`tags.${tag}: "${expression}" is not a valid RE2 expression: ${errorMessage(cause)}`, {
+        cause,
+      })
+    }
+  })
+  return (tags) => compiled.every(({ tag, matches }) => matches(Object.hasOwn(tags, tag) ? (tags[tag] as string) : ''))
 }

@@ -35,7 +35,7 @@ export function KeyBrowser({
   useEffect(() => {
     if (selected !== null) panes.current?.lastElementChild?.scrollIntoView({ block: 'nearest' })
   }, [selected])
-  const folders = prefix.match(/[^/]*\//g) ?? []
+  const folders = prefix.match(/[^/]*\//gy) ?? []
   const folderLength = folders.join('').length
   const link = ({ key, isFolder }: KeyRow) => (
     <a href={href(path, isFolder ? { prefix: key } : { ...page, key })} aria-current={!isFolder && key === selected}>

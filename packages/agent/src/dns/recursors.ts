@@ -1,0 +1,116 @@
+import { Resolver } from 'node:dns/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Logger } from 'hearsay'
+import { BoundedMap, parseIp } from 'hearsay-common'
+import type { DnsSettings } from './dns-options.ts'
+import type { Answer } from './message.ts'
+import { parseName } from './names.ts'
+import { addressRecord, type DnsRecord, TYPE } from './records.ts'
+
+/** The addresses of one host name and family. */
+interface Entry {
+  records: readonly DnsRecord[]
+  expiresAt: number
+  /** Whether the last lookup failed. Queries then get the previous records without waiting (RFC 8767). */
+  hasFailed: boolean
+  lookup?: Promise<unknown> | undefined
+}
+
+/** An SRV answer is useful without the addresses of its targets, so it waits only briefly. */
+const WAIT_MS = { answers: 2000, additional: 250 } as const
+const MAX_WAITING_QUERIES = 1024
+const MAX_LOOKUPS = 256
+const MAX_ENTRIES = 4096
+const MAX_TARGETS = 32
+const MAX_ADDRESSES = 32
+const MIN_CACHE_MS = 1000
+const MAX_TTL_SECONDS = 300
+const WARNING_INTERVAL_MS = 60_000
+
+/**
+ * Adds the addresses of external host names to DNS answers. The names come from the catalog and never from a query, so
+ * the agent cannot be an open resolver. Lookups do not use the thread pool.
+ */
+export class Recursors {
+  readonly #resolver = new Resolver({ timeout: 500, tries: 2 })
+  readonly #entries = new BoundedMap<string, Entry>(MAX_ENTRIES)
+  readonly #domain: string
+  readonly #logger: Logger | undefined
+  #waiting = 0
+  #lookups = 0
+  #nextWarningAt = 0
+
+  constructor({ recursors, domain }: DnsSettings, logger?: Logger) {
+    this.#resolver.setServers(recursors)
+    this.#domain = domain
+    this.#logger = logger
+  }
+
+  /** Completes the answer to a query of `type`. It never rejects: an address that is not known in time is left out. */
+  complete<T extends Answer>(answer: T, type: number): T | Promise<T> {
+    if (type === TYPE.CNAME) return answer
+    const section = type === TYPE.SRV ? 'additional' : 'answers'
+    const families = type === TYPE.A || type === TYPE.AAAA ? [type] : [TYPE.A, TYPE.AAAA]
+    const targets = new Set(answer.answers?.flatMap(({ target }) => target?.toLowerCase() ?? []))
+    const hosts = [...targets].filter((host) => parseName(host, this.#domain).kind === 'foreign').slice(0, MAX_TARGETS)
+    if (hosts.length === 0) return answer
+    const entries = hosts.flatMap((host) => families.map((family) => this.#entry(host, family)))
+    const finish = (): T => ({ ...answer, [section]: withAddresses(answer[section] ?? [], entries) })
+    const lookups = entries.flatMap(({ lookup, hasFailed }) => (hasFailed ? [] : (lookup ?? [])))
+    if (lookups.length === 0 || this.#waiting >= MAX_WAITING_QUERIES) return finish()
+    this.#waiting++
+    const done = Promise.all(lookups).finally(() => this.#waiting--)
+    return Promise.race([done, sleep(WAIT_MS[section], undefined, { ref: false })]).then(finish)
+  }
+
+  /** Cancels the running lookups. */
+  cancel(): void {
+    this.#resolver.cancel()
+  }
+
+  #entry(host: string, type: number): Entry {
+    const key = `${type} ${host}`
+    const entry = this.#entries.get(key) ?? { records: [], expiresAt: 0, hasFailed: false }
+    if (entry.lookup !== undefined || performance.now() < entry.expiresAt) return entry
+    this.#entries.set(key, entry)
+    if (this.#lookups >= MAX_LOOKUPS) this.#warn(host, 'too many lookups')
+    else entry.lookup = this.#refresh(entry, host, type).finally(() => (entry.lookup = undefined))
+    return entry
+  }
+
+  async #refresh(entry: Entry, host: string, type: number): Promise<void> {
+    let seconds = 0
+    this.#lookups++
+    try {
+      const all = await this.#resolver[type === TYPE.A ? 'resolve4' : 'resolve6'](host, { ttl: true })
+      const found = all.slice(0, MAX_ADDRESSES)
+      entry.records = found
+        .map(({ address }) => addressRecord(host, 0, parseIp(address) as Uint8Array))
+        .filter((record) => TYPE[record.type] === type)
+      entry.hasFailed = false
+      if (found.length > 0) seconds = Math.min(MAX_TTL_SECONDS, ...found.map(({ ttl }) => ttl || 0))
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      entry.hasFailed = code !== 'ENOTFOUND' && code !== 'ENODATA'
+      if (!entry.hasFailed) entry.records = []
+      else if (code !== 'ECANCELLED') this.#warn(host, code)
+    }
+    this.#lookups--
+    entry.expiresAt = performance.now() + Math.max(MIN_CACHE_MS, 1000 * seconds)
+  }
+
+  #warn(host: string, reason: string | undefined): void {
+    if (performance.now() < this.#nextWarningAt) return
+    this.#nextWarningAt = performance.now() + WARNING_INTERVAL_MS
+    this.#logger?.warn(
+      { host, reason },
+      'a host name cannot be resolved, so its addresses may be stale: check "recursors"',
+    )
+  }
+}
+
+/** Inserts the addresses before any TXT records, which a response that is too large may lose. */
+function withAddresses(records: readonly DnsRecord[], entries: readonly Entry[]): DnsRecord[] {
+  const all = [...records, ...entries.flatMap((entry) => entry.records)]
+  return all.sort((a, b) => Number(a.type === 'TXT') - Number(b.type === 'TXT'))
+}
