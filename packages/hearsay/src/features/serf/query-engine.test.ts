@@ -44,6 +44,18 @@ describe('node.query', () => {
     expect(answers.every(({ afterMs }) => afterMs >= 0 && afterMs < 100)).toBe(true)
   })
 
+  it('ignores the end of a burst of expensive filters with a warning, and still delivers a cheap one', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ name: 'n0', tags: { role: 'a'.repeat(400) } })
+    const seen: string[] = []
+    node.on('query', ({ name }) => seen.push(name))
+    node.on('warning', ({ code }) => seen.push(code))
+    for (let i = 0; i < 30; i++) node.query(`slow-${i}`, '', { tags: { role: '.{0,480}$' } })
+    await net.settle(node.query('cheap', '', { tags: { role: '^a' } }).summary)
+    expect(seen).toEqual(expect.arrayContaining(['slow-0', 'ERR_TOO_LARGE', 'cheap']))
+    expect(seen).not.toContain('slow-29')
+  })
+
   it('distinguishes members that only acknowledge from silent members', async () => {
     const net = virtualNetwork()
     const nodes = await startCluster(net, 4)

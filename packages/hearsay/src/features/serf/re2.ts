@@ -41,7 +41,7 @@ interface Term {
 /** RE2's limit on a repetition count, and on the product of nested repetition counts. */
 const MAX_COPIES = 1000
 /** The cost of the operations that `RegExp` does for this module, in steps. */
-const STEPS = { testClass: 2, compileClass: 500, compileUnicodeClass: 50_000 } as const
+const STEPS = { testClass: 4, compileClass: 1000, compileUnicodeClass: 50_000 } as const
 const CONTROL_ESCAPES: Readonly<Record<string, string>> = { a: '\x07', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }
 /** The ranges of the POSIX classes, and of `\d`, `\s` and `\w`. */
 const ASCII_CLASSES = new Map([
@@ -209,6 +209,8 @@ class Parser {
     const first = this.#char()
     const last = this.#take(/-(?=[^\]])/y) ? this.#char() : first
     if (codePoint(last) < codePoint(first)) this.#fail('invalid character class range')
+    if (this.#flags.includes('i') && codePoint(last) - codePoint(first) > 0xff)
+      this.#budget.spend(STEPS.compileUnicodeClass) // case folding visits the whole range
     return `${escaped(first)}-${escaped(last)}`
   }
 
