@@ -42,7 +42,7 @@ export function createContext({ http, json = false, visitor, ...tls }: ClientOpt
   const own = http || HEARSAY_HTTP_ADDR
   const configured = own || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
   const scheme = !own && /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
-  const address = scheme + configured.replace(/^http:\/\//, '').replace(/\/+$/, '')
+  const address = scheme + configured.replace(/^http:\/\//, '').replace(/(?<!\/)\/+$/, '')
   const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
   return { client, output }
 }
