@@ -71,6 +71,8 @@ tests:
       - { series: 'hearsay_federation_up{job="a",instance="1",datacenter="b"}', values: '0x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STRONG_STORE"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_DISK_FULL"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_NAME_SERVER"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_BAD_CERTIFICATE"}', values: '1x120' }
       - { series: 'hearsay_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '9000000x120' }
       - { series: 'hearsay_https_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '90000x120' }
       - { series: 'hearsay_key_usage_ratio{job="a",instance="1",pool="lan"}', values: '0.6x120' }
@@ -100,6 +102,8 @@ tests:
           - { labels: '{alertname="HearsayFederationDown"}', value: 1 }
           - { labels: '{alertname="HearsayStrongStoreUnavailable"}', value: 1 }
           - { labels: '{alertname="HearsayDiskFailure"}', value: 1 }
+          - { labels: '{alertname="HearsayNameServerFailure"}', value: 1 }
+          - { labels: '{alertname="HearsayCertificateProblem"}', value: 1 }
           - { labels: '{alertname="HearsayCertificateExpires"}', value: 1 }
           - { labels: '{alertname="HearsayKeyRotationDue"}', value: 1 }
     alert_rule_test:

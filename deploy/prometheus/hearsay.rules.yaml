@@ -173,6 +173,22 @@ groups:
           summary: '{{ $labels.instance }} cannot write to its data directory'
           action: 'Run hearsay doctor there, and free space or repair the disk. The agent recovers without a restart.'
 
+      - alert: HearsayNameServerFailure
+        expr: hearsay_finding{code="ERR_NAME_SERVER"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot resolve host names'
+          action: 'Run hearsay doctor there, and repair the name servers. Checks use the last known addresses until a restart.'
+
+      - alert: HearsayCertificateProblem
+        expr: hearsay_finding{code="ERR_BAD_CERTIFICATE"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} is unusable, or its renewal is overdue'
+          action: 'Run hearsay doctor there, and replace the files that it names. The agent recovers without a restart.'
+
       - alert: HearsayCertificateExpires
         expr: hearsay_certificate_expiry_timestamp_seconds - time() < 7 * 86400 or hearsay_https_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 10m

@@ -69,6 +69,18 @@ describe('the agent process', () => {
     expect(await tags()).toEqual({ role: 'db' })
   })
 
+  // regression: keyless-default-is-silent
+  it.each([
+    [[], 'warning'],
+    [['--key', Buffer.alloc(32, 1).toString('base64')], 'ok'],
+  ])('warns in its log and in "doctor" unless it has a key: %j', async (args, verdict) => {
+    const agent = await start('keys', args)
+    await waitUntil('it has started', () => agent.process.output.includes('agent started'))
+    expect(/WARN.*no cluster key/.test(agent.process.output)).toBe(verdict === 'warning')
+    const { checks } = (await agent.get('doctor')) as { checks: unknown[] }
+    expect(checks).toContainEqual(expect.objectContaining({ check: 'keys', verdict }))
+  })
+
   it('notifies systemd when it is ready and when it is stopping', async () => {
     const socket = join(folder, 'notify')
     // Node.js cannot open a Unix datagram socket. Debian always includes Perl.

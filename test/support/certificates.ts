@@ -15,10 +15,21 @@ export class CertificateAuthority implements Disposable {
     this.#openssl = openssl
   }
 
-  static async create(openssl: string): Promise<CertificateAuthority> {
+  /** With a `parent`, creates an intermediate CA. */
+  static async create(openssl: string, parent?: CertificateAuthority): Promise<CertificateAuthority> {
     const authority = new CertificateAuthority(openssl)
     const files = ['-keyout', 'ca.key', '-out', 'ca.pem']
-    await authority.#run('req', '-x509', ...NEW_KEY, ...files, '-days', '30', '-subj', '/CN=authority')
+    if (parent) files.push('-CA', parent.path('ca.pem'), '-CAkey', parent.path('ca.key'))
+    await authority.#run(
+      'req',
+      '-x509',
+      ...NEW_KEY,
+      ...files,
+      '-days',
+      '30',
+      '-subj',
+      parent ? '/CN=issuer' : '/CN=authority',
+    )
     writeFileSync(authority.path('names'), 'subjectAltName=IP:127.0.0.1,DNS:agent.example')
     return authority
   }

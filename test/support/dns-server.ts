@@ -6,11 +6,16 @@ import { type Answer, AUTHORITATIVE_ANSWER, decode, encode } from 'dns-packet'
 export class DnsServer implements AsyncDisposable {
   /** The answer records, by name. */
   readonly records: Map<string, readonly Answer[]> = new Map()
+  /** Whether queries are dropped. */
+  isMute = false
   readonly #socket: Socket
 
   private constructor(socket: Socket) {
     this.#socket = socket
-    socket.on('message', (message, { address, port }) => socket.send(this.#respond(message), port, address))
+    socket.on(
+      'message',
+      (message, { address, port }) => this.isMute || socket.send(this.#respond(message), port, address),
+    )
   }
 
   static async start(port = 0, host = '127.0.0.1'): Promise<DnsServer> {

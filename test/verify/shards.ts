@@ -30,7 +30,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     `consul-applications federation partial-partition durability partition-healing minority-partition nat rotation
     context diagnosis upgrade sessions object-repair two-tables handlers`,
   ),
-  'strong-store': shard(1, 'etcd'),
+  'strong-store': shard(1, 'etcd incidents'),
   peers: shard(
     2,
     `swap consul-clients consul-diff serf-cluster serf-cli restarts keys queries coordinates alertmanager silences tls

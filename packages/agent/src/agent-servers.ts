@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { NodeWarning } from 'hearsay'
 import { WarningRateLimiter } from 'hearsay-common'
 import { certificateFindings } from 'hearsay-common/node'
+import type { DiskMonitor } from 'hearsay/plugin-api'
 import { AgentAccess } from './access/agent-access.ts'
 import { logEvictions } from './clients/client-connection.ts'
 import { ConsulApi } from './consul/consul-api.ts'
@@ -100,9 +101,10 @@ export class AgentServers {
   }
 
   /** @throws HearsayError ERR_BAD_ADDRESS, ERR_PORT_IN_USE or ERR_FILE */
-  async listen(): Promise<void> {
+  async listen(disk: DiskMonitor): Promise<void> {
     const { http = DEFAULT_HTTP_ADDRESS, https, monitor, rpc = false, logger } = this.#options
-    if (http !== false || https !== undefined) await this.access.writeFile()
+    if (http !== false || https !== undefined)
+      await disk.attempt('the API token', 'tokenDir', () => this.access.writeFile())
     if (http !== false) await this.#api?.listen(http)
     if (https !== undefined) await this.#https?.listen(https)
     const address = this.address ?? (this.#options.httpsTls?.clientCa === undefined ? this.httpsAddress : undefined)

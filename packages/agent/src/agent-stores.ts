@@ -10,6 +10,7 @@ import {
 import { nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/plugin-api'
 import type { StoreApi } from 'hearsay/plugins'
+import { diskOf } from './faults.ts'
 import { RequestError } from './http/request-error.ts'
 import {
   hasLastingFolder,
@@ -107,11 +108,13 @@ export class AgentStores {
   async openAtStartup(): Promise<void> {
     const saved = this.#dataDir === undefined ? [] : await listStoreFolders(this.#dataDir)
     const open = async (name: string): Promise<void> => {
-      const slot = this.#open(name)
+      const slot = this.#opened.get(name) ?? this.#open(name)
       slot.users++
       await this.#release(slot, (await slot.opening).store)
     }
-    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map(open))
+    const attempt = (name: string): Promise<void> =>
+      diskOf(this.#node).attempt(`store "${name}"`, storeFolder(this.#dataDir ?? '', name), () => open(name))
+    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map(attempt))
   }
 
   /**

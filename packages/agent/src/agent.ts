@@ -19,12 +19,12 @@ import { AgentStores } from './agent-stores.ts'
 import { Acl } from './consul/acl.ts'
 import type { ConsulApi } from './consul/consul-api.ts'
 import { refusalRoutes } from './consul/refusal-routes.ts'
-import { openDataDir } from './data-dir.ts'
+import { type DataDirLock, openDataDir, SNAPSHOT_FILE } from './data-dir.ts'
 import { defaultKeyring } from './default-keyring.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
-import { agentFaults } from './faults.ts'
+import { agentFaults, diskOf } from './faults.ts'
 import { attachFederation } from './federation/consul-federation.ts'
 import { remoteLookup } from './federation/dns-federation.ts'
 import { checkFederation, startWanNode } from './federation/wan-node.ts'
@@ -80,7 +80,7 @@ export class Agent implements AsyncDisposable {
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
   readonly #log: RecentLog
-  readonly #unlock: () => Promise<void>
+  readonly #lock: DataDirLock | undefined
   #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
   #leaving: Promise<LeaveResult> | undefined
@@ -91,10 +91,10 @@ export class Agent implements AsyncDisposable {
     node: AgentNode,
     log: RecentLog,
     saved: SavedServices,
-    unlock: () => Promise<void>,
+    lock: DataDirLock | undefined,
     wan?: HearsayNode,
   ) {
-    this.#unlock = unlock
+    this.#lock = lock
     this.#options = options
     this.node = node
     this.wan = wan
@@ -122,7 +122,7 @@ export class Agent implements AsyncDisposable {
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat, options.logger)
     this.#metrics.wan = wan
-    this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current.expiresAt
+    this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current?.expiresAt
     this.#servers = new AgentServers(options, {
       node,
       wan,
@@ -152,8 +152,19 @@ export class Agent implements AsyncDisposable {
     await this.#stores.openAtStartup()
     this.#kv.start()
     invitationsOf(this.node).start()
-    await this.#servers.listen()
+    const disk = diskOf(this.node)
+    await this.#servers.listen(disk)
     await this.#dns.listen()
+    await disk.attempt('the data directory', this.#options.dataDir ?? '', () => this.#acquireLock())
+  }
+
+  /** Takes the lock if a disk failure has prevented that so far. Stops the agent if another agent got there first. */
+  async #acquireLock(): Promise<void> {
+    await this.#lock?.acquire().catch((error: HearsayError) => {
+      if (error.code !== 'ERR_BUSY') throw error
+      this.#log.error({ code: error.code }, error.message)
+      void this.close()
+    })
   }
 
   /** The services and health checks of this agent. */
@@ -269,7 +280,8 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Reloads the certificate files in `httpsTls`. Then reloads the configuration by calling the `reload` option.
+   * Reloads the certificate files in `httpsTls`. Then reloads the configuration by calling the `reload` option,
+   * even if the certificate is invalid.
    *
    * @returns The settings that were applied, and those that need a restart.
    * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set; `ERR_BAD_CERTIFICATE`. Errors from the
@@ -278,15 +290,20 @@ export class Agent implements AsyncDisposable {
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
-    this.#servers.tls?.files.reload()
+    const files = this.#servers.tls?.files
+    files?.refresh()
     const configure: Reconfigurable['configure'] = async (options, onAccepted) => {
-      const acl = new Acl(options.acl)
-      await this.services.reload(options, () => {
+      const acl = 'acl' in options ? new Acl(options.acl) : this.#servers.consul.acl
+      const accept = (): void => {
         onAccepted?.()
         this.#servers.consul.acl = acl
-      })
+      }
+      if (['services', 'checks', 'nodeMeta'].some((key) => key in options)) await this.services.reload(options, accept)
+      else accept()
     }
-    if (this.#options.reload !== undefined) return this.#options.reload(this.node, { configure })
+    const result = await this.#options.reload?.(this.node, { configure })
+    if (files?.problem !== undefined) throw new HearsayError('ERR_BAD_CERTIFICATE', files.problem)
+    if (result !== undefined) return result
     throw new HearsayError(
       'ERR_UNSUPPORTED',
       'this agent has no configuration to reload: it was created without the "reload" option',
@@ -419,7 +436,7 @@ export class Agent implements AsyncDisposable {
       this.#handlers.close(),
       this.services.close(this.#leaving && (isAnnounced ? graceMs : 0)),
     ])
-    await this.#unlock()
+    await this.#lock?.close()
     this.#resolveClosed()
   }
 }
@@ -433,9 +450,6 @@ function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
   for (const { name, status } of members) (names[status] ??= []).push(name)
   return names
 }
-
-/** The snapshot's file name. It cannot collide with a store, because store directories never start with a dot. */
-const SNAPSHOT_FILE = '.snapshot'
 
 /** Time allowed for sending the response to a leave request, in milliseconds. */
 const RESPONSE_GRACE_MS = 50
@@ -462,13 +476,13 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   checkFederation(options)
   const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults()]
   const lock = dataDir === undefined ? undefined : await openDataDir(dataDir, options.datacenter)
-  return startAgent(options, plugins, async () => lock?.close()).catch(async (error: unknown) => {
+  return startAgent(options, plugins, lock).catch(async (error: unknown) => {
     await lock?.close()
     throw error
   })
 }
 
-async function startAgent(options: AgentOptions, plugins: AnyPlugin[], unlock: () => Promise<void>): Promise<Agent> {
+async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: DataDirLock | undefined): Promise<Agent> {
   const { dataDir, logger } = options
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const revocations = options.strict?.revocations ?? (dataDir === undefined ? undefined : join(dataDir, '.revocations'))
@@ -487,7 +501,7 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], unlock: (
     await wan?.close()
     throw error
   })
-  const agent = new Agent(options, node, log, saved, unlock, wan)
+  const agent = new Agent(options, node, log, saved, lock, wan)
   try {
     await agent.start()
   } catch (error) {

@@ -48,7 +48,11 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
   })
 
   it('if it belongs to another datacenter', async () => {
-    await expectRefusal({ datacenter: 'staging' }, 'ERR_BAD_OPTION', /datacenter "dc1", but this agent is in "staging"/)
+    await expectRefusal(
+      { datacenter: 'staging' },
+      'ERR_FOREIGN_CLUSTER',
+      /datacenter "dc1", but this agent is in "staging"/,
+    )
     await expectData()
   })
 
@@ -65,4 +69,15 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
     await first.close()
     await expectData()
   })
+})
+
+// regression: wrong-datacenter-restarts-in-a-loop
+it('an agent without stores moves to the corrected datacenter, and keeps its registrations', async () => {
+  const options = { dataDir: join(dataDir, '.other'), stores: {} }
+  const first = await start(options)
+  await first.services.register({ name: 'web' })
+  await first.close()
+  await using agent = await start({ ...options, datacenter: 'paris' })
+  expect(agent.services.get('web')).toBeDefined()
+  expect(readFileSync(join(options.dataDir, '.meta.json'), 'utf8')).toContain('paris')
 })

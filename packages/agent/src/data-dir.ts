@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import { access, constants, readFile } from 'node:fs/promises'
+import { access, constants, readFile, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay'
-import { fileError, writeFileAtomically } from 'hearsay-common/io'
+import { fileError, isDiskFailure, writeFileAtomically } from 'hearsay-common/io'
 import { createFolder, NODE_FILES } from 'hearsay-common/node'
 import { checkFolder, lockFolder } from 'hearsay/admin'
 import { catalog } from 'hearsay/plugins'
@@ -12,28 +12,59 @@ import { listStoreFolders, storeFolder } from './store-folders.ts'
 /** The format version of the data directory. Increase it when the format of any file in the directory changes. */
 const FORMAT = 1
 
+/** The snapshot's file name. It cannot collide with a store, because store directories never start with a dot. */
+export const SNAPSHOT_FILE = '.snapshot'
+
+/** An agent's lock on its data directory. */
+export interface DataDirLock {
+  /** Takes the lock, unless it is held already. */
+  acquire(): Promise<unknown>
+  close(): Promise<void>
+}
+
 /**
  * Creates the data directory if it is missing, and locks it. If any part of the directory is unusable, the call fails
- * without changing any data.
+ * without changing any data. If only the disk has failed, it succeeds without the lock, which the agent acquires later.
  *
- * @returns The lock.
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_UNSUPPORTED`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE`,
+ *   `ERR_FOREIGN_CLUSTER` or `ERR_UNSUPPORTED`.
  */
-export async function openDataDir(path: string, datacenter = 'dc1'): Promise<{ close(): Promise<void> }> {
+export async function openDataDir(path: string, datacenter = 'dc1'): Promise<DataDirLock> {
+  let locking = lockDataDir(path, datacenter)
+  await locking.catch((error: HearsayError) => {
+    // A read-only directory that no agent has used is a mistake in the configuration.
+    if (!isDiskFailure(error) || !existsSync(error.code === 'ERR_DISK_FULL' ? path : join(path, '.meta.json')))
+      throw error
+  })
+  return {
+    acquire: () => (locking = locking.catch(() => lockDataDir(path, datacenter, true))),
+    close: async () => (await locking.catch(() => undefined))?.close(),
+  }
+}
+
+/** @param isRunning - Whether the agent has started, and may have opened its stores. */
+async function lockDataDir(path: string, datacenter: string, isRunning = false): Promise<{ close(): Promise<void> }> {
   catalog({ datacenter }) // validates the name before it is recorded
   const file = join(path, '.meta.json')
   let lock: { close(): Promise<void> } | undefined
   try {
     await createFolder(resolve(path))
-    await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
-    const isRecorded = await checkMetadata(file, path, datacenter)
-    lock = await lockFolder(join(path, '.lock'))
+    const recorded = await readDatacenter(file, path)
     const stores = (await listStoreFolders(path)).map((name) => storeFolder(path, name))
-    const [external, strong] = [join(path, '.external-nodes'), join(path, '.strong-store')]
-    for (const folder of [...stores, external, strong])
-      if (existsSync(folder)) await checkFolder(folder, folder === strong ? 'strong' : 'replicated')
+    const strong = join(path, '.strong-store')
+    const folders = isRunning ? [] : [...stores, join(path, '.external-nodes'), strong].filter(existsSync)
+    const hasMoved = recorded !== undefined && recorded !== datacenter
+    if (hasMoved && folders.length > 0) {
+      const problem = `holds the stores of the datacenter "${recorded}", but this agent is in "${datacenter}"`
+      const advice = `correct datacenter, or empty the directory; to merge the stores into "${datacenter}", remove ${file}`
+      throw new HearsayError('ERR_FOREIGN_CLUSTER', `${path} ${problem}: ${advice}`)
+    }
+    await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
+    lock = await lockFolder(join(path, '.lock'))
+    for (const folder of folders) await checkFolder(folder, folder === strong ? 'strong' : 'replicated')
+    if (hasMoved && !isRunning) await rm(join(path, SNAPSHOT_FILE), { force: true }) // it lists the former members
     const metadata = Buffer.from(`${JSON.stringify({ format: FORMAT, datacenter })}\n`)
-    if (!isRecorded) await writeFileAtomically(NODE_FILES, file, Date.now(), (write) => write(metadata))
+    if (recorded !== datacenter) await writeFileAtomically(NODE_FILES, file, Date.now(), (write) => write(metadata))
     return lock
   } catch (cause) {
     await lock?.close()
@@ -49,12 +80,12 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   EROFS: 'is on a read-only file system: mount it for writing, or choose another dataDir',
   EACCES: "is not writable: give it and all of its files to the agent's user",
   ERR_BUSY: 'is in use by another agent: stop that agent, or give each agent its own dataDir',
-  ERR_DISK_FULL: 'is on a full disk: free up space, and start the agent again',
+  ERR_DISK_FULL: 'is on a full disk: free up space',
 }
 
-/** Checks the metadata file, and returns whether it exists. */
-async function checkMetadata(file: string, path: string, datacenter: string): Promise<boolean> {
-  if (!existsSync(file)) return false
+/** Checks the metadata file, and returns its datacenter if the file exists. */
+async function readDatacenter(file: string, path: string): Promise<string | undefined> {
+  if (!existsSync(file)) return undefined
   const saved = await readFile(file, 'utf8').then((text) => {
     try {
       const { format, datacenter: name } = JSON.parse(text) as { format?: unknown; datacenter?: unknown }
@@ -64,7 +95,5 @@ async function checkMetadata(file: string, path: string, datacenter: string): Pr
     }
   })
   assertFormat(saved.format, `the data directory ${path}`, FORMAT)
-  if (saved.name === datacenter) return true
-  const problem = `holds the data of the datacenter "${String(saved.name)}", but this agent is in "${datacenter}"`
-  throw new HearsayError('ERR_BAD_OPTION', `${path} ${problem}: correct datacenter, or use an empty data directory`)
+  return String(saved.name)
 }

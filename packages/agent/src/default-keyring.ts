@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { copyFile, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger, NodeOptions } from 'hearsay'
-import { fileError } from 'hearsay-common/io'
+import { fileError, isDiskFailure } from 'hearsay-common/io'
 import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
@@ -32,8 +33,11 @@ export async function defaultKeyring(
         `the keys in ${newestFirst[0]} are not used, because another key is configured: ${advice}`,
       )
     }
-    if (chosen !== undefined && chosen !== path) await carryOver(chosen, path, configured, files)
-    return path
+    if (chosen === undefined || chosen === path) return path
+    return await carryOver(chosen, path, configured, files).then(
+      () => path,
+      (error: unknown) => (isDiskFailure(error) && existsSync(chosen) ? chosen : Promise.reject(error)), // moved at the next start
+    )
   } catch (error) {
     throw fileError(error, path)
   }

@@ -1,5 +1,6 @@
 import type { Finding } from 'hearsay'
-import type { Plugin } from 'hearsay/plugin-api'
+import { nameServerFindings } from 'hearsay/admin'
+import { type DiskMonitor, diskMonitor, type Plugin } from 'hearsay/plugin-api'
 
 /** The agent's current faults, one entry per component. A component deletes its entry when it recovers. */
 export type Faults = Map<object, Finding>
@@ -10,9 +11,9 @@ export function agentFaults(): Plugin<{ readonly faults: Faults; readonly faultS
     name: 'agent-faults',
     setup(context) {
       const faults: Faults = new Map()
-      const faultSources = [() => [...faults.values()]]
+      const faultSources = [() => [...faults.values()], nameServerFindings]
       context.diagnose(() => faultSources.flatMap((source) => source()))
-      return { faults, faultSources }
+      return { faults, faultSources, disk: context.use(diskMonitor()) }
     },
   }
 }
@@ -25,4 +26,9 @@ export function faultsOf(node: object): Faults {
 /** Returns a node's fault sources. The {@link agentFaults} plugin calls these functions to collect faults. */
 export function sourcesOf(node: object): (() => Finding[])[] {
   return (node as { readonly faultSources: (() => Finding[])[] }).faultSources
+}
+
+/** Returns the disk monitor of a node that has the {@link agentFaults} plugin. */
+export function diskOf(node: object): DiskMonitor {
+  return (node as { readonly disk: DiskMonitor }).disk
 }

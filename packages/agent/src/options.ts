@@ -44,7 +44,8 @@ export interface ReloadResult {
 /** The running agent, as passed to the `reload` callback. The callback uses it to apply new settings. */
 export interface Reconfigurable {
   /**
-   * Replaces the agent's reloadable options. An omitted option is reset to its default.
+   * Replaces `acl` if that key is present. Replaces `services`, `checks` and `nodeMeta` together if one of these keys
+   * is present. An undefined option is reset to its default.
    *
    * @param onAccepted - Called after the options are validated and before they take effect, so that the caller can
    *   apply changes of its own. If it throws, the options are not applied.

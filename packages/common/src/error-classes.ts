@@ -21,6 +21,7 @@ export type HearsayErrorCode =
   | 'ERR_EMPTY_RING'
   | 'ERR_EVENT_TOO_LARGE'
   | 'ERR_FILE'
+  | 'ERR_FOREIGN_CLUSTER'
   | 'ERR_INSECURE_BIND'
   | 'ERR_KEY_IN_USE'
   | 'ERR_MAILBOX_FULL'

@@ -30,6 +30,7 @@ export {
   type TypedCodec,
 } from './plugin-api/codec.ts'
 export { guarded, memberOf, nameOf, warnOfCallback } from './plugin-api/context.ts'
+export { type DiskMonitor, diskMonitor } from './plugin-api/disk-monitor.ts'
 export { alreadyOpen, Handle, handleContext, type HandleEvents } from './plugin-api/handle.ts'
 export { Iterators } from './plugin-api/iterators.ts'
 export { assertCanSend, ConnectionEnv, formatId, PublishQueue } from './plugin-api/sending.ts'

@@ -31,6 +31,17 @@ echo 'passed the archive'
 block 1 deploy/README.md 'apt-get install'
 on 1 bash -c '. /usr/share/bash-completion/completions/hearsay && complete -p hearsay' >&2
 test "$(on 1 systemctl is-active hearsay)" = inactive
+# regression: keyless-default-is-silent
+test "$(on 1 stat -c '%a %U %G' /etc/hearsay/key)" = '640 root hearsay'
+# regression: unit-cannot-bind-port-53
+printf '%s\n' 'dns: 127.0.0.1:53' 'datacenter: wrong' | put 1 /etc/hearsay/first.yaml
+on 1 systemctl start hearsay
+await '^ok.keys.all members use key' on 1 hearsay doctor
+on 1 grep -q 0100007F:0035 /proc/net/udp
+on 1 systemctl stop hearsay
+on 1 rm /etc/hearsay/first.yaml
+echo 'passed the default key, and port 53'
+
 on 1 install -m 640 /dev/null /etc/hearsay/key
 put 1 /etc/hearsay/key < /run/key
 on 1 tee -a /etc/hearsay/hearsay.yaml > /dev/null << 'YAML'
@@ -65,6 +76,17 @@ test "$(on 1 hearsay store get greeting --store local-1)" = hello
 test "$(answers)" = 1
 on 1 grep -q 10.0.0.2 /etc/hearsay/hearsay.yaml
 echo 'passed the upgrade, with a durable store'
+
+# regression: wrong-datacenter-restarts-in-a-loop
+echo 'datacenter: wrong' | put 1 /etc/hearsay/wrong.yaml
+on 1 systemctl restart hearsay || true
+await '^failed$' on 1 systemctl is-active hearsay
+test "$(on 1 systemctl show -P NRestarts hearsay)" = 0
+on 1 rm /etc/hearsay/wrong.yaml
+on 1 systemctl start hearsay
+await 'host-1.*alive' on 2 hearsay members
+await '^1$' listed 2
+echo 'passed the refusal of another datacenter'
 
 started=$(now)
 on 1 systemctl poweroff || true # the power-off may kill the command

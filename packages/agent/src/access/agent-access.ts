@@ -20,7 +20,7 @@ const VALID_TOKEN = /^[!-~]{22,1024}$/
  * Validates the token and the listen addresses. On a non-loopback address, plain HTTP requires `token` or
  * `insecureHttp`, and RPC requires `rpcAuthKey` or `insecureRpc`.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_CERTIFICATE` or `ERR_INSECURE_BIND`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS` or `ERR_INSECURE_BIND`.
  */
 export function checkAccess(options: AgentOptions): void {
   const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, token, rpcAuthKey, insecureHttp, insecureRpc } = options

@@ -34,7 +34,7 @@ const USER = process.geteuid?.()
 export async function writeTokenFile(token: string, configured: string | undefined): Promise<TokenFile> {
   const scope = await processScope()
   const name = `${scope}-${process.pid}-${randomBytes(8).toString('hex')}.token`
-  const problems: string[] = []
+  const problems: unknown[] = []
   for (const directory of configured === undefined ? userDirectories() : [resolve(configured)]) {
     try {
       await createPrivateDirectory(directory)
@@ -42,10 +42,11 @@ export async function writeTokenFile(token: string, configured: string | undefin
       await writeFile(join(directory, name), `${token}\n`, { flag: 'wx', mode: 0o600 })
       return { directory, name }
     } catch (error) {
-      problems.push(errorMessage(error))
+      await removeTokenFile({ directory, name }) // a full disk leaves an empty file
+      problems.push(error)
     }
   }
-  throw new Error(problems.join('; '))
+  throw new Error(problems.map(errorMessage).join('; '), { cause: problems.at(-1) })
 }
 
 /** Removes a token file, if it still exists. */

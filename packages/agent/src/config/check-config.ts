@@ -4,6 +4,7 @@ import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
 import { checkFederation } from '../federation/wan-node.ts'
+import { readHttpsFiles } from '../http/https.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { checkServiceOptions } from '../services/budget.ts'
@@ -19,7 +20,7 @@ export interface CheckedConfig {
  * Validates settings as `createAgent()` would, without binding any ports.
  *
  * @param origin - The location to report if an error is not tied to one setting.
- * @throws {ConfigError} If an agent could not start with these settings.
+ * @throws {ConfigError} If an agent could not start with these settings, or could not serve HTTPS.
  * @example
  * const { settings } = await loadConfig({ flags: {}, environment: {}, file: 'hearsay.yaml' })
  * const { options } = checkConfig(settings, 'hearsay.yaml')
@@ -41,4 +42,5 @@ function checkAgent(options: AgentOptions): void {
   checkAccess(options)
   dnsSettings(options.dns)
   checkServiceOptions(options)
+  if (options.httpsTls !== undefined) readHttpsFiles(options.httpsTls)
 }

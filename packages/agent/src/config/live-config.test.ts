@@ -47,20 +47,48 @@ describe('reloading a configuration', () => {
     expect(await reload('profile: lan\nlogLevel: debug')).toMatchObject([{ applied: [], needRestart: [] }, {}, 'debug'])
   })
 
-  it('changes nothing if the new configuration is invalid', async () => {
+  it('changes nothing if a key is unknown, because it may be a misspelled setting that is in use', async () => {
     const reload = await reloader('tags: { role: web }')
+    expect(await reload('logLevel: debug\ntag: { role: web }')).toEqual([
+      expect.stringMatching(/hearsay\.yaml:2: unknown key "tag"/),
+      'as before',
+      'as before',
+    ])
+  })
+
+  it('applies the valid settings, and reports the others', async () => {
     for (const [invalid, pattern] of [
-      ['profil: lan', /hearsay\.yaml:3: unknown key "profil"/],
-      ['swim: { probeTimeoutMs: 5000 }', /^the configuration: swim\.probeTimeoutMs is 5000/],
+      ['acl: { anonymous: [nonsense] }', /hearsay\.yaml:3: .*nonsense.*applied: logLevel, tags$/],
+      ['swim: { probeTimeoutMs: 5000 }', /the configuration: swim\.probeTimeoutMs is 5000/],
       ['http: 0.0.0.0', /is reachable from other hosts/],
       ['stores: { carts: { policy: read-only-minority } }', /set the node option "partition"/],
       [`label: ${'x'.repeat(300)}`, /label/],
-    ] as const)
+    ] as const) {
+      const reload = await reloader('tags: { role: web }')
       expect(await reload(`tags: { role: db }\nlogLevel: debug\n${invalid}`)).toEqual([
         expect.stringMatching(pattern),
-        'as before',
-        'as before',
+        { role: 'db' },
+        'debug',
       ])
+    }
+  })
+
+  it('keeps the services of a file with an invalid definition, and applies those of other files', async () => {
+    const parts = mkdtempSync(join(folder, 'services-'))
+    const write = (name: string, port: number | string): void =>
+      writeFileSync(join(parts, `${name}.json`), JSON.stringify({ service: { name, port } }))
+    for (const name of ['db', 'web']) write(name, 1)
+    const { config } = await LiveConfig.load({ flags: {}, environment: {}, file: parts })
+    write('db', 'none')
+    write('web', 2)
+    const ports: Record<string, unknown> = {}
+    const reloading = config.reload({} as HearsayNode, {} as AdjustableLogger, {
+      async configure({ services = [] }) {
+        for (const { name, port } of services) ports[name] = port
+      },
+    })
+    await expect(reloading).rejects.toThrow(/db\.json:1/)
+    expect(ports).toEqual({ db: 1, web: 2 })
   })
 })
 

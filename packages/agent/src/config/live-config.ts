@@ -1,7 +1,10 @@
 import type { HearsayNode } from 'hearsay'
-import { refuseNewPipes, type SettingsMap } from 'hearsay-common/settings'
+import { errorMessage } from 'hearsay-common'
+import { ConfigError, refuseNewPipes, type SettingsMap } from 'hearsay-common/settings'
 import type { AdjustableLogger } from '../log/log-level.ts'
 import type { Reconfigurable, ReloadResult } from '../options.ts'
+import { withValidDefinitions } from '../services/read-settings.ts'
+import { agentOptions, logOptions } from './agent-options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
 
@@ -39,10 +42,10 @@ export class LiveConfig {
 
   /**
    * Reloads the configuration, and applies `tags` and `logLevel`. If `target` is given, also applies `acl`, `services`,
-   * `checks` and `nodeMeta`. An invalid configuration changes nothing.
+   * `checks` and `nodeMeta`. An invalid setting keeps its previous value, and the others are applied. A syntax error or
+   * an unknown key changes nothing, because a setting that is in use would seem to have been removed.
    *
-   * @throws {ConfigError} If the new configuration is invalid.
-   * @throws {HearsayError} `ERR_CLOSED` if the node is closed.
+   * @throws {ConfigError} If any setting is invalid or cannot be applied. The message also lists the applied settings.
    */
   reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
     const result = this.#reloading.then(() => this.#reload(node, logger, target))
@@ -52,18 +55,37 @@ export class LiveConfig {
 
   async #reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
     refuseNewPipes()
-    const { settings } = await loadConfig(this.#sources)
-    const { options, log } = checkConfig(settings, 'the configuration')
-    const changed = changedKeys(this.#running, settings)
-    const applied = changed.filter((key) => RELOADABLE.includes(key))
-    const apply = (): void => {
-      if (applied.includes('tags')) node.setTags(options.tags ?? {}) // first, because it can throw
-      if (applied.includes('logLevel')) logger.level = log.level
-      this.#running = withKeys(this.#running, settings, applied)
+    const errors: unknown[] = []
+    const before = this.#running
+    const settings = withValidDefinitions((await loadConfig(this.#sources)).settings, before, errors)
+    const changed = changedKeys(before, settings)
+    const attempt = async (
+      keys: string[],
+      apply: (part: SettingsMap, accept: () => void) => unknown,
+    ): Promise<void> => {
+      const accept = (): void => void (this.#running = withKeys(this.#running, settings, keys))
+      try {
+        await apply(withKeys(new Map(), settings, keys), accept)
+        accept()
+      } catch (error) {
+        errors.push(error)
+      }
     }
-    if (target === undefined) apply()
-    else await target.configure(options, apply)
-    return { applied, needRestart: changed.filter((key) => !RELOADABLE.includes(key)) }
+    if (changed.includes('tags')) await attempt(['tags'], (part) => node.setTags(agentOptions(part).tags ?? {}))
+    if (changed.includes('logLevel')) await attempt(['logLevel'], (part) => (logger.level = logOptions(part).level))
+    await attempt(['acl', 'aclOpenLoopback'], (part) => {
+      const { acl } = agentOptions(part)
+      return target?.configure({ acl })
+    })
+    await attempt(['services', 'checks', 'nodeMeta'], (part, accept) =>
+      target?.configure({ services: [], ...agentOptions(part) }, accept),
+    )
+    const needRestart = changed.filter((key) => !RELOADABLE.includes(key))
+    await attempt([], () => checkConfig(withKeys(this.#running, settings, needRestart), 'the configuration'))
+    const applied = changedKeys(before, this.#running)
+    if (errors.length === 0) return { applied, needRestart }
+    const problems = [...new Set(errors.map(errorMessage)), `applied: ${applied.join(', ') || 'no changed setting'}`]
+    throw Object.assign(new ConfigError('the reload', problems.join('; ')), { cause: errors[0] })
   }
 }
 

@@ -177,12 +177,12 @@ describe('the doctor', () => {
     const stats = a.stats.bind(a)
     Object.assign(a, { stats: () => ({ ...stats(), dropped: { ERR_WRONG_KEY: 7 } }) })
     const keys = async (): Promise<unknown> =>
-      diagnose(await net.settle(gatherFindings(a))).find(({ check }) => check === 'keys')?.verdict
-    expect(await keys()).toBe('ok')
+      diagnose(await net.settle(gatherFindings(a))).find(({ check }) => check === 'keys')?.message
+    expect(await keys()).not.toContain('decrypted')
     net.pause(b)
     await net.until(() => statusOf(a, 'n1') === 'failed')
     await net.advance(5000)
-    expect(await keys()).toBe('warning')
+    expect(await keys()).toContain('decrypted 7 packets')
     expect((await why(net, a, 'n1')).conclusion).toMatch(/probably has another key/)
   })
 

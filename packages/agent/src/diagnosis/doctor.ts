@@ -35,6 +35,13 @@ const MAX_SKEW_MS = 1000
 const OLD_DIFFERENCE_MS = 60_000
 const RECENT_MS = 600_000
 
+/** The warning about an agent without a cluster key. */
+export const NO_KEY = {
+  message:
+    'there is no cluster key, so anyone who reaches the gossip port, such as a local user, can read and write data',
+  advice: 'Create a key with "hearsay keys generate", and set "keyFile" on every member',
+} as const
+
 const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
   members: checkMembers,
   admission: checkAdmission,
@@ -65,6 +72,8 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_FOREIGN_CLUSTER: 'datacenter',
   ERR_KEY_USAGE: 'key usage',
   ERR_BAD_CERTIFICATE: 'certificates',
+  ERR_NAME_SERVER: 'name servers',
+  ERR_SNAPSHOT: 'disk',
   ERR_STRONG_STORE: 'strong store',
 }
 
@@ -234,7 +243,8 @@ function checkKeys({ comparison, stats, members, seeds, wanKeys = [] }: Findings
       `a key rotation is unfinished: keys besides the primary key are accepted: ${list(spare)}`,
       'Unless an offline member still needs them, remove them with "hearsay keys remove FINGERPRINT"',
     )
-  return ok(ring === 'none' ? 'none: traffic is not encrypted' : `all members use key ${ring.split(' ')[0]}`)
+  if (ring === 'none' && stats.certificateExpiresAt !== undefined) return unknown('none: TLS protects TCP, but not UDP')
+  return ring === 'none' ? warning(NO_KEY.message, NO_KEY.advice) : ok(`all members use key ${ring.split(' ')[0]}`)
 }
 
 function checkVersions({ comparison }: Findings): CheckOutcome {

@@ -23,8 +23,8 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-async function createAuthority(context: TestContext): Promise<CertificateAuthority> {
-  const authority = await CertificateAuthority.create(requirePeer('openssl', context))
+async function createAuthority(context: TestContext, parent?: CertificateAuthority): Promise<CertificateAuthority> {
+  const authority = await CertificateAuthority.create(requirePeer('openssl', context), parent)
   onTestFinished(() => authority[Symbol.dispose]())
   return authority
 }
@@ -206,6 +206,23 @@ describe('client certificates', () => {
     )
   })
 
+  // regression: intermediate-ca-locks-clients-out
+  it('can come from an intermediate CA, whose root and siblings are not trusted', async (context) => {
+    const root = await createAuthority(context)
+    const [issuer, sibling] = [await createAuthority(context, root), await createAuthority(context, root)]
+    const files = await issuer.issue('server')
+    const { agent } = await start(files, { clientCa: files.ca, tls: files })
+    const flags = ({ cert, key }: TlsFiles): string[] => ['members', '--client-cert', cert, '--client-key', key]
+    expect(await runCli(flags(await issuer.issue('client')))).toMatchObject({ code: 0 })
+    for (const other of [root, sibling]) {
+      const client = await other.issue('client')
+      appendFileSync(client.cert, readFileSync(client.ca))
+      expect(await failure(...flags(client))).toMatch(/client certificate is not accepted/)
+    }
+    const peer = await start(files, { name: 'b', tls: await issuer.issue('peer') })
+    expect((await peer.agent.node.join(agent.node.address)).joined).toHaveLength(1)
+  })
+
   it('cannot be avoided by resuming a session', async (context) => {
     const files = await (await createAuthority(context)).issue('server')
     const { port } = await start(files, { clientCa: files.ca })
@@ -239,7 +256,24 @@ describe('client certificates', () => {
 })
 
 describe('the certificate of the agent', () => {
-  it('is checked before the agent starts, and by "hearsay validate"', async (context) => {
+  // regression: expired-certificate-stops-whole-agent
+  it('may have expired at the start, holds up no reload, and is served once it is renewed', async (context) => {
+    const authority = await createAuthority(context)
+    const files = await authority.issue('expired', -1)
+    const reload = vi.fn(() => Promise.resolve({ applied: [], needRestart: [] }))
+    const { agent, port, warnings } = await start(files, { reload, clientCa: files.ca })
+    expect(warnings).toEqual([expect.stringMatching(/expired\.pem expired at/)])
+    await expect(servedName(port)).rejects.toThrow()
+    await expect(agent.reload()).rejects.toThrow(/expired at/)
+    expect(reload).toHaveBeenCalledOnce()
+    replaceFiles(files, await authority.issue('renewed'))
+    await waitUntil('the finding ends', () => agent.node.findings().length === 0)
+    expect(await servedName(port)).toBe('renewed')
+    expect(await failure('members')).toMatch(/client certificate is missing/)
+    expect(await runCli(['members', '--client-cert', files.cert, '--client-key', files.key])).toMatchObject({ code: 0 })
+  })
+
+  it('is checked when the agent starts, and by "hearsay validate"', async (context) => {
     const authority = await createAuthority(context)
     const [good, expired] = [await authority.issue('good'), await authority.issue('expired', -1)]
     const early = await authority.issueBetween('early', Date.now() + DAY_MS, Date.now() + 2 * DAY_MS)
@@ -252,10 +286,15 @@ describe('the certificate of the agent', () => {
       [{ cert: good.cert, key: early.key }, /early\.key does not match/],
       [{ cert: good.key, key: good.key }, /good\.key contains no PEM certificate/],
       [{ cert: good.cert, key: good.key, clientCa: authority.path('none') }, /none cannot be read/],
-      [{ cert: good.cert }, /HTTPS needs/],
     ]
+    await expect(createAgent({ ...OPTIONS, httpsTls: { cert: good.cert } } as AgentOptions)).rejects.toThrow(
+      /HTTPS needs/,
+    )
     for (const [httpsTls, message] of cases) {
-      await expect(createAgent({ ...OPTIONS, httpsTls } as AgentOptions)).rejects.toThrow(message)
+      await using agent = await createAgent({ ...OPTIONS, httpsTls } as AgentOptions)
+      expect(agent.node.findings()).toMatchObject([
+        { code: 'ERR_BAD_CERTIFICATE', message: expect.stringMatching(message) },
+      ])
       writeFileSync(authority.path('agent.json'), JSON.stringify({ https: OPTIONS.https, httpsTls }))
       expect((await runCli(['validate', authority.path('agent.json')])).stdout).toMatch(message)
     }

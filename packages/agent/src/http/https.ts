@@ -26,7 +26,7 @@ export interface HttpsFiles {
 export const TLS_HANDSHAKE = 0x16
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1'
 
-/** Validates `https` and its files. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`. */
+/** Validates the options, without reading the files. @throws {HearsayError} `ERR_BAD_OPTION`. */
 export function checkHttps({
   https,
   httpsTls,
@@ -39,10 +39,10 @@ export function checkHttps({
   if (https === undefined || httpsTls?.cert === undefined || httpsTls.key === undefined)
     throw new HearsayError('ERR_BAD_OPTION', 'HTTPS needs an address in "https", and "cert" and "key" in "httpsTls"')
   checkOptions(httpsTls, { cert: 'string', key: 'string', clientCa: 'string' })
-  readFiles(httpsTls)
 }
 
-function readFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureContextOptions {
+/** Reads and validates the files. @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
+export function readHttpsFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureContextOptions {
   const credentials = readCredentials({ cert, key })
   if (!(new X509Certificate(credentials.cert).keyUsage?.includes(SERVER_AUTH) ?? true))
     throw new HearsayError('ERR_BAD_CERTIFICATE', `${cert} is not for servers: issue one with the key usage serverAuth`)
@@ -54,22 +54,28 @@ function readFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureCon
   }
 }
 
-/** The TLS side of the HTTPS port. */
+/** The TLS side of the HTTPS port. The port refuses clients until the files are valid. */
 export class Https {
-  readonly files: WatchedFiles<Credentials>
+  readonly files: WatchedFiles<Credentials | undefined>
   readonly #needsCertificate: boolean
 
-  /** @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
   constructor(files: HttpsFiles, log: Logger) {
     let served: string | undefined
     const load = (): Credentials => {
-      const loaded = readFiles(files)
+      const loaded = readHttpsFiles(files)
       const { subjectAltName: names, issuer, validTo: expires } = new X509Certificate(loaded.cert)
       if ((served ?? loaded.cert) !== loaded.cert) log.info({ names, issuer, expires }, 'HTTPS certificate replaced')
       served = loaded.cert
       return loaded
     }
-    this.files = new WatchedFiles(Object.values(files), load, ({ message, ...fields }) => log.warn(fields, message))
+    this.files = new WatchedFiles(
+      Object.values(files),
+      load,
+      ({ message, ...fields }) => log.warn(fields, message),
+      () => undefined,
+    )
+    this.files.refresh()
+    served ??= '' // so that a recovery is logged
     this.#needsCertificate = files.clientCa !== undefined
   }
 
@@ -88,6 +94,7 @@ export class Https {
       socket.setTimeout(timeoutMs, destroy).on('error', destroy)
       socket.once('data', (bytes: Buffer) => {
         if (bytes[0] !== TLS_HANDSHAKE) return onPlainText(socket)
+        if (this.files.current === undefined) return destroy()
         socket.setTimeout(0).pause().unshift(bytes)
         if (loaded !== this.files.current) server.setSecureContext((loaded = this.files.current))
         startTls.call(server, socket)

@@ -3,8 +3,10 @@ import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { catalogHooks } from 'hearsay/admin'
+import { isDiskFailure } from 'hearsay-common/io'
+import { catalogHooks, checkFolder } from 'hearsay/admin'
 import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
+import { diskOf } from '../faults.ts'
 import type { AgentNode } from '../options.ts'
 import { invitationsOf } from '../store-invitations.ts'
 import type { LocalService } from './api.ts'
@@ -39,6 +41,8 @@ export class ExternalNodes {
   readonly #warn: (warning: NodeWarning) => void
   readonly #stale = new Set<string>()
   #opening: Promise<ReplicatedStore<unknown>> | undefined
+  /** Why the store is only in memory, although the agent has a data directory. */
+  #diskError: unknown
 
   constructor(node: AgentNode, folder: string | undefined, warn: (warning: NodeWarning) => void) {
     this.#node = node
@@ -65,6 +69,7 @@ export class ExternalNodes {
    */
   async update(name: string, edit: (parts: ExternalParts) => void): Promise<void> {
     const store = await this.#open()
+    if (this.#diskError !== undefined) throw this.#diskError
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {
       throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this agent has not yet received the external nodes: try again')
     })
@@ -109,9 +114,10 @@ export class ExternalNodes {
     }
   }
 
-  #open(): Promise<ReplicatedStore<unknown>> {
-    this.#opening ??= this.#node.store(STORE, { codec: 'json', durable: this.#folder }).then(
-      (store) => {
+  #open(previous?: ReplicatedStore<unknown>): Promise<ReplicatedStore<unknown>> {
+    this.#opening ??= this.#openStore(previous).then(
+      async (store) => {
+        if (previous !== undefined) await store.ready({ timeoutMs: SYNC_TIMEOUT_MS }).catch(() => {}) // the folder is stale
         this.#refreshAll(store)
         void this.#follow(store).catch((error: unknown) => this.#report('follow their store', error))
         return store
@@ -122,6 +128,24 @@ export class ExternalNodes {
       },
     )
     return this.#opening
+  }
+
+  /** While the disk fails, keeps the store in memory, because the catalog cannot answer without the external nodes. */
+  async #openStore(previous: ReplicatedStore<unknown> | undefined): Promise<ReplicatedStore<unknown>> {
+    const folder = this.#folder
+    if (previous !== undefined) await previous.close({ signal: AbortSignal.abort() })
+    this.#diskError = undefined
+    return this.#node.store(STORE, { codec: 'json', durable: folder }).catch(async (error: unknown) => {
+      if (folder === undefined || !isDiskFailure(error)) throw error
+      const inMemory = await this.#node.store(STORE, { codec: 'json' })
+      this.#diskError = error
+      diskOf(this.#node).report('the external nodes', folder, error, async () => {
+        await checkFolder(folder, 'replicated')
+        this.#opening = undefined
+        await this.#open(inMemory)
+      })
+      return inMemory
+    })
   }
 
   async #follow(store: ReplicatedStore<unknown>): Promise<void> {

@@ -115,7 +115,7 @@ describe('a configuration', () => {
     await expect(loadConfig(sources).then(({ settings }) => checkConfig(settings, file))).rejects.toThrow(problem)
   })
 
-  it('changes nothing in a reload if it does not fit beside the registrations of clients', async () => {
+  it('changes no service in a reload if it does not fit beside the registrations of clients', async () => {
     writeFileSync(file, '{}')
     const { config } = await LiveConfig.load(sources)
     const logger = { level: 'info' } as AdjustableLogger
@@ -130,8 +130,8 @@ describe('a configuration', () => {
       (await fetch(`http://${agent.httpAddress}/v1/catalog/services`)).status,
     ]
     writeFileSync(file, JSON.stringify({ ...changes, nodeMeta }))
-    await expect(agent.reload()).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
-    expect(await state()).toEqual([undefined, undefined, 403])
+    await expect(agent.reload()).rejects.toMatchObject({ code: 'ERR_BAD_CONFIG', cause: { code: 'ERR_TOO_LARGE' } })
+    expect(await state()).toEqual(['new', undefined, 200])
     writeFileSync(file, JSON.stringify(changes))
     await agent.reload()
     expect(await state()).toEqual(['new', 'passing', 200])

@@ -23,3 +23,31 @@ export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'se
     })
   return { services: read('services', readService, toService), checks: read('checks', readCheck, toCheck) }
 }
+
+/**
+ * Returns the settings for a reload. A file with an invalid service or check keeps the definitions that it has in
+ * `running`, and its error is added to `errors`.
+ */
+export function withValidDefinitions(settings: SettingsMap, running: SettingsMap, errors: unknown[]): SettingsMap {
+  const keys = ['services', 'checks']
+  const documentsOf = (map: SettingsMap, key: string) => (map.get(key)?.value ?? []) as readonly { origin: string }[]
+  const fileOf = ({ origin }: { origin: string }): string => origin.replace(/:\d+$/, '')
+  const invalid = new Set<string>()
+  for (const key of keys)
+    for (const document of documentsOf(settings, key))
+      try {
+        readDefinitions(new Map([[key, { value: [document], origin: document.origin }]]))
+      } catch (error) {
+        if (!invalid.has(fileOf(document))) errors.push(error)
+        invalid.add(fileOf(document))
+      }
+  const valid = new Map(settings)
+  for (const key of invalid.size === 0 ? [] : keys) {
+    const kept = documentsOf(running, key).filter((document) => invalid.has(fileOf(document)))
+    const value = [...kept, ...documentsOf(settings, key).filter((document) => !invalid.has(fileOf(document)))]
+    value.sort((a, b) => fileOf(a).localeCompare(fileOf(b)))
+    if (value.length === 0) valid.delete(key)
+    else valid.set(key, { value, origin: key })
+  }
+  return valid
+}

@@ -71,6 +71,12 @@ export function fileError(error: unknown, path: string): HearsayError {
   return new HearsayError(errorCode, `${path}: ${reason}`, { cause: error })
 }
 
+/** Returns whether an error was caused by a full, read-only or broken disk, as opposed to a wrong path or permission. */
+export function isDiskFailure(error: unknown): boolean {
+  const { code = '', cause } = error as NodeJS.ErrnoException
+  return ['ERR_DISK_FULL', 'ENOSPC', 'EDQUOT', 'EROFS', 'EIO'].includes(code) || (!!cause && isDiskFailure(cause))
+}
+
 /**
  * Rejects a path that exists but is not a regular file. Reading a pipe or a device could block, or never end.
  * @throws {HearsayError} `ERR_FILE`

@@ -41,14 +41,15 @@ export function readCredentials(
   now: number = Date.now(),
 ): Credentials {
   const [cert, key] = [readPem(files.cert), readPem(files.key)]
-  const ca = files.ca === undefined ? undefined : readAuthorities(files.ca)
+  const authorities = files.ca === undefined ? undefined : parseCertificates(readPem(files.ca), files.ca)
+  const ca = authorities?.map(toTrustAnchor).join('')
   const [leaf, ...intermediates] = parseCertificates(cert, files.cert) as [X509Certificate, ...X509Certificate[]]
   const [from, until] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)]
   if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
   if (now >= until) throw badCertificate(files.cert, `expired at ${leaf.validTo}: issue a new certificate`)
   if (!leaf.checkPrivateKey(parseKey(key, files.key)))
     throw badCertificate(files.key, `does not match the certificate ${files.cert}`)
-  if (ca !== undefined && !chainsToCa(leaf, intermediates, parseCertificates(ca, '')))
+  if (authorities !== undefined && !chainsToCa(leaf, intermediates, authorities))
     throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
   const times = { expiresAt: until, overdueAt: until - Math.min((until - from) / 5, MAX_NOTICE_MS) }
   try {
@@ -60,15 +61,30 @@ export function readCredentials(
 
 /** Reads a file of CA certificates. @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
 export function readAuthorities(file: string): string {
-  return parseCertificates(readPem(file), file).join('')
+  return parseCertificates(readPem(file), file).map(toTrustAnchor).join('')
+}
+
+/** What `openssl x509 -addtrust serverAuth -addtrust clientAuth` appends to a certificate. */
+const TRUST_SETTINGS = '3016301406082b0601050507030106082b06010505070302'
+
+/**
+ * Returns a CA certificate as PEM. OpenSSL trusts an intermediate CA without its root only if it has trust settings.
+ * The option `allowPartialTrustChain` would do the same, but the TLS servers of Node.js ignore it.
+ */
+function toTrustAnchor(authority: X509Certificate, _index: number, all: readonly X509Certificate[]): string {
+  if (!authority.ca || all.some((other) => authority.checkIssued(other))) return authority.toString()
+  const base64 = Buffer.concat([authority.raw, Buffer.from(TRUST_SETTINGS, 'hex')]).toString('base64')
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END TRUSTED CERTIFICATE-----\n`
 }
 
 /**
  * Returns diagnostic findings for these problems: an expired certificate, one that expires soon, and changed TLS files
  * that cannot be reloaded.
  */
-export function certificateFindings(files: WatchedFiles<Credentials>): (NodeWarning & { readonly advice: string })[] {
-  const [{ certFile, expiresAt, overdueAt }, now] = [files.current, Date.now()]
+export function certificateFindings(
+  files: Pick<WatchedFiles<Credentials | undefined>, 'current' | 'problem'>,
+): (NodeWarning & { readonly advice: string })[] {
+  const [{ certFile, expiresAt = 0, overdueAt = Infinity } = {}, now] = [files.current, Date.now()]
   const expiry = `the certificate from ${certFile} ${now < expiresAt ? 'expires' : 'expired'} at ${new Date(expiresAt).toISOString()}`
   const advice = 'replace the files with a valid certificate and its key; no restart is needed'
   return [now < overdueAt ? undefined : expiry, files.problem].flatMap((message) =>

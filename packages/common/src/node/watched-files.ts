@@ -18,9 +18,18 @@ export class WatchedFiles<T> {
   readonly #warn: (warning: NodeWarning) => void
   #timer: NodeJS.Timeout | undefined
 
-  /** @param warn - Called once for each new problem. @throws Any error that `load` throws. */
-  constructor(paths: readonly (string | undefined)[], load: () => T, warn: (warning: NodeWarning) => void) {
-    this.current = load()
+  /**
+   * @param warn - Called once for each new problem.
+   * @param initial - Returns the first value. Default: `load`.
+   * @throws Any error that `initial` throws.
+   */
+  constructor(
+    paths: readonly (string | undefined)[],
+    load: () => T,
+    warn: (warning: NodeWarning) => void,
+    initial: () => T = load,
+  ) {
+    this.current = initial()
     this.#paths = new Set(paths.filter((path) => path !== undefined))
     this.#load = load
     this.#warn = warn
@@ -39,6 +48,17 @@ export class WatchedFiles<T> {
     }
   }
 
+  /** Like {@link reload}, but warns instead of throwing. */
+  refresh(): void {
+    const known = this.problem
+    try {
+      this.reload()
+    } catch {
+      const effect = this.current === undefined ? 'its port refuses clients' : 'keeping the previous certificate'
+      if (this.problem !== known) this.#warn({ code: 'ERR_BAD_CERTIFICATE', message: `${this.problem}; ${effect}` })
+    }
+  }
+
   close(): void {
     clearTimeout(this.#timer)
     for (const path of this.#paths) unwatchFile(path, this.#schedule)
@@ -46,14 +66,6 @@ export class WatchedFiles<T> {
 
   readonly #schedule = (): void => {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => {
-      const known = this.problem
-      try {
-        this.reload()
-      } catch {
-        if (this.problem !== known)
-          this.#warn({ code: 'ERR_BAD_CERTIFICATE', message: `${this.problem}; keeping the previous certificate` })
-      }
-    }, RELOAD_DELAY_MS).unref()
+    this.#timer = setTimeout(() => this.refresh(), RELOAD_DELAY_MS).unref()
   }
 }

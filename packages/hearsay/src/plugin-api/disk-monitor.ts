@@ -1,4 +1,4 @@
-import { fileError } from 'hearsay-common/io'
+import { fileError, isDiskFailure } from 'hearsay-common/io'
 import type { Plugin } from '../node/plugin.ts'
 import type { Finding } from '../transport/ports.ts'
 
@@ -21,9 +21,19 @@ export interface DiskMonitor {
    * in use.
    */
   clear(path: string): void
+  /**
+   * Runs a step of the startup. If the disk is full, read-only or broken, resolves anyway, and reports and repeats the
+   * step until it succeeds. Rejects with any other error.
+   */
+  attempt(subject: string, path: string, step: () => Promise<unknown>): Promise<void>
 }
 
-/** Provides a node's {@link DiskMonitor}. */
+/**
+ * Provides a node's {@link DiskMonitor}.
+ *
+ * @example
+ * const disk = context.use(diskMonitor())
+ */
 export function diskMonitor(): Plugin<DiskMonitor> {
   return {
     name: 'disk-monitor',
@@ -39,6 +49,14 @@ export function diskMonitor(): Plugin<DiskMonitor> {
       context.diagnose(() => [...faults.values()])
       return {
         clear: (path) => void faults.delete(path),
+        async attempt(subject, path, step) {
+          await step().catch((cause: unknown) => {
+            if (!isDiskFailure(cause)) throw cause
+            const { code, message } = fileError(cause, path)
+            context.warn({ code, subject, message: `${subject} cannot be written: ${message}. ${ADVICE}`, cause })
+            this.report(subject, path, cause, step)
+          })
+        },
         report(subject, path, error, retry) {
           const { code, message } = fileError(error, path)
           const isFull = retry === undefined && faults.size >= MAX_FAULTS

@@ -29,7 +29,7 @@ function printCommand(): Command {
 
 function reloadCommand(): Command {
   const command = new Command('reload')
-    .description('reload the configuration of a running agent; an invalid configuration changes nothing')
+    .description('reload the configuration of a running agent; invalid settings keep their values')
     .action(reload)
   return examples(addClientOptions(command), ['hearsay config reload'])
 }

@@ -3,6 +3,7 @@ import { inspect } from 'node:util'
 import { HearsayError } from 'hearsay'
 import { DEFAULTS } from 'hearsay/admin'
 import { readDns } from '../../config/read-dns.ts'
+import { NO_KEY } from '../../diagnosis/doctor.ts'
 import {
   type AdjustableLogger,
   type Agent,
@@ -35,6 +36,8 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   const signals = leaveOnSignals(starting, options, logger)
   const agent = await starting
   const { node } = agent
+  const isTlsOnly = options.tls !== undefined && (options.transport ?? 'udp+tcp') !== 'udp+tcp'
+  if (node.keys.ring.length === 0 && !isTlsOnly) logger.warn({}, `${NO_KEY.message}. ${NO_KEY.advice}`)
   const { httpAddress: http = 'off', rpcAddress: rpc = 'off', dnsAddress: dns = 'off' } = agent
   logger.info({ member: node.name, address: node.address, http, https: agent.httpsAddress, rpc, dns }, 'agent started')
   process.send?.({ address: node.address, http: agent.httpAddress ?? '', dns: agent.dnsAddress ?? '' })
@@ -90,6 +93,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_NO_ADVERTISE: EXIT.failed,
   ERR_BUSY: EXIT.failed,
   ERR_DISK_FULL: EXIT.failed,
+  ERR_FOREIGN_CLUSTER: EXIT.refused,
   ERR_INSECURE_BIND: EXIT.refused,
 }
 
@@ -146,7 +150,7 @@ function leaveOnSignals(
 function reload(agent: Agent, logger: AdjustableLogger): Promise<void> {
   return agent.reload().then(
     (reloaded) => logger.info(reloaded, 'configuration reloaded'),
-    (error: Error) => logger.error({ reason: error.message }, 'reload failed, keeping the previous configuration'),
+    (error: Error) => logger.error({ reason: error.message }, 'reload failed, in part or as a whole'),
   )
 }
 

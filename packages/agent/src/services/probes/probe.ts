@@ -1,6 +1,6 @@
-import { lookup } from 'node:dns'
-import { isIP, type LookupFunction } from 'node:net'
+import { isIP } from 'node:net'
 import { errorMessage } from 'hearsay-common'
+import { socketLookup } from 'hearsay/admin'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { Check } from '../definitions.ts'
 
@@ -37,24 +37,8 @@ export function failure(what: string, error: unknown, signal: AbortSignal): Chec
   return { status: 'critical', output: `${what}: ${reasons.join('; ')}` }
 }
 
-const lookups = new Map<string, Parameters<LookupFunction>[2][]>()
-
-/**
- * A DNS lookup function that merges concurrent lookups of the same host. Lookups cannot be cancelled, so without
- * merging they would pile up while the name server hangs.
- */
-const sharedLookup: LookupFunction = (host, _options, callback) => {
-  const waiting = lookups.get(host) ?? []
-  if (waiting.push(callback) > 1) return
-  lookup(host, { all: true }, (error, addresses) => {
-    lookups.delete(host)
-    for (const each of waiting) each(error, addresses)
-  })
-  lookups.set(host, waiting)
-}
-
 /** Returns the options for `net.connect()` and `tls.connect()`. All addresses of a host name are tried. */
 export function socketOptions({ tlsServerName, tlsSkipVerify }: Check, host: string): object {
   const servername = tlsServerName || (isIP(host) === 0 ? host : '')
-  return { autoSelectFamily: true, lookup: sharedLookup, servername, rejectUnauthorized: !tlsSkipVerify }
+  return { autoSelectFamily: true, lookup: socketLookup, servername, rejectUnauthorized: !tlsSkipVerify }
 }

@@ -1,5 +1,6 @@
 import { badOption, HearsayError } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { type FileWriter, fileWriter, writeSecretJson } from '../../plugin-api/json-file.ts'
 import { hasKey, type Keyring } from '../../transport/keyring.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
@@ -34,7 +35,8 @@ export function loadKeyring(context: PluginContext, path: string | undefined): K
     throw new HearsayError('ERR_NO_SUCH_FILE', `the keyring ${path} does not exist: ${advice}`)
   }
   const manager = new KeyringManager(keyring, writer, path)
-  if (fromFile === undefined) context.hook('start', () => manager.save())
+  const disk = context.use(diskMonitor())
+  if (fromFile === undefined) context.hook('start', () => disk.attempt('the keyring', path, () => manager.save()))
   else keyring.replace(fromFile, 0) // the option may hold a key that was removed long ago
   return manager
 }

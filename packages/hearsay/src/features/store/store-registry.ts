@@ -247,7 +247,9 @@ export class StoreRegistry {
     const store = this.#stores.get(name)
     store?.fail(error)
     if (store !== undefined) this.#disk.report(store.subject, folder, error, () => store.recover())
-    this.#openingSteps.get(name)?.close(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
+    this.#openingSteps
+      .get(name)
+      ?.close(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`, { cause: error }))
     const advice = 'it accepts no writes until the disk works again'
     this.#context.warn({
       code: 'ERR_FILE',

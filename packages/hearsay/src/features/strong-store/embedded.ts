@@ -96,8 +96,9 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
     })
     context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
   }
-  context.hook('start', async () => {
-    if (path !== undefined) storage = await host.openStorage(path, onFailure)
+  const start = async (): Promise<void> => {
+    if (path !== undefined) storage ??= await host.openStorage(path, onFailure)
+    if (node.isClosed) return storage?.close?.()
     const started = (engine = new StrongEngine(host, storage, maxBytes))
     requests.handle(METHOD, async (payload, call) => {
       try {
@@ -108,7 +109,8 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
         return encodeStructured({ code: error.code, message: error.message } satisfies Response)
       }
     })
-  })
+  }
+  context.hook('start', () => disk.attempt('the embedded store', path ?? '', start))
   context.hook('leave', () => engine?.stop(`${node.name} is leaving the cluster`))
   context.hook('close', async () => {
     engine?.fail(`${node.name} was closed`)

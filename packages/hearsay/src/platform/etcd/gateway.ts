@@ -1,6 +1,7 @@
 import type { Agent, IncomingMessage, request as httpRequest } from 'node:http'
 import type { SecureContext } from 'node:tls'
 import { errorMessage, HearsayError } from 'hearsay-common'
+import { socketLookup } from '../discovery/look-up-host.ts'
 
 const CONNECT_TIMEOUT_MS = 1500
 const MAX_MESSAGE_BYTES = 134_217_728
@@ -90,7 +91,12 @@ export class Gateway {
   async #send(path: string, body: string, signal: AbortSignal): Promise<IncomingMessage> {
     const isSecure = this.#url.protocol === 'https:'
     this.#transport ??= (isSecure ? import('node:https') : import('node:http')).then(({ Agent, request }) => ({
-      agent: new Agent({ keepAlive: true, timeout: 30_000, ...(isSecure && { secureContext: this.#secureContext }) }),
+      agent: new Agent({
+        keepAlive: true,
+        timeout: 30_000,
+        lookup: socketLookup,
+        ...(isSecure && { secureContext: this.#secureContext }),
+      }),
       request,
     }))
     const { agent, request } = await this.#transport

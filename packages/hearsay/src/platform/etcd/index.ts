@@ -69,7 +69,8 @@ function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
   if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
   try {
     const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))
-    return process.getBuiltinModule('node:tls').createSecureContext({ ca, cert, key }) // loaded on first use
+    const options = { ca, cert, key, allowPartialTrustChain: ca !== undefined } // "ca" may be an intermediate CA
+    return process.getBuiltinModule('node:tls').createSecureContext(options) // loaded on first use
   } catch (cause) {
     throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, {
       cause,

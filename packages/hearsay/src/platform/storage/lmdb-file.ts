@@ -56,10 +56,12 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
   const lmdb = await loadLmdb()
   try {
     await createFolder(resolve(folder))
-    await assertFreeSpace(folder)
-    if (!(await exists(path))) await create(lmdb, path)
+    const isNew = !(await exists(path))
+    const lockFile = await stat(`${path}-lock`).catch(() => undefined)
+    if (isNew || !lockFile?.blocks) await assertFreeSpace(folder) // otherwise, opening allocates nothing
+    if (isNew) await create(lmdb, path)
     await assertWritableFile(path)
-    if (await exists(`${path}-lock`)) await assertWritableFile(`${path}-lock`)
+    if (lockFile !== undefined) await assertWritableFile(`${path}-lock`)
     await assertIntact(path)
     await flushFolder(folder)
     return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {

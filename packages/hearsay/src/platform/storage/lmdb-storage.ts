@@ -47,8 +47,8 @@ export class LmdbStorage implements RecordStorage {
    * Opens the storage in `folder`, creating the folder if necessary. Other files in the folder are ignored. The storage
    * file is left untouched if it is damaged, has a different layout, or was not written by this library.
    * @throws {HearsayError} `ERR_BUSY` if the folder is in use; `ERR_UNSUPPORTED` if its layout differs or lmdb
-   *   cannot be loaded; `ERR_DISK_FULL` if less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent folder does not
-   *   exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
+   *   cannot be loaded; `ERR_DISK_FULL` if it is new and less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent
+   *   folder does not exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
    */
   static open(folder: string, options: LmdbStorageOptions): Promise<LmdbStorage> {
     return openDatabase(folder, (database) => new LmdbStorage(database, folder, options))
