@@ -22,7 +22,7 @@ recovers() { findings; "$@"; while findings > /dev/null; do sleep 0.1; done; }
 mount -o remount,ro /run/disk; refused; mount -o remount,rw /run/disk
 fill; HEARSAY_TOKEN_DIR=/run/disk/tokens start; recovers rm /run/disk/filler
 HEARSAY_TOKEN_DIR=/run/disk/tokens hearsay kv put color blue > /dev/null; refused; stop
-mount -o remount,ro /run/disk; start; recovers mount -o remount,rw /run/disk; hearsay kv get color; stop
+mount -o remount,ro /run/disk; start; recovers mount -o remount,rw /run/disk; hearsay kv get color; echo; stop
 fill; start; hearsay kv get color; stop
 `
 
@@ -34,6 +34,7 @@ it('an agent starts on a full or read-only disk, recovers by itself, and loses n
     expect.stringMatching(/the data directory \S+ is on a read-only file system: mount it for writing/),
     'exit 2',
     'ERR_DISK_FULL',
+    'ERR_FILE', // the token
     expect.stringMatching(/is in use by another agent/),
     'exit 1',
     'ERR_FILE',

@@ -1,4 +1,4 @@
-// Takes three agents through one incident, on a private machine. Arguments: the incident, and the paths of openssl and etcd.
+// Takes three agents through one incident, on a private machine. Arguments: the incident, the size, and the paths of openssl and etcd.
 import { readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { CertificateAuthority, replaceFiles } from '../../support/certificates.ts'
@@ -6,7 +6,7 @@ import { TestProcess } from '../../support/child-process.ts'
 import { DnsServer } from '../../support/dns-server.ts'
 import { addressesOf, GATEWAY, type Host, sh, Site } from './site.ts'
 
-const [incident = '', openssl = '', etcd = ''] = process.argv.slice(2)
+const [incident = '', size, openssl = '', etcd = ''] = process.argv.slice(2)
 const ETCD_URL = `http://${GATEWAY}:2379`
 const authority = await CertificateAuthority.create(openssl)
 const files = await authority.issue('agent')
@@ -15,7 +15,8 @@ const SETTINGS: Record<string, object> = {
   etcd: { strongStore: `etcd:${ETCD_URL}` },
   'read-only-disk': { strongStore: 'embedded:host-1', stores: { notes: {} } },
 }
-const site = new Site(SETTINGS[incident] ?? {})
+// The small size runs beside other tests, where starting a process can take longer than the default grace period.
+const site = new Site({ ...SETTINGS[incident], ...(size === 'small' && { restartGraceMs: 90_000 }) })
 const first = site.hosts[0] as Host
 const names = await DnsServer.start(53, GATEWAY)
 for (const { name: label, ip } of [...site.hosts, { name: 'mail', ip: GATEWAY }])
@@ -33,7 +34,7 @@ async function outlast(finding: string, repair: () => unknown): Promise<void> {
   await expectDegraded(finding)
   site.expected.delete('mail') // a new process has no address from before the incident
   site.step = 'a restart'
-  await site.restart(first)
+  await site.restart(first, incident !== 'full-disk')
   site.step = 'a reboot'
   await site.boot(site.hosts)
   await expectDegraded(finding)
@@ -105,7 +106,7 @@ const INCIDENTS: Record<string, () => Promise<void>> = {
     await site.boot(site.hosts, () => sh(`mount -o remount,ro ${first.folder}/disk`))
     await expectDegraded('ERR_FILE', [first])
     site.step = 'the recovery'
-    sh(`mount -o remount,rw ${first.folder}/disk`)
+    sh(`nsenter --target ${first.agent?.pid} --mount mount -o remount,rw /var/lib`)
     await site.expectHealthy()
   },
   ...Object.fromEntries(site.hosts.map((host) => [`power-${host.name}`, () => losePower(host)])),

@@ -106,7 +106,7 @@ export class Site {
     if (Object.keys(networkInterfaces()).length > 1 || !readFileSync('/proc/1/cmdline', 'utf8').includes('resolv.conf'))
       throw new Error('run this only with runOnPrivateMachine()')
     sh(`ip link add lan up address 02:00:00:00:00:01 type bridge; ip address add ${GATEWAY}/24 dev lan`)
-    writeFileSync('/etc/resolv.conf', `nameserver ${GATEWAY}\n`)
+    writeFileSync('/etc/resolv.conf', `nameserver ${GATEWAY}\n`.repeat(3)) // so that a lookup hangs for half a minute
     writeFileSync('/run/secret', SECRET, { mode: 0o600 })
     createServer((socket) => socket.destroy()).listen(82)
     this.hosts = [1, 2, 3].map((n) => new Host(n, settings))
@@ -134,14 +134,23 @@ export class Site {
     await this.#serve(hosts, performance.now())
   }
 
-  /** Restarts an agent as `systemctl restart` does. The time that the old process takes to exit counts too. */
-  async restart(host: Host): Promise<void> {
+  /**
+   * Restarts an agent as `systemctl restart` does. The time that the old process takes to exit counts too.
+   * @param keepsStatuses - If false, the host's instance may be missing until its check has run again.
+   */
+  async restart(host: Host, keepsStatuses: boolean): Promise<void> {
     const startedAt = performance.now()
     this.serving.delete(host)
     host.agent?.signal('SIGTERM')
     await host.agent?.exited
+    const web = this.expected.get('web') as RegExp
+    const others = addressesOf([...this.serving])
+    if (!keepsStatuses) this.expected.set('web', new RegExp(`${web.source}|^${others}$`))
     host.start()
+    await this.until('web is listed', async () => web.test(await host.resolve('web')), [host])
     await this.#serve([host], startedAt)
+    await this.expectChanges()
+    this.expected.set('web', web)
   }
 
   /** Starts and stops the service `api`. DNS follows only if checks and gossip work. */
@@ -159,7 +168,11 @@ export class Site {
   }
 
   /** Waits until a condition has held on each of the hosts. */
-  async until(what: string, holds: (host: Host) => Promise<boolean>, hosts = [...this.serving]): Promise<void> {
+  async until(
+    what: string,
+    holds: (host: Host) => Promise<boolean>,
+    hosts: readonly Host[] = [...this.serving],
+  ): Promise<void> {
     const wait = (host: Host): Promise<number> => {
       const seen = async () => [await host.resolve('web'), await host.resolve('db'), await host.findings()]
       const test = (): Promise<boolean> => {
@@ -172,7 +185,7 @@ export class Site {
   }
 
   async #serve(hosts: readonly Host[], since: number): Promise<void> {
-    await this.until('DNS is right', async (host) => (await this.#wrongAnswers(host)).length === 0, [...hosts])
+    await this.until('DNS is right', async (host) => (await this.#wrongAnswers(host)).length === 0, hosts)
     this.slowestBootMs = Math.max(this.slowestBootMs, performance.now() - since)
     for (const host of hosts) this.serving.add(host)
   }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
@@ -5,6 +6,8 @@ import { builtScript } from '../../support/project.ts'
 import type { Check } from '../check.ts'
 
 const MAX_BOOT_MS = 30_000
+/** The delay between the starts of two incidents, so that their hosts do not all boot on the same cores at once. */
+const STAGGER_MS = { small: 3000, full: 12_000 }
 const PEERS = ['openssl', 'etcd'] as const
 const SMALL = ['name-server', 'certificate', 'etcd', 'full-disk', 'read-only-disk', 'power-host-1']
 
@@ -18,8 +21,9 @@ export const check: Check = {
     if (missing !== undefined) return report.skip(missingPeer(missing))
     if (networkNamespacePrefix().length === 0) return report.skip('cannot create namespaces (requires root)')
     const script = builtScript('test/e2e/incidents/incident-process.js')
-    const run = async (incident: string): Promise<void> => {
-      const command = [process.execPath, script, incident, ...PEERS.map((peer) => findPeer(peer) ?? '')]
+    const run = async (incident: string, index: number): Promise<void> => {
+      await sleep(index * STAGGER_MS[size])
+      const command = [process.execPath, script, incident, size, ...PEERS.map((peer) => findPeer(peer) ?? '')]
       const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { timeoutMs: 280_000 })
       if (stdout === '') return report.expect(false, `${incident} did not finish: ${stderr}`)
       const result = JSON.parse(stdout) as { problems: string[]; answers: number; slowestBootMs: number }

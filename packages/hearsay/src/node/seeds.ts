@@ -134,15 +134,27 @@ export class Seeds implements RejoinTarget {
     // A node may start a cluster without its seeds only after it has tried every member that might still run the old one.
     const triesAll = !readiness.isReady && former.hasMajority
     const addresses = former.isEmpty ? new Set<string>() : this.#liveAddresses()
-    const [outcomes] = await Promise.all([
-      this.#joinSources(join),
-      joinFormer(triesAll ? former.missing(addresses) : former.next(addresses, !this.#isSearching())),
-    ])
+    const joiningSeeds = this.#joinSources(join)
+    const joiningFormer = joinFormer(
+      triesAll ? former.missing(addresses) : former.next(addresses, !this.#isSearching()),
+    )
+    const cancel = triesAll
+      ? this.#host.schedule(SLOW_LOOKUP_MS, () => void joiningFormer.then(() => this.#reportSlowLookups()))
+      : undefined
+    const [outcomes] = await Promise.all([joiningSeeds, joiningFormer])
+    cancel?.()
     if (this.sources.length === 0 && !triesAll && readiness.distance > 0)
       await joinFormer(former.missing(this.#liveAddresses()))
     if (this.#isClosed) return
     this.#hasTriedFormer ||= triesAll
     this.report(this.#refresh(outcomes))
+  }
+
+  /** Lets a majority of the former members start without waiting for mute name servers, which can take minutes. */
+  #reportSlowLookups(): void {
+    if (this.#isClosed || this.#lookups.size === 0) return
+    this.#hasTriedFormer = true
+    this.report(this.sources.map(({ text }) => ({ seed: text, status: 'unusable', reason: 'lookups are pending' })))
   }
 
   /** Passes the outcomes of a join attempt to the node's {@link Readiness}. */

@@ -53,7 +53,7 @@ export function diskMonitor(): Plugin<DiskMonitor> {
           await step().catch((cause: unknown) => {
             if (!isDiskFailure(cause)) throw cause
             const { code, message } = fileError(cause, path)
-            context.warn({ code, subject, message: `${subject} cannot be written: ${message}. ${ADVICE}`, cause })
+            context.warn({ code, subject, message: `${subject} cannot be written: ${message}; the node keeps trying` })
             this.report(subject, path, cause, step)
           })
         },

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { HearsayError } from 'hearsay'
-import { DEFAULTS } from 'hearsay/admin'
+import { DEFAULTS, nameServerFindings } from 'hearsay/admin'
 import { readDns } from '../../config/read-dns.ts'
 import { NO_KEY } from '../../diagnosis/doctor.ts'
 import {
@@ -48,9 +48,19 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   if (!signals.isLeaving) notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
   await agent.closed
   logger.info({ member: node.name }, 'agent stopped')
+  process.once('exit', skipStuckLookups)
   if (signals.isLeaving && hasLostData(await agent.leave()))
     throw new CliError(EXIT.partial, 'the agent left with data that no peer confirmed: see the log')
   if (signals.errors > 0) throw new CliError(EXIT.failed, 'the agent had an uncaught exception: see the log')
+}
+
+/**
+ * Node.js waits for running lookups before it exits, which takes longer than the restart grace period while the name
+ * servers are mute. An unhandled SIGTERM ends the process at once, and systemd counts it as a clean exit.
+ */
+function skipStuckLookups(exitCode: number): void {
+  const isStuck = nameServerFindings().length > 0 && process.getActiveResourcesInfo().includes('GetAddrInfoReqWrap')
+  if (exitCode === EXIT.ok && isStuck) process.removeAllListeners('SIGTERM').kill(process.pid, 'SIGTERM')
 }
 
 async function configure(
