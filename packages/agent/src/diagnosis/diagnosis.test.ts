@@ -188,7 +188,7 @@ describe('the doctor', () => {
 
   it('passes a healthy cluster, and suggests the next step for a failed member', async () => {
     const net = dataNetwork()
-    const [a, b] = await createCluster(net, 3, { partition: { expected: 3 } })
+    const [a, b] = await createCluster(net, 3, { partition: { expected: 3 }, key: new Uint8Array(32).fill(1) })
     const problems = async (): Promise<string[]> =>
       diagnose(await net.settle(gatherFindings(a)))
         .filter(({ verdict }) => verdict === 'warning' || verdict === 'failed')

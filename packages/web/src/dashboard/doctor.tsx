@@ -28,7 +28,9 @@ function isProblem({ verdict }: CheckResult): boolean {
 
 /** Shows the most serious findings as page-wide banners. */
 export function DoctorBanners({ checks }: { readonly checks: readonly CheckResult[] }) {
-  const serious = checks.filter((result) => isProblem(result) && Object.hasOwn(BANNERS, result.check))
+  const serious = checks
+    .filter(({ message }) => !message.startsWith('there is no cluster key')) // usual in a local cluster
+    .filter((result) => isProblem(result) && Object.hasOwn(BANNERS, result.check))
   return serious.map(({ check, verdict, advice }) => (
     <Banner key={check} tone={toneOf(verdict, TONES)} title={BANNERS[check]}>
       {advice}.

@@ -85,12 +85,9 @@ describe('diagnostic commands', () => {
     const hasProblems = checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed')
     expect(code).toBe(hasProblems ? 4 : 0)
     const verdicts = new Map(checks.map(({ check, verdict }) => [check, verdict]))
-    expect(['members', 'streams (TCP)', 'keys', 'versions'].map((check) => verdicts.get(check))).toEqual([
-      'ok',
-      'ok',
-      'warning',
-      'ok',
-    ])
+    expect(['members', 'streams (TCP)', 'keys', 'versions'].map((check) => verdicts.get(check))).toEqual(
+      Array(4).fill('ok'),
+    )
   })
 
   it('top: prints one line of load figures per second', async () => {
