@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { HearsayError } from 'hearsay'
-import { DEFAULTS } from 'hearsay/admin'
+import { DEFAULTS, nameServerFindings } from 'hearsay/admin'
 import { readDns } from '../../config/read-dns.ts'
+import { NO_KEY } from '../../diagnosis/doctor.ts'
 import {
   type AdjustableLogger,
   type Agent,
@@ -35,6 +36,8 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   const signals = leaveOnSignals(starting, options, logger)
   const agent = await starting
   const { node } = agent
+  const isTlsOnly = options.tls !== undefined && (options.transport ?? 'udp+tcp') !== 'udp+tcp'
+  if (node.keys.ring.length === 0 && !isTlsOnly) logger.warn({}, `${NO_KEY.message}. ${NO_KEY.advice}`)
   const { httpAddress: http = 'off', rpcAddress: rpc = 'off', dnsAddress: dns = 'off' } = agent
   logger.info({ member: node.name, address: node.address, http, https: agent.httpsAddress, rpc, dns }, 'agent started')
   process.send?.({ address: node.address, http: agent.httpAddress ?? '', dns: agent.dnsAddress ?? '' })
@@ -45,9 +48,19 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   if (!signals.isLeaving) notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
   await agent.closed
   logger.info({ member: node.name }, 'agent stopped')
+  process.once('exit', skipStuckLookups)
   if (signals.isLeaving && hasLostData(await agent.leave()))
     throw new CliError(EXIT.partial, 'the agent left with data that no peer confirmed: see the log')
   if (signals.errors > 0) throw new CliError(EXIT.failed, 'the agent had an uncaught exception: see the log')
+}
+
+/**
+ * Node.js waits for running lookups before it exits, which takes longer than the restart grace period while the name
+ * servers are mute. An unhandled SIGTERM ends the process at once, and systemd counts it as a clean exit.
+ */
+function skipStuckLookups(exitCode: number): void {
+  const isStuck = nameServerFindings().length > 0 && process.getActiveResourcesInfo().includes('GetAddrInfoReqWrap')
+  if (exitCode === EXIT.ok && isStuck) process.removeAllListeners('SIGTERM').kill(process.pid, 'SIGTERM')
 }
 
 async function configure(
@@ -90,6 +103,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_NO_ADVERTISE: EXIT.failed,
   ERR_BUSY: EXIT.failed,
   ERR_DISK_FULL: EXIT.failed,
+  ERR_FOREIGN_CLUSTER: EXIT.refused,
   ERR_INSECURE_BIND: EXIT.refused,
 }
 
@@ -146,7 +160,7 @@ function leaveOnSignals(
 function reload(agent: Agent, logger: AdjustableLogger): Promise<void> {
   return agent.reload().then(
     (reloaded) => logger.info(reloaded, 'configuration reloaded'),
-    (error: Error) => logger.error({ reason: error.message }, 'reload failed, keeping the previous configuration'),
+    (error: Error) => logger.error({ reason: error.message }, 'reload failed, in part or as a whole'),
   )
 }
 
