@@ -281,7 +281,7 @@ export class AgentStores {
 
   /** A visitor opens only the stores that members have, because its own would end with the command. */
   async #settingsOfMembers(name: string): Promise<AgentStoreOptions> {
-    const { stores, silent } = await surveyStores(this.#node)
+    const { stores, silent } = await surveyStores(this.#node, name)
     const found = stores.find((store) => store.name === name)
     if (found !== undefined) return found.settings
     if (silent.length > 0) throw this.#notFound(name, false)

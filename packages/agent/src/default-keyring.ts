@@ -19,7 +19,7 @@ export async function defaultKeyring(
   const inputs = [key ?? []].flat()
   if (dataDir === undefined || inputs.length === 0) return undefined
   const configured = inputs.map(parseKey)
-  const path = join(dataDir, `${name}-${idOf(inputs)}`)
+  const path = keyringPath(dataDir, name, key)
   try {
     const files = (await readdir(dataDir)).map((file) => join(dataDir, file))
     const paths = files.filter((file) => file.slice(0, -8) === path.slice(0, -8) && /[\da-f]{8}$/.test(file))
@@ -41,6 +41,11 @@ export async function defaultKeyring(
   } catch (error) {
     throw fileError(error, path)
   }
+}
+
+/** Returns where an agent with these configured keys keeps its keyring. */
+export function keyringPath(dataDir: string, name: '.keyring' | '.wan-keyring', key: NodeOptions['key']): string {
+  return join(dataDir, `${name}-${idOf([key ?? []].flat())}`)
 }
 
 function idOf(keys: readonly (string | Uint8Array)[]): string {

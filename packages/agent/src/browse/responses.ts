@@ -170,6 +170,8 @@ export interface SessionsResponse extends Versioned {
 
 /** The response of `GET /v1/hearsay/cluster-stores`: the replicated stores of all members. */
 export interface ClusterStoresResponse extends Versioned {
+  /** Whether a member may have more stores than it has listed. */
+  readonly isTruncated: boolean
   readonly stores: readonly {
     readonly name: string
     /** The number of keys in the largest replica. */

@@ -1,10 +1,16 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createNode } from 'hearsay'
+import { writeKeyring } from 'hearsay/admin'
 import { catalog, shardedMap, store } from 'hearsay/plugins'
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { TestProcess } from '../../../../test/support/child-process.ts'
 import { HEARSAY } from '../../../../test/support/project.ts'
 import { runCli } from '../../../../test/support/run-cli.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { keyringPath } from '../default-keyring.ts'
+import { createAgent } from '../index.ts'
 
 const KEY = Buffer.alloc(32, 7).toString('base64')
 const plugins = [store(), shardedMap(), catalog({ datacenter: 'paris' })] as const
@@ -39,8 +45,35 @@ it("reads and writes a store under the application's settings, and creates none"
   expect(await run('store', 'get', 'beta', '--store', 'flags')).toEqual({ code: 0, stdout, stderr: '' })
   expect(await run('store', 'set', 'k', 'v', '--store', 'notes')).toMatchObject({ code: 0, stderr: '' })
   expect(notes.get('k')?.value).toBe('v')
-  expect((await run('store', 'set', 'k', 'x'.repeat(101), '--store', 'flags')).code).not.toBe(0)
+  expect((await run('store', 'set', 'k', `"${'x'.repeat(101)}"`, '--store', 'flags')).code).not.toBe(0)
   expect((await run('store', 'set', 'k', 'v', '--store', 'typo')).code).toBe(3)
+})
+
+it("writes only what the store's codec can read", async () => {
+  expect((await run('store', 'set', 'k', 'on', '--store', 'flags')).code).toBe(2)
+  await run('store', 'set', 'k', '{"on":true}', '--store', 'flags')
+  expect(flags.get('k')?.value).toEqual({ on: true })
+})
+
+it('finds a store that the list has no room for', async () => {
+  await using many = await createNode({ bind: '127.0.0.1:0', key: KEY, plugins: [store()] })
+  for (let i = 0; i < 257; i++) await many.store(`s${i}`)
+  expect((await runCli(['stores', '--join', many.address])).code).toBe(4)
+  expect((await runCli(['store', 'ls', '--store', 's256', '--join', many.address])).code).toBe(0)
+})
+
+it("uses the rotated key in an agent's data directory, and refuses a name that is in use", async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-'))
+  await writeKeyring(keyringPath(dataDir, '.keyring', KEY), [Buffer.alloc(32, 8)])
+  const agent = await createAgent({ bind: '127.0.0.1:0', http: false, key: KEY, dataDir })
+  vi.stubEnv('HEARSAY_DATA_DIR', dataDir)
+  expect((await runCli(['members', '--join', agent.node.address])).code).toBe(0)
+  vi.stubEnv('HEARSAY_NAME', 'hearsay-visitor-ops')
+  const first = new TestProcess(process.execPath, [HEARSAY, 'monitor', '--join', agent.node.address])
+  await waitUntil('the first has joined', () => agent.node.member('hearsay-visitor-ops') !== undefined)
+  expect((await runCli(['members', '--join', agent.node.address])).stderr).toContain('is also named')
+  await Promise.all([first.kill(), agent.close()])
+  await rm(dataDir, { recursive: true })
 })
 
 it('lists topics, prints their messages, and publishes', async () => {

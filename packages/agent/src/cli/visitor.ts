@@ -3,6 +3,9 @@ import { HearsayError, type NodeOptions, PROFILES } from 'hearsay'
 import { escapeForTerminal, formatHostPort, isVisitor, parseAddress, VISITOR_PREFIX } from 'hearsay-common'
 import { readNodeSettings } from 'hearsay-common/settings'
 import { CHOICES, DEFAULTS, readKeyring } from 'hearsay/admin'
+import { encodeStructured } from 'hearsay/plugin-api'
+import { keyringPath } from '../default-keyring.ts'
+import { surveyStores } from '../diagnosis/inventory.ts'
 import { type Agent, type AgentOptions, ConfigError, createAgent, loadConfig } from '../index.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { onTerminationSignals } from './termination-signals.ts'
@@ -46,23 +49,42 @@ export async function startVisit(flags: VisitFlags): Promise<Visit> {
   return { agent, end }
 }
 
+/** Converts a value from the command line to the codec of the application's store. @throws {CliError} */
+export async function encodeForStore({ node }: Agent, store: string, value: Uint8Array): Promise<Uint8Array> {
+  const codec = (await surveyStores(node, store)).stores[0]?.codec
+  if (codec !== 'json' && codec !== 'structured') return value
+  try {
+    const parsed: unknown = JSON.parse(Buffer.from(value).toString())
+    return codec === 'json' ? value : encodeStructured(parsed)
+  } catch (cause) {
+    throw new CliError(EXIT.usage, `store "${store}" has the codec ${codec}: pass JSON, such as true or '"on"'`, {
+      cause,
+    })
+  }
+}
+
 async function join(agent: Agent): Promise<void> {
   const { node } = agent
   const failed = new AbortController()
+  const isNameTaken = (): boolean => node.findings().some(({ code }) => code === 'ERR_NAME_CONFLICT')
   void node.seedsTried.then(() => node.members().length === 0 && failed.abort())
   // A cluster that is not ready itself is worth inspecting too.
   await node.ready({ timeoutMs: JOIN_TIMEOUT_MS, signal: failed.signal }).catch(() => {})
-  if (node.members().length > 0) return
+  if (node.members().length > 0 && !isNameTaken()) return
+  const advice = isNameTaken()
+    ? 'end that command, or use another identity'
+    : 'check the address, the key and HEARSAY_LABEL'
   const problem = escapeForTerminal(node.findings()[0]?.message ?? 'no seed has answered')
   await agent.close()
-  throw new CliError(EXIT.unreachable, `${problem}; check the address, the key and HEARSAY_LABEL`)
+  throw new CliError(EXIT.unreachable, `${problem}; ${advice}`)
 }
 
 async function visitorOptions(flags: VisitFlags): Promise<AgentOptions> {
   const settings = new Map((await loadConfig({ flags, environment: process.env })).settings)
   for (const name of [...PRIVATE_SETTINGS, ...('keyFile' in flags ? ['key', 'keyring'] : [])]) settings.delete(name)
   const all = readNodeSettings(settings, { ...DEFAULTS, ...CHOICES, profiles: PROFILES }) as NodeOptions
-  const { name, keyring, ...options } = all
+  const dataDir = settings.get('dataDir')?.value as string | undefined
+  const { name, keyring = dataDir && keyringPath(dataDir, '.keyring', all.key), ...options } = all
   if (options.strict !== undefined && !isVisitor(name))
     throw new CliError(
       EXIT.usage,

@@ -46,9 +46,9 @@ const nodeReport = v.object({
   ),
 })
 
-/** Asks all members for their stores. */
-export async function surveyStores(node: HearsayNode): Promise<ClusterStoresResponse> {
-  const { answers, silent } = await askMembers(node, VISITOR_METHODS.stores, storeList)
+/** Asks all members for their stores, or for the one named `only`. */
+export async function surveyStores(node: HearsayNode, only = ''): Promise<ClusterStoresResponse> {
+  const { answers, silent } = await askMembers(node, VISITOR_METHODS.stores, only, storeList)
   const stores = new Map<string, ClusterStoresResponse['stores'][number]>()
   for (const { name, size, codec = null, conflicts, limits } of answers.flatMap(([, own]) => own)) {
     const known = stores.get(name)
@@ -57,7 +57,8 @@ export async function surveyStores(node: HearsayNode): Promise<ClusterStoresResp
     const store = isBetter ? { name, codec, settings } : known
     stores.set(name, { ...store, size: Math.max(size, known?.size ?? 0), replicas: 1 + (known?.replicas ?? 0) })
   }
-  return { schema: SCHEMA, stores: [...stores.values()].sort(byName), silent }
+  const isTruncated = answers.some(([, own]) => own.length === MAX_DESCRIBED)
+  return { schema: SCHEMA, isTruncated, stores: [...stores.values()].sort(byName), silent }
 }
 
 /**
@@ -65,7 +66,7 @@ export async function surveyStores(node: HearsayNode): Promise<ClusterStoresResp
  * application's features, so it adds what the members report.
  */
 export async function takeInventory(node: HearsayNode): Promise<{ members: Member[]; findings: Finding[] }> {
-  const { answers } = await askMembers(node, VISITOR_METHODS.node, nodeReport, isVisitor(node.name) ? MAX_ASKED : 0)
+  const { answers } = await askMembers(node, VISITOR_METHODS.node, '', nodeReport, isVisitor(node.name) ? MAX_ASKED : 0)
   const members = [...answers.flatMap(([, { gone }]) => gone as Member[]), ...node.members()]
   const reported = answers.flatMap(([name, { findings }]) =>
     findings.map((finding) => ({ ...finding, message: `${name}: ${finding.message}` })),
@@ -76,13 +77,19 @@ export async function takeInventory(node: HearsayNode): Promise<{ members: Membe
   }
 }
 
-async function askMembers<T>(node: HearsayNode, method: string, schema: v.GenericSchema<unknown, T>, max = Infinity) {
+async function askMembers<T>(
+  node: HearsayNode,
+  method: string,
+  payload: string,
+  schema: v.GenericSchema<unknown, T>,
+  max = Infinity,
+) {
   const live = node.members().filter(({ instance, status }) => instance && (status === 'alive' || status === 'suspect'))
   const answers: [member: string, answer: T][] = []
   const silent: string[] = []
   const ask = async ({ name }: Member): Promise<void> => {
     try {
-      const response = await node.request(name, method, '', { timeoutMs: TIMEOUT_MS })
+      const response = await node.request(name, method, payload, { timeoutMs: TIMEOUT_MS })
       if (response.length > MAX_RESPONSE_BYTES) silent.push(name)
       else answers.push([name, v.parse(schema, JSON.parse(Buffer.from(response).toString()), { abortEarly: true })])
     } catch (error) {

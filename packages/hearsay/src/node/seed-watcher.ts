@@ -55,6 +55,8 @@ export class SeedWatcher {
   readonly #random = (): number => this.#context.host.random()
   #seeds: readonly WatchedSeed[] = []
   #departed: readonly { readonly name: string; readonly peer: PeerId; readonly until: number }[] = []
+  /** The seeds that count as members, but have not answered since their connection broke. */
+  readonly #disconnected = new Set<PeerId>()
   #lostAt = Number.NEGATIVE_INFINITY
   #state: 'waiting' | 'idle' | 'watching' | 'stopped' = 'waiting'
   #isUdpBlocked: boolean
@@ -91,6 +93,15 @@ export class SeedWatcher {
     this.#wake()
   }
 
+  /** Call when a connection has broken. A seed can crash and restart before any probe reaches it. */
+  onConnectionLost(peer: PeerId): void {
+    const address = this.#context.host.network.book.describe(peer)
+    const others = this.#otherSeeds().flatMap(({ addresses }) => addresses)
+    if (!others.includes(address)) return
+    this.#disconnected.add(peer)
+    this.onMemberLost()
+  }
+
   /** Call when a member has left. */
   onMemberLeft(name: string, peer: PeerId): void {
     const until = this.#context.host.now() + DEPARTED.forMs
@@ -100,6 +111,7 @@ export class SeedWatcher {
 
   /** Call when a member has joined, or has been removed from the member list. */
   forget(name: string, peer: PeerId): void {
+    this.#disconnected.delete(peer)
     this.#departed = this.#departed.filter((member) => member.name !== name && member.peer !== peer)
   }
 
@@ -143,7 +155,7 @@ export class SeedWatcher {
     if (silent.length === 0) return []
     const { book, self } = this.#context.host.network
     const others = [...this.#context.membership.members()].filter(
-      ({ state, peer }) => state === 'alive' && peer !== self,
+      ({ state, peer }) => state === 'alive' && peer !== self && !this.#disconnected.has(peer),
     )
     const alive = new Set(others.map(({ peer }) => book.describe(peer)))
     return silent.filter(({ addresses }) => !addresses.some((address) => alive.has(address)))
@@ -156,7 +168,7 @@ export class SeedWatcher {
     if (this.#state === 'stopped') return
     const { book, self } = host.network
     const live = new Set([...membership.members()].filter(isLive).map(({ peer }) => peer))
-    const candidates = peers.filter((peer) => peer !== self && !live.has(peer))
+    const candidates = peers.filter((peer) => peer !== self && (!live.has(peer) || this.#disconnected.has(peer)))
     seed.addresses = peers.map((peer) => book.describe(peer))
     for (const peer of sampleItems(candidates, MAX_PER_ROUND, this.#random)) {
       if (hasOldKeys()) invite(peer) // this node's own requests use the primary key, which the seed may lack
@@ -171,6 +183,7 @@ export class SeedWatcher {
     const startedAt = host.now()
     if (this.#state === 'stopped') return
     membership.pull(peer, (theirs) => {
+      this.#disconnected.delete(peer)
       seed.answeredAt = Math.max(seed.answeredAt, startedAt)
       return this.#state !== 'stopped' && !theirs.some((member) => member.peer === host.network.self && isLive(member))
     })

@@ -468,7 +468,9 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         event.ms >= Math.max(MIN_LONG_PAUSE_MS, Math.min(reconnectTimeoutMs, tombstoneTimeoutMs) / 2)
       )
         this.#swim.layer.doubtMembers()
-      if (event.type === 'connection-lost') for (const mounted of this.#mounted) mounted.report(event)
+      if (event.type !== 'connection-lost') return
+      this.#seeds.watcher.onConnectionLost(event.peer)
+      for (const mounted of this.#mounted) mounted.report(event)
     })
   }
 

@@ -37,3 +37,35 @@ it("sends a visitor a store's writes, but does not count it as a replica", async
   expect(await net.settle(writing)).toMatch(/^ERR_/)
   expect((await net.settle(app.leave())).unconfirmed).toMatchObject([{ name: 'flags', reason: 'no-peer' }])
 })
+
+it('lets no topic wait for a frozen visitor', async () => {
+  const { net, app, visitor } = await start(3)
+  const topic = app.topic('news')
+  net.pause(visitor)
+  topic.messages()
+  await net.settle(topic.ready({ timeoutMs: 1000 }))
+  await net.settle(topic.publish('x'))
+  const { unconfirmed } = await net.settle(app.leave({ timeoutMs: 3000 }))
+  expect(unconfirmed.filter(({ kind }) => kind === 'topic')).toEqual([])
+})
+
+it("keeps a lone member's health score when a visitor freezes", async () => {
+  const { net, app, visitor } = await start(1)
+  net.pause(visitor)
+  await net.advance(30_000)
+  expect(app.health).toBe(0)
+})
+
+it.each([false, true])('gives a visitor the new key of a rotation (strict: %s)', async (strict) => {
+  const net = virtualNetwork({ seed: 1, strict })
+  const key = new Uint8Array(32).fill(1)
+  const app = await net.createNode({ name: 'app', key })
+  const visitor = await net.createNode({ name: `${VISITOR_PREFIX}1`, join: 'app', key })
+  await net.advance(6000)
+  const rotate = async (): Promise<void> => {
+    for await (const step of app.keys.rotate(strict ? { operatorKey: net.operator.privateKey } : {}))
+      expect(JSON.stringify(step)).not.toContain(VISITOR_PREFIX)
+  }
+  await net.settle(rotate())
+  expect(visitor.keys.ring).toEqual(app.keys.ring)
+})

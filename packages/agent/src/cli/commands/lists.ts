@@ -21,7 +21,6 @@ async function listTopics(options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
   const response = await client.topics()
   print(output, response, response.topics, ['name', 'publishers', 'subscribers', 'published', 'gaps'])
-  if (response.isTruncated) throw new CliError(EXIT.partial, 'the cluster has more topics than can be listed')
 }
 
 async function listStores(options: ClientOptions): Promise<void> {
@@ -32,7 +31,7 @@ async function listStores(options: ClientOptions): Promise<void> {
 
 function print<Column extends string>(
   output: Output,
-  response: { readonly silent: readonly string[] },
+  response: { readonly silent: readonly string[]; readonly isTruncated: boolean },
   items: readonly Record<NoInfer<Column>, string | number | null>[],
   columns: readonly Column[],
 ): void {
@@ -41,6 +40,7 @@ function print<Column extends string>(
   const silent = escapeForTerminal(response.silent.join(', '))
   if (output.mode === 'json') output.json(response)
   else output.rows(header, rows)
+  if (response.isTruncated) throw new CliError(EXIT.partial, 'the cluster has more than can be listed')
   if (silent !== '')
     throw new CliError(EXIT.partial, `the list may be incomplete, because no answer came from: ${silent}`)
 }

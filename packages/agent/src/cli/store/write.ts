@@ -45,11 +45,11 @@ function addWriteOptions(command: Command): Command {
 
 async function set(key: string, value: string, { ttl, ...options }: SetOptions): Promise<void> {
   const { client } = createContext(options)
+  const { visitor, store = 'default' } = options
+  const given = await readValue(value)
+  const bytes = visitor ? await (await import('../visitor.ts')).encodeForStore(visitor, store, given) : given
   const ttlMs = ttl === undefined ? undefined : timerMs(ttl)
-  printResult(
-    options,
-    await client.setKey({ ...storeParameter(options), key }, await readValue(value), ttlMs, replicasOf(options)),
-  )
+  printResult(options, await client.setKey({ ...storeParameter(options), key }, bytes, ttlMs, replicasOf(options)))
 }
 
 async function remove(key: string, options: WriteOptions): Promise<void> {

@@ -1,4 +1,4 @@
-import { HearsayError, utf8Length, WireError } from 'hearsay-common'
+import { HearsayError, isVisitor, utf8Length, WireError } from 'hearsay-common'
 import { decodeKeyResponse, encodeKeyRequest, type KeyResponse } from '../../codec/index.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
@@ -17,6 +17,8 @@ const TRIES = 3
  * not responded. If the list exceeds this limit, the retry goes to all original recipients instead.
  */
 const NAMES_BYTES = 512
+const VISITOR_TIMEOUT_MS = 1000
+const MAX_VISITORS = 16
 const NO_KEY = new Uint8Array(0)
 
 /** The recipients, timeout and number of attempts of a key query. */
@@ -104,5 +106,18 @@ export function decodeResponse(payload: Uint8Array): KeyResponse {
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     return { isSuccess: false, message: `sent an invalid response: ${error.message}`, keys: [], primaryKey: '' }
+  }
+}
+
+/** Makes a sender also offer each change to the visitors. They get one second, and their responses do not count. */
+export function includingVisitors({ membership }: PluginContext, send: KeySender): KeySender {
+  return async (operation, key, options) => {
+    const members = operation === 'list' ? [] : [...membership.swim.layer.members()]
+    const visitors = members.filter(({ node, state }) => isVisitor(node) && state === 'alive').slice(0, MAX_VISITORS)
+    const offers = visitors.map(({ node }) =>
+      send(operation, key, { ...options, nodes: [node], timeoutMs: VISITOR_TIMEOUT_MS }),
+    )
+    if (offers.length > 0) await Promise.allSettled(offers)
+    return send(operation, key, options)
   }
 }

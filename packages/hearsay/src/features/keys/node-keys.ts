@@ -17,6 +17,7 @@ import type {
 } from './key-api.ts'
 import { KeyDeprecation } from './key-deprecation.ts'
 import {
+  includingVisitors,
   KeyQueryClient,
   type KeyQueryOptions,
   type KeyResponses,
@@ -94,7 +95,7 @@ export class NodeKeys {
     this.#context = context
     this.#keyringManager = keyringManager
     this.#usage = keyringManager && trackKeyUsage(context, keyringManager)
-    this.#client = new KeyQueryClient(context.node, sender)
+    this.#client = new KeyQueryClient(context.node, includingVisitors(context, sender))
     this.#deprecation = keyringManager && new KeyDeprecation(context, this.#client, keyringManager)
     if (this.#deprecation === undefined) return
     handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)

@@ -34,7 +34,10 @@ export function queryEngine(): Plugin<QueryEngine> {
 export class QueryEngine {
   readonly #context: PluginContext
   readonly #serf: SerfLayer
-  readonly #running = new Map<Query, { readonly stream: RunningQuery; readonly sentAt: number }>()
+  readonly #running = new Map<
+    Query,
+    { readonly stream: RunningQuery; readonly sentAt: number; readonly visitors: readonly string[] }
+  >()
   readonly #handlers = new Map<string, InternalQueryHandler>()
   #listener: ((query: ReceivedQuery) => void) | undefined
 
@@ -54,7 +57,8 @@ export class QueryEngine {
     })
     serf.on('query', (event) => this.#onQuery(event))
     serf.on('query-answer', ({ query, isAck, from, payload }) => {
-      const running = isVisitor(from) ? undefined : this.#running.get(query)
+      const running = this.#running.get(query)
+      if (isVisitor(from) && running?.visitors.includes(from) !== true) return
       running?.stream.push({ type: isAck ? 'ack' : 'response', from, payload, afterMs: this.#now() - running.sentAt })
     })
     serf.on('query-end', ({ query }) => this.#running.get(query)?.stream.end())
@@ -98,11 +102,12 @@ export class QueryEngine {
     const timeoutMs =
       options.timeoutMs ?? defaultQueryTimeoutMs(settings.swim.gossipIntervalMs, settings.serf, live.length)
     const filters = toQueryFilters(options)
-    const names = selectRecipients(live, filters)
+    const visitors = options.nodes?.filter(isVisitor) ?? [] // they count only if they are named
+    const names = [...selectRecipients(live, filters), ...visitors]
     const query = this.#serf.queries.compose({ name, payload, filters, wantsAcks, relayFactor, timeoutMs })
     this.#assertFits(query, settings.serf.queryLimit, `query "${name}"`)
     const stream = new RunningQuery(names, name === PING ? 'ack' : 'response', options, () => this.#end(query))
-    this.#running.set(query, { stream, sentAt: this.#now() })
+    this.#running.set(query, { stream, sentAt: this.#now(), visitors })
     this.#context.run(() => this.#serf.queries.send(query))
     if (alsoTo !== undefined) this.#context.run(() => membership.swim.layer.sendTo(alsoTo, query))
     stream.endIfDone()

@@ -102,15 +102,10 @@ export class StoreRegistry {
     detector.partition?.healWith(new StoreHealing(context, () => this.#open().map(({ multiplexed }) => multiplexed)))
     context.diagnose(() => this.#open().flatMap((store) => this.#findingsOf(store)))
     context.hook('start', () => void context.joined.then(() => this.#onJoined()))
-    context.hook('start', () => {
-      const describe = (): string =>
-        JSON.stringify(
-          this.#open()
-            .slice(0, MAX_DESCRIBED)
-            .map((store) => store.describe()),
-        )
-      context.use(rpc()).handle(VISITOR_METHODS.stores, describe)
-    })
+    context.hook(
+      'start',
+      () => void context.use(rpc()).handle(VISITOR_METHODS.stores, (only) => this.#describe(only), { codec: 'text' }),
+    )
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
       for (const waiters of this.#openingSteps.values())
@@ -155,6 +150,12 @@ export class StoreRegistry {
     const store = this.#stores.get(name)
     if (store?.isClosed !== false) throw badOption(`${subjectOf('store', name)} is not open on this node`)
     await store.markComplete()
+  }
+
+  /** @param only - The name of a store, or empty for all. */
+  #describe(only: string): string {
+    const stores = this.#open().filter(({ name }) => only === '' || name === only)
+    return JSON.stringify(stores.slice(0, MAX_DESCRIBED).map((store) => store.describe()))
   }
 
   #open(): AnyOpenStore[] {

@@ -1,4 +1,4 @@
-import { BoundedMap, randomFloat } from 'hearsay-common'
+import { BoundedMap, isVisitor, randomFloat } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { UndeliverableEvent } from '../../core/event.ts'
 import { PACKET, packet } from '../../core/message.ts'
@@ -422,7 +422,8 @@ export class Prober {
     this.#finish(probe)
     counters.failedProbes++
     const target = this.#targetOf(probe)
-    const isExcluded = target !== NO_ROW && this.#context.isExcluded(target) // its silence says nothing about this node
+    // The silence of such a target says nothing about this node.
+    const isExcluded = isVisitor(probe.node) || (target !== NO_ROW && this.#context.isExcluded(target))
     if (!isExcluded) this.failuresInARow++
     if (!table.isLive(target)) return // the target is known to be gone, so local health is unaffected
     onDetection?.(probeFailedEvent(probe, env.now()))

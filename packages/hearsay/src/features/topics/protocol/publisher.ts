@@ -1,4 +1,4 @@
-import { Slab } from 'hearsay-common'
+import { isVisitor, Slab } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { costOf, joinPayloads, MESSAGE_COST, streamInfo, WINDOW } from './batch.ts'
 import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
@@ -80,6 +80,8 @@ interface Member {
   isInitial: boolean
   /** True if this node is leaving and the member has acknowledged all messages. */
   isDone: boolean
+  /** A visitor gets messages, but nothing waits for it to confirm them. */
+  readonly isVisitor: boolean
   readonly cursors: Map<string, Cursor>
 }
 
@@ -233,7 +235,7 @@ export class Publisher {
 
   /** The members that have not sent their subscriptions to this node yet. */
   get unanswered(): PeerId[] {
-    return [...this.#ungreeted].filter(({ known }) => known === 0).map(({ peer }) => peer)
+    return [...this.#ungreeted].filter((member) => member.known === 0 && !member.isVisitor).map(({ peer }) => peer)
   }
 
   /** Whether this node has published anything other than best-effort messages. */
@@ -246,7 +248,8 @@ export class Publisher {
    * leave}.
    */
   get isConfirmed(): boolean {
-    return this.#ungreeted.size === 0 && [...this.#members.values()].every(({ isDone }) => isDone)
+    const isPending = (member: Member): boolean => !member.isDone || this.#ungreeted.has(member)
+    return ![...this.#members.values()].some((member) => isPending(member) && !member.isVisitor)
   }
 
   /**
@@ -254,7 +257,9 @@ export class Publisher {
    * disappeared. Valid only after {@link leave}.
    */
   get unconfirmed(): Map<PeerId, string[]> {
-    const live = [...this.#members.values()].map((member) => [member.peer, this.#topicsBehind(member)] as const)
+    const live = [...this.#members.values()]
+      .filter((member) => !member.isVisitor)
+      .map((member) => [member.peer, this.#topicsBehind(member)] as const)
     return new Map([...this.#abandoned, ...live])
   }
 
@@ -368,7 +373,17 @@ export class Publisher {
   onMemberJoined(peer: PeerId, isInitial = false): void {
     const instance = this.#context.peers.instanceOf(peer)
     if (this.#version === 0 || instance === undefined) return
-    const member = { peer, instance, known: 0, hello: 0, ticks: 0, isInitial, isDone: false, cursors: new Map() }
+    const member = {
+      peer,
+      instance,
+      isVisitor: isVisitor(this.#context.peers.nameOf(peer)),
+      known: 0,
+      hello: 0,
+      ticks: 0,
+      isInitial,
+      isDone: false,
+      cursors: new Map(),
+    }
     this.#members.set(peer, member)
     this.#greet(member)
   }
@@ -376,7 +391,7 @@ export class Publisher {
   onMemberGone(peer: PeerId, mayReturn: boolean): void {
     const member = this.#members.get(peer)
     if (member === undefined) return
-    const behind = this.#topicsBehind(member)
+    const behind = member.isVisitor ? [] : this.#topicsBehind(member)
     for (const topic of behind) (this.#streams.get(topic) as Stream).isStranded = true
     if (this.#isLeaving) this.#abandoned.set(peer, behind)
     for (const topic of member.cursors.keys()) {

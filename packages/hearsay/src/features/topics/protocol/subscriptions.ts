@@ -1,3 +1,4 @@
+import { isVisitor } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { isRetryDue, type TopicContext } from './context.ts'
 import { type Hello, type Subscriptions, TOPIC_TAGS } from './messages.ts'
@@ -48,10 +49,11 @@ export class SubscriptionAnnouncer {
     const version = this.#version
     for (const peer of this.#context.peers.neighbors)
       if (!this.#answered.has(peer) && !this.#asked.has(peer)) this.#ask(peer, 0)
-    return () => [
-      ...this.#asked.keys(),
-      ...[...this.#recipients].flatMap(([peer, { known }]) => (known < version ? peer : [])),
-    ]
+    return () =>
+      [
+        ...this.#asked.keys(),
+        ...[...this.#recipients].flatMap(([peer, { known }]) => (known < version ? peer : [])),
+      ].filter((peer) => !isVisitor(this.#context.peers.nameOf(peer)))
   }
 
   /**

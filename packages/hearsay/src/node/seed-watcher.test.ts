@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { store } from '../plugins/index.ts'
+import { virtualNetwork } from '../testing/index.ts'
+
+it('finds a restarted seed while probes wait for a frozen member', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const net = virtualNetwork({ seed, plugins: [store()] })
+    const first = await net.createNode({ name: 'seed', join: 'seed' })
+    const flags = await first.store('flags')
+    for (let i = 0; i < 2; i++) {
+      await net.advance((37 * seed) % 900)
+      await (await net.createNode({ join: 'seed' })).store('flags')
+    }
+    await net.advance(5000)
+    const frozen = await net.createNode({ join: 'seed' })
+    await net.settle(flags.set('k', 'v'))
+    await net.advance(3000 + 131 * seed)
+    net.pause(frozen)
+    net.crash(first)
+    const reopened = await (await net.restart(first)).store('flags')
+    await net.settle(reopened.ready())
+    expect(reopened.get('k')?.text).toBe('v')
+  }
+})
