@@ -6,7 +6,7 @@ import { etcdStore } from '../../../packages/hearsay/src/index.ts'
 import type { StrongStore } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { History } from '../../features/strong-store/history.ts'
 import { Workload } from '../../features/strong-store/workload.ts'
-import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.ts'
+import { ETCD_USER, EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { HearsayAgent } from '../../support/hearsay-agent.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
@@ -29,11 +29,12 @@ export const check: Check = {
     if (program === undefined) return report.skip(missingPeer('etcd'))
     const faults = size === 'full' ? 20 : 1
     await using cluster = await EtcdCluster.start(program, 3)
+    await cluster.requireLogin('hearsay', 'singletons', 'stray')
     const cleanups: (() => Promise<void>)[] = []
     await using _ = { [Symbol.asyncDispose]: async () => void (await Promise.all(cleanups.map((close) => close()))) }
     const endpointsOf = (index: number): string[] => [0, 1, 2].map((at) => cluster.endpoints[(index + at) % 3] ?? '')
     const openStore = (endpoints: readonly string[]): StrongStore => {
-      const store = etcdStore({ endpoints, prefix: 'singletons/' })
+      const store = etcdStore({ endpoints, prefix: 'singletons/', ...ETCD_USER })
       cleanups.push(() => store.close())
       return store
     }
@@ -43,7 +44,8 @@ export const check: Check = {
       cleanups.push(() => agent.kill())
       return agent.start()
     }
-    const etcdFlags = (index: number): string[] => ['--strong-store', `etcd:${endpointsOf(index).join(',')}`]
+    const login = ['--etcd', `user=${ETCD_USER.user}`, '--etcd', `passwordFile=${cluster.passwordFile}`]
+    const etcdFlags = (index: number): string[] => ['--strong-store', `etcd:${endpointsOf(index).join(',')}`, ...login]
     const agents = await Promise.all([0, 1, 2].map((index) => startAgent(`agent-${index}`, etcdFlags(index))))
     for (const agent of agents.slice(1)) await agent.join(agents[0]?.address ?? '')
     const addresses = agents.map(httpAddressOf)
@@ -53,6 +55,14 @@ export const check: Check = {
     for (let fault = 1; fault <= faults && !signal.aborted; fault++) {
       await progressOf(workload, cluster)
       const leader = await leaderOf(cluster, addresses[fault % 3] ?? '')
+      if (fault % 4 === 2) {
+        report.progress(`partitioning the leader from the other members (${fault} of ${faults})`)
+        cluster.isolate(leader)
+        await sleep(FREEZE_MS)
+        await progressOf(workload, cluster)
+        cluster.heal()
+        continue
+      }
       const isFreeze = fault % 4 === 0
       report.progress(`${isFreeze ? 'freezing' : 'killing'} the leader (${fault} of ${faults})`)
       if (isFreeze) {
@@ -72,7 +82,7 @@ export const check: Check = {
     await progressOf(workload, cluster)
     reportHistory(report, '', await workload.finish())
     report.figure('leaders killed', outages.length)
-    report.figure('leaders frozen', faults - outages.length)
+    report.figure('leaders frozen or partitioned', faults - outages.length)
     report.figure('longest time without a write after a kill', Math.max(...outages) / 1000, 's')
 
     report.progress('checking the checker, with an agent on another prefix and a singleton on another etcd')

@@ -93,7 +93,15 @@ export class EtcdBackend implements StrongBackend {
     }
   }
 
-  status(signal: AbortSignal): Promise<StrongStatus> {
+  async status(signal: AbortSignal): Promise<StrongStatus> {
+    let status = await this.#status(signal)
+    // A member that knows no leader may only be partitioned from the others.
+    for (let left = this.#members.length - 1; left > 0 && status.leader === undefined && !signal.aborted; left--)
+      status = await this.#status(signal).catch(() => status)
+    return status
+  }
+
+  #status(signal: AbortSignal): Promise<StrongStatus> {
     return this.#attempt(async (member) => {
       type List = { readonly members: readonly { readonly ID: string; readonly peerURLs: readonly string[] }[] }
       const [{ leader }, { members }] = await Promise.all([

@@ -1,7 +1,8 @@
+import { fileURLToPath } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it, type TestContext } from 'vitest'
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts'
-import { EtcdCluster } from '../../../../../test/support/etcd-cluster.ts'
+import { ETCD_USER, EtcdCluster } from '../../../../../test/support/etcd-cluster.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
 import { list, put, STRONG_STORE_CONTRACT, take, write } from '../../../../../test/support/strong-store-contract.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -118,6 +119,106 @@ describe.concurrent('a strong store in etcd', () => {
       expect(attempt({ password: 'wrong' })).rejects.toThrow(/unavailable.*authentication failed/),
       expect(attempt({ prefix: 'other/' })).rejects.toThrow(/unavailable.*permission denied/),
     ])
+  })
+})
+
+describe('an etcd that requires a login', () => {
+  async function start({ skip, onTestFinished }: TestContext, size: number, ...flags: string[]) {
+    const program = requirePeer('etcd', { skip } as never)
+    const cluster = await EtcdCluster.start(program, size, [...FAST, '--bcrypt-cost=4', ...flags])
+    onTestFinished(() => cluster[Symbol.asyncDispose]())
+    const connect = (options: Partial<EtcdOptions> = {}) =>
+      open(onTestFinished, { endpoints: cluster.endpoints, ...ETCD_USER, ...options })
+    const logins = async (): Promise<number> => {
+      const metrics = await (await fetch(`${cluster.endpoints[0]}/metrics`)).text()
+      return Number(/started_total.grpc_method="Authenticate".* (\d+)/.exec(metrics)?.[1])
+    }
+    return { cluster, connect, logins }
+  }
+
+  it('checks the password once for concurrent calls, also after the token has ended', async (context) => {
+    const { cluster, connect, logins } = await start(context, 1)
+    const asRoot = await cluster.requireLogin('hearsay')
+    const store = connect()
+    for (let round = 0; round < 2; round++) {
+      const before = await logins()
+      await Promise.all(Array.from({ length: 50 }, () => store.read({ key: 'key' }, { timeoutMs: 30_000 })))
+      expect((await logins()) - before).toBe(1)
+      await asRoot('auth/user/changepw', { name: ETCD_USER.user, password: ETCD_USER.password })
+    }
+  })
+
+  for (const mistake of [{ password: 'wrong' }, { prefix: 'other/' }])
+    it(`is not flooded with logins by ${JSON.stringify(mistake)}`, async (context) => {
+      const { cluster, connect, logins } = await start(context, 1)
+      await cluster.requireLogin('hearsay')
+      const [store, startedAt] = [connect(mistake), performance.now()]
+      await Promise.allSettled(Array.from({ length: 10 }, () => store.read({ key: 'key' }, { timeoutMs: 1500 })))
+      expect(await logins()).toBeLessThan(2 + (performance.now() - startedAt) / 1000)
+    })
+
+  it('stays usable with a JWT after an unrelated role is added', async (context) => {
+    const { cluster, connect } = await start(
+      context,
+      1,
+      `--auth-token=jwt,sign-method=HS256,priv-key=${fileURLToPath(import.meta.url)}`,
+    )
+    const asRoot = await cluster.requireLogin('hearsay')
+    const store = connect()
+    await write(store, put('first'))
+    await asRoot('auth/role/add', { name: 'unrelated' })
+    await write(store, put('second'))
+    await asRoot('auth/role/add', { name: 'another' })
+    expect(await list(store, '')).toHaveLength(2)
+  })
+
+  it('stays usable while authentication is turned on and off', async (context) => {
+    const { cluster, connect } = await start(context, 1)
+    const store = connect()
+    const watch = store.watch({ prefix: '' }, { afterRevision: await write(store, put('before')) })
+    const changes = take(watch, 2)
+    const asRoot = await cluster.requireLogin('hearsay')
+    await write(store, put('on'))
+    await asRoot('auth/disable', {})
+    await write(store, put('off'))
+    expect(await changes).toEqual(['on=', 'off='])
+  })
+
+  it('serves nothing stale from a leader that is partitioned from the other members', async (context) => {
+    const { cluster, connect } = await start(context, 3)
+    await cluster.requireLogin('hearsay')
+    const { leader } = await connect().status()
+    const isolated = cluster.members.find(({ peer }) => peer === leader) ?? expect.unreachable()
+    const others = cluster.endpoints.filter((url) => url !== isolated.url)
+    const [stuck, majority] = [connect({ endpoints: [isolated.url] }), connect({ endpoints: others })]
+    const roaming = () => connect({ endpoints: [isolated.url, ...others] })
+    const [brief, patient] = [{ timeoutMs: 1000 }, { timeoutMs: 30_000 }]
+    const { id } = await stuck.grantLease(60_000)
+    const watch = roaming().watch({ prefix: 'key' }, { afterRevision: await write(stuck, put('start')) })
+    await write(stuck, put('key', 'old'))
+    await take(watch, 1)
+    const next = take(watch, 1)
+    cluster.isolate(isolated)
+    const newcomer = roaming().transact({ operations: [put('newcomer')] }, patient)
+    const calls = await Promise.allSettled([
+      stuck.read({ key: 'key' }, brief),
+      stuck.renewLease(id, brief),
+      stuck.transact({ operations: [put('lost')] }, brief),
+      newcomer,
+    ])
+    expect(calls.slice(0, 3).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected'])
+    await newcomer
+    await majority.read({ key: 'key' }, patient)
+    await write(majority, put('key', 'new'))
+    expect(await next).toEqual(['key=new'])
+    expect((await roaming().status(patient)).leader).toBe((await majority.status()).leader)
+    await waitUntil(
+      'it reports no leader',
+      async () => (await connect({ endpoints: [isolated.url] }).status()).leader === undefined,
+    )
+    cluster.heal()
+    const { entries } = await stuck.read({ prefix: '' }, patient)
+    expect(entries.map(({ key }) => key)).toEqual(['key', 'newcomer', 'start'])
   })
 })
 

@@ -3,6 +3,11 @@ import type { SecureContext } from 'node:tls'
 import { errorMessage, HearsayError } from 'hearsay-common'
 
 const CONNECT_TIMEOUT_MS = 1500
+const LOGIN_TIMEOUT_MS = 3000
+/** The result of a login is used for at least this long, because each one costs etcd a bcrypt hash. */
+const LOGIN_INTERVAL_MS = 1000
+/** The paths that a member serves without a leader. */
+const LEADERLESS = /^(maintenance|cluster)/
 const MAX_MESSAGE_BYTES = 134_217_728
 /**
  * The gRPC status codes for invalid argument, permission denied and unauthenticated. They mean that etcd did not apply
@@ -29,7 +34,9 @@ export class Gateway {
   readonly #secureContext: SecureContext | undefined
   readonly #user: EtcdUser | undefined
   #transport: Promise<{ readonly agent: Agent; readonly request: typeof httpRequest }> | undefined
-  #token: string | undefined
+  /** The latest login, which all calls share. It has no token if etcd has authentication turned off. */
+  #login: Promise<string | undefined> | undefined
+  #nextLoginAt = 0
 
   constructor(url: URL, secureContext: SecureContext | undefined, user: EtcdUser | undefined) {
     this.#url = url
@@ -47,13 +54,8 @@ export class Gateway {
 
   /** Sends a request, and yields its responses. */
   async *stream<T>(path: string, body: object, signal: AbortSignal): AsyncGenerator<T> {
-    if (this.#user !== undefined && this.#token === undefined && path !== 'auth/authenticate') {
-      const response = await this.call<{ token: string }>('auth/authenticate', this.#user, signal).catch(
-        (cause: unknown) => Promise.reject(new HearsayError('ERR_UNAVAILABLE', errorMessage(cause), { cause })),
-      )
-      this.#token = response.token
-    }
-    const response = await this.#send(path, JSON.stringify(body), signal)
+    const token = await this.#tokenFor(path, signal)
+    const response = await this.#send(path, JSON.stringify(body), token, signal)
     try {
       for await (const line of lines(response)) {
         if (!line.startsWith('{')) throw new Error(`HTTP status ${response.statusCode}: ${line.slice(0, 200)}`)
@@ -72,9 +74,11 @@ export class Gateway {
   failure({ grpc_code, code = grpc_code, message = 'unknown error' }: Failure): HearsayError {
     if (message.includes('lease not found')) return this.error('ERR_NO_SUCH_LEASE', 'the lease has ended')
     if (/too large|too many operations/.test(message)) return this.error('ERR_TOO_LARGE', message)
-    if (REFUSALS.includes(code)) this.#token = undefined // it may have expired
+    // Any change to etcd's users or roles outdates a JWT, and etcd 3.4 has no status code for that.
+    const isDenied = REFUSALS.includes(code) || message === 'auth: revision in header is old'
+    if (isDenied) this.#expireLogin()
     // "database space exceeded" is not among these: etcd applies the write that exceeds its quota.
-    const isRefusal = REFUSALS.includes(code) || /^etcdserver: (no leader|too many requests)$/.test(message)
+    const isRefusal = isDenied || /^etcdserver: (no leader|too many requests)$/.test(message)
     return this.error(isRefusal ? 'ERR_UNAVAILABLE' : 'ERR_OUTCOME_UNKNOWN', message)
   }
 
@@ -86,8 +90,45 @@ export class Gateway {
     void this.#transport?.then(({ agent }) => agent.destroy())
   }
 
+  async #tokenFor(path: string, signal: AbortSignal): Promise<string | undefined> {
+    if (this.#user === undefined || path === 'auth/authenticate' || signal.aborted) return undefined
+    const login = (this.#login ??= this.#logIn(this.#user))
+    let onAbort = (): void => {}
+    try {
+      return await new Promise((resolve, reject) => {
+        onAbort = () => reject(this.error('ERR_UNAVAILABLE', 'no response to the login'))
+        signal.addEventListener('abort', onAbort)
+        login.then(resolve, reject)
+      })
+    } catch (cause) {
+      this.#expireLogin()
+      if (LEADERLESS.test(path) && errorMessage(cause).endsWith('no leader')) return undefined
+      throw new HearsayError('ERR_UNAVAILABLE', errorMessage(cause), { cause })
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+    }
+  }
+
+  async #logIn(user: EtcdUser): Promise<string | undefined> {
+    this.#nextLoginAt = Number.POSITIVE_INFINITY
+    try {
+      return (await this.call<{ token: string }>('auth/authenticate', user, AbortSignal.timeout(LOGIN_TIMEOUT_MS)))
+        .token
+    } catch (error) {
+      if (errorMessage(error).endsWith('authentication is not enabled')) return undefined
+      if (!errorMessage(error).includes('authentication failed')) this.#login = undefined
+      throw error
+    } finally {
+      this.#nextLoginAt = performance.now() + LOGIN_INTERVAL_MS
+    }
+  }
+
+  #expireLogin(): void {
+    if (performance.now() >= this.#nextLoginAt) this.#login = undefined
+  }
+
   /** Connects, and then sends a request. If connecting fails, etcd has certainly not applied the request. */
-  async #send(path: string, body: string, signal: AbortSignal): Promise<IncomingMessage> {
+  async #send(path: string, body: string, token: string | undefined, signal: AbortSignal): Promise<IncomingMessage> {
     const isSecure = this.#url.protocol === 'https:'
     this.#transport ??= (isSecure ? import('node:https') : import('node:http')).then(({ Agent, request }) => ({
       agent: new Agent({ keepAlive: true, timeout: 30_000, ...(isSecure && { secureContext: this.#secureContext }) }),
@@ -97,8 +138,8 @@ export class Gateway {
     const headers = {
       'content-length': Buffer.byteLength(body),
       // A member without a leader then refuses requests and ends watches, instead of leaving them waiting.
-      ...(!/^(maintenance|cluster)/.test(path) && { 'grpc-metadata-hasleader': 'true' }),
-      ...(this.#token !== undefined && { authorization: this.#token }),
+      ...(!LEADERLESS.test(path) && { 'grpc-metadata-hasleader': 'true' }),
+      ...(token !== undefined && { authorization: token }),
     }
     return new Promise((resolve, reject) => {
       let isSent = false
