@@ -42,9 +42,9 @@ export interface Operations {
   'hearsay:request': BaseOperation & { readonly method: string; readonly member: string }
   /** A call of a handler of `node.handle()`. */
   'hearsay:handle': BaseOperation & { readonly method: string; readonly from: string }
-  /** A call of `ring.request()`, with all of its redirects and retries. */
+  /** A call of `ring.request()`, with all of its redirects and retries. For a sharded map, `key` is empty. */
   'hearsay:ring-request': BaseOperation & { readonly ring: string; readonly key: string }
-  /** A call of a ring's `handle` function. */
+  /** A call of a ring's `handle` function. For a sharded map, `key` is empty. */
   'hearsay:ring-handle': BaseOperation & { readonly ring: string; readonly key: string; readonly from: string }
   /**
    * One attempt by `forwardToOwner()` to forward a request. The operation carries the request's trace context. It ends

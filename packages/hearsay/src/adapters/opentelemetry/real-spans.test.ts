@@ -1,8 +1,8 @@
-import { hasSubscribers } from 'node:diagnostics_channel'
+import { hasSubscribers, subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { SpanStatusCode } from '@opentelemetry/api'
 import { tracing } from '@opentelemetry/sdk-node'
-import { describe, expect, it } from 'vitest'
-import { ring } from '../../plugins/index.ts'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { ring, shardedMap } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { openTelemetry } from './index.ts'
 
@@ -10,7 +10,7 @@ async function traced(processor: Partial<tracing.SpanProcessor> = {}) {
   const exporter = new tracing.InMemorySpanExporter()
   const spanProcessors = [Object.assign(new tracing.SimpleSpanProcessor(exporter), processor)]
   const tracerProvider = new tracing.BasicTracerProvider({ spanProcessors })
-  const plugins = [ring(), openTelemetry({ tracerProvider })] as const
+  const plugins = [ring(), shardedMap(), openTelemetry({ tracerProvider })] as const
   const net = virtualNetwork()
   const node = await net.createNode({ name: 'a', plugins })
   return { net, node, spans: () => exporter.getFinishedSpans() }
@@ -48,6 +48,36 @@ describe('the spans of a node', () => {
     expect(spans()).toHaveLength(4)
     expect(JSON.stringify(spans().map(({ status, attributes }) => [status, attributes]))).not.toContain('SECRET')
     await net.settle(node.close())
+  })
+
+  it('leave out the messages of errors, which can quote a payload', async () => {
+    const { net, node, spans } = await traced()
+    node.handle('parse', (text) => JSON.parse(text) as string, { codec: 'text' })
+    const calls = [node.request('a', 'parse', 'SECRET', { codec: 'text' })]
+    await net.settle(Promise.allSettled([...calls, net.sleep(1000)]))
+    await net.settle(node.close())
+    expect(spans().filter(({ status }) => status.code === SpanStatusCode.ERROR)).toHaveLength(2)
+    expect(JSON.stringify(spans().map(({ status, attributes, events }) => [status, attributes, events]))).not.toContain(
+      'SECRET',
+    )
+  })
+
+  it("leave out a sharded map's keys, as do the channels for other tracers", async () => {
+    const { net, node, spans } = await traced()
+    const keys: string[] = []
+    const onStart = (operation: unknown): void => void keys.push((operation as { key: string }).key)
+    for (const channel of ['tracing:hearsay:ring-request:start', 'tracing:hearsay:ring-handle:start']) {
+      subscribe(channel, onStart)
+      onTestFinished(() => void unsubscribe(channel, onStart))
+    }
+    const map = node.shardedMap('sessions')
+    await net.settle(map.set('SECRET', 'SECRET'))
+    await expect(net.settle(map.increment('SECRET'))).rejects.not.toThrow('SECRET')
+    await net.settle(node.close())
+    expect(JSON.stringify(spans().map(({ name, status, attributes }) => [name, status, attributes]))).not.toContain(
+      'SECRET',
+    )
+    expect(new Set(keys)).toEqual(new Set(['']))
   })
 
   it('end although the node has closed, which then has no subscriber left', async () => {

@@ -11,7 +11,6 @@ import {
   trace,
   type Tracer,
 } from '@opentelemetry/api'
-import { errorMessage } from 'hearsay-common'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Context, guarded } from '../../plugin-api/context.ts'
 import type { Operations } from '../../plugin-api/operations.ts'
@@ -121,9 +120,7 @@ function endSpan(span: Span, operation: Operation): void {
   if ('error' in operation) {
     const { code, name } = Object(operation.error) as { code?: unknown; name?: unknown }
     span.setAttribute('error.type', [code, name].find((type) => typeof type === 'string') ?? '_OTHER')
-    // These messages can quote the key of a ring.
-    const isQuiet = 'ring' in operation || name === 'HearsayError' || name === 'RemoteError'
-    span.setStatus({ code: SpanStatusCode.ERROR, ...(!isQuiet && { message: errorMessage(operation.error) }) })
+    span.setStatus({ code: SpanStatusCode.ERROR }) // the error's message can quote a payload or a key
   } else if ('port' in operation) span.setAttributes({ 'http.response.status_code': statusCode })
   else if ('topic' in operation && !('id' in operation)) span.setAttributes({ 'messaging.message.id': id })
   span.end()

@@ -75,7 +75,9 @@ export class RingClient {
     counters.requests++
     try {
       const response = REQUESTS.hasSubscribers
-        ? REQUESTS.trace({ node, ring: settings.name, key }, ({ traceContext }) => this.#route(request, traceContext))
+        ? REQUESTS.trace({ node, ring: settings.name, key: settings.service ? '' : key }, ({ traceContext }) =>
+            this.#route(request, traceContext),
+          )
         : this.#route(request)
       return read(await response)
     } catch (error) {

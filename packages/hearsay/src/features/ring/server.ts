@@ -286,7 +286,7 @@ export class RingServer {
     const run = () => andThen(settings.service?.serve(key, shard, request), answer) as Uint8Array | Promise<Uint8Array>
     const serve = (): ReturnType<typeof run> =>
       HANDLERS.hasSubscribers
-        ? HANDLERS.trace({ node, ring: settings.name, key, from: call.from, traceContext: call.traceContext }, run)
+        ? HANDLERS.trace({ node, ring: settings.name, key: '', from: call.from, traceContext: call.traceContext }, run)
         : run()
     host.reportLag()
     if (this.#tryToServe(key, shard)) return serve()
