@@ -97,6 +97,8 @@ export interface StoreForger {
     record: StoreRecord,
     options?: { writer?: string; to?: readonly string[] | undefined },
   ): void
+  /** Pushes records as they are, in one message. */
+  pushRecords(store: string, records: readonly EncodedRecord[], to: readonly string[]): void
   /** From now on, tells each peer that asks that every write of every clock was deleted long ago. */
   poisonHistory(): void
 }
@@ -126,6 +128,12 @@ export function storeForger(): Plugin<StoreApi & StoreForger> {
       const forger: StoreForger = {
         receivedRecords: (name, key) => received.get(`${storeWireId(name)} ${key}`) ?? [],
         poisonHistory: () => void (isPoisoning = true),
+        pushRecords: (name, records, to) =>
+          send(
+            name,
+            { tag: STORE_TAGS.push, requestId: 0, forwarding: 1, records: records.map(({ bytes }) => bytes) },
+            to,
+          ),
         pushRecord(name, record, { writer, to } = {}) {
           const signatures =
             writer === undefined ? undefined : context.trust && new RecordSignatures(context.trust, name, writer)

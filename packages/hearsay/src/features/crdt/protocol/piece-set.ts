@@ -13,6 +13,8 @@ const MAX_MISMATCHES = 8
  * state. Pieces without an author count toward every member's limit.
  */
 const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
+/** The most pieces of one author, in a message and in the set. Each new piece is compared with all of its author's. */
+const MAX_AUTHOR_PIECES = 1024
 
 /**
  * The signed deltas (pieces) that make up a value's state in strict mode. A piece is dropped only if another piece
@@ -68,6 +70,8 @@ export class PieceSet<S extends CrdtState<S>> {
     merge: (delta: S, bytes: number) => void,
     remote?: { maxTimestampMs: number },
   ): boolean {
+    const counts = new Map<string, number>()
+    for (const { author } of remote ? pieces : []) counts.set(author, checkCount(author, (counts.get(author) ?? 0) + 1))
     const changed = new Map<string, readonly Piece[]>()
     const decoded = new Map<Piece, S>()
     const [signed, referenced] = [new Map<string, number>(), [] as [author: string, id: string, position: number][]]
@@ -93,6 +97,7 @@ export class PieceSet<S extends CrdtState<S>> {
     if (changed.size === 0) return false
     if (remote && total > Math.max(this.#bytes, MAX_STATE_BYTES)) throw tooLarge('merging', total, MAX_STATE_BYTES)
     for (const [author, kept] of remote ? changed : []) {
+      if (kept.length > this.of(author).length) checkCount(author, kept.length)
       const others = author === '' ? [...this.#byAuthor.keys(), ...changed.keys()].filter(Boolean) : ['']
       const share =
         sizeOf(kept) + others.reduce((max, name) => Math.max(max, sizeOf(changed.get(name) ?? this.of(name))), 0)
@@ -140,4 +145,9 @@ export class PieceSet<S extends CrdtState<S>> {
 export function sizeOf(pieces: readonly Piece[]): number {
   const minBytes = MAX_STATE_BYTES / MAX_PIECES
   return pieces.reduce((sum, { delta, signature }) => sum + Math.max(minBytes, delta.length + 2 * signature.length), 0)
+}
+
+function checkCount(author: string, count: number): number {
+  if (count <= MAX_AUTHOR_PIECES) return count
+  throw new PieceError(author, `exceeds the limit of ${MAX_AUTHOR_PIECES} separate updates per member`, false)
 }

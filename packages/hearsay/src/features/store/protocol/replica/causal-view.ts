@@ -3,10 +3,11 @@ import { compareTimestamps, type HybridTimestamp } from '../../../../replication
 import { type CausalDependency, distinctDependencies, dependencyKey } from './dependencies.ts'
 import type { Change, RecordTable } from './record-table.ts'
 import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
-import { covers, type Version } from './version.ts'
+import { hasSeen, type Version } from './version.ts'
 
 /** How many satisfied dependencies are cached. A full cache uses about 2 MB. */
 const MAX_SATISFIED = 10_000
+const MAX_CACHED_RECORDS = 256
 
 /** A stored record that is hidden from sessions because one of its dependencies has not arrived. */
 interface HiddenRecord {
@@ -86,11 +87,11 @@ export class CausalView {
   }
 
   /** Returns whether a dependency is satisfied: the required write is visible, or a visible write has replaced it. */
-  has(dependency: CausalDependency): boolean {
+  has(dependency: CausalDependency, read: CausalView['read'] = (key) => this.read(key)): boolean {
     const found = this.#satisfied.get(dependencyKey(dependency))
     if (this.isExpired(dependency) || (found !== undefined && compareTimestamps(found, dependency.stamp) >= 0))
       return true
-    const record = this.read(dependency.key)
+    const record = read(dependency.key)
     if (record !== undefined && satisfies(record, dependency))
       this.#satisfied.set(dependencyKey(dependency), dependency.stamp)
     if (record !== undefined) return satisfies(record, dependency)
@@ -120,8 +121,10 @@ export class CausalView {
   compact(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
     const byKey = new Map<string, CausalDependency[]>()
     for (const dependency of distinctDependencies(dependencies)) {
+      if (this.isExpired(dependency)) continue
       const some = byKey.get(dependency.key) ?? []
-      if (!this.isExpired(dependency)) byKey.set(dependency.key, [...some, dependency])
+      some.push(dependency)
+      byKey.set(dependency.key, some)
     }
     return distinctDependencies(
       [...byKey].flatMap(([key, some]) => (some.length > 1 ? this.#coveringVersions(key, some) : some)),
@@ -153,7 +156,10 @@ export class CausalView {
   /** Reveals the records whose missing dependencies have expired. */
   onTime(): void {
     if (this.#hidden.size === 0) return
-    const late = [...this.#hidden.values()].flatMap(({ missing }) => (missing && this.has(missing) ? missing.key : []))
+    const read = this.#cachedReader()
+    const late = [...this.#hidden.values()].flatMap(({ missing }) =>
+      missing && this.has(missing, read) ? missing.key : [],
+    )
     if (late.length > 0) this.#recheck(late)
   }
 
@@ -189,31 +195,45 @@ export class CausalView {
       const hidden = this.#hidden.get(key)
       if (hidden !== undefined) hidden.missing = undefined
     }
-    for (const key of keys) this.#reveal(key)
-    for (const key of keys) {
-      const hidden = this.#hidden.get(key)
-      if (hidden !== undefined && hidden.shown === hidden.stored) this.#hidden.delete(key)
-    }
+    this.#reveal(keys)
   }
 
   /**
-   * Makes a hidden record visible, together with the hidden records that it depends on. If a dependency is missing, the
-   * records stay hidden.
+   * Makes hidden records visible, unless they depend on a missing write, directly or through other hidden records. A
+   * peer chooses the dependencies, so each is visited only once.
    */
-  #reveal(key: string): void {
-    const group = new Set([key])
-    for (const one of group) {
-      for (const dependency of dependenciesOf(this.#hidden.get(one)?.stored)) {
-        if (this.has(dependency)) continue
+  #reveal(keys: ReadonlySet<string>): void {
+    const read = this.#cachedReader()
+    const dependents = new Map<string, Set<string>>()
+    const blocked = new Map<string, CausalDependency>()
+    for (const key of keys) {
+      for (const dependency of dependenciesOf(this.#hidden.get(key)?.stored)) {
+        if (this.has(dependency, read)) continue
         const hidden = this.#hidden.get(dependency.key)
         const missing = hidden !== undefined && satisfies(hidden.stored, dependency) ? hidden.missing : dependency
-        if (missing !== undefined) return this.#wait(key, missing)
-        group.add(dependency.key) // visited by a later iteration of this loop
+        if (missing !== undefined) {
+          blocked.set(key, missing)
+          break
+        }
+        dependents.set(dependency.key, (dependents.get(dependency.key) ?? new Set<string>()).add(key))
       }
     }
-    for (const one of group) {
-      const hidden = this.#hidden.get(one)
-      if (hidden !== undefined) hidden.shown = hidden.stored
+    for (const [key, missing] of blocked) {
+      this.#wait(key, missing)
+      for (const dependent of dependents.get(key) ?? []) if (!blocked.has(dependent)) blocked.set(dependent, missing)
+    }
+    for (const key of keys) {
+      const hidden = this.#hidden.get(key)
+      if (!blocked.has(key) || hidden?.shown === hidden?.stored) this.#hidden.delete(key)
+    }
+  }
+
+  /** Returns a {@link read} that does not decode a record again. Use it only while no record changes. */
+  #cachedReader(): CausalView['read'] {
+    const records = new BoundedMap<string, EncodedRecord | undefined>(MAX_CACHED_RECORDS)
+    return (key) => {
+      if (!records.has(key)) records.set(key, this.read(key))
+      return records.get(key)
     }
   }
 
@@ -234,5 +254,5 @@ function dependenciesOf(record: StoreRecord | undefined): readonly CausalDepende
 /** Returns whether a record satisfies a dependency. */
 function satisfies({ versions, seen }: StoreRecord, { stamp, isExact }: CausalDependency): boolean {
   const [latest] = versions
-  return covers(seen, stamp) || (!isExact && latest !== undefined && compareTimestamps(latest.stamp, stamp) >= 0)
+  return hasSeen({ seen }, stamp) || (!isExact && latest !== undefined && compareTimestamps(latest.stamp, stamp) >= 0)
 }

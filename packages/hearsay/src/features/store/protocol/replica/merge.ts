@@ -76,7 +76,8 @@ export function applyWrite(
  * omitted, the write replaces all versions.
  */
 export function replacedIn(before: StoreRecord, seen: readonly HybridTimestamp[] = before.seen): Version[] {
-  return before.versions.filter(({ stamp }) => covers(seen, stamp))
+  const context = { seen: latestByClock(seen) }
+  return before.versions.filter(({ stamp }) => hasSeen(context, stamp))
 }
 
 /**
