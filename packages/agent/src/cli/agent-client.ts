@@ -364,7 +364,7 @@ export class AgentClient {
     return this.#request('PATCH', 'tags', changes)
   }
 
-  remove(name: string, options: RemoveOptions): Promise<RemoveResponse> {
+  remove(name: string, options: RemoveOptions & { readonly wan?: boolean | undefined }): Promise<RemoveResponse> {
     return this.#request('POST', 'remove', { name, ...options })
   }
 

@@ -156,11 +156,13 @@ export const tagChangesBody: v.GenericSchema<unknown, { set: Record<string, stri
   })
 
 /** `POST remove`. */
-export const removeBody: v.GenericSchema<unknown, { name: string; prune: boolean; force: boolean }> = v.strictObject({
-  name: v.string(),
-  prune: v.optional(v.boolean(), false),
-  force: v.optional(v.boolean(), false),
-})
+export const removeBody: v.GenericSchema<unknown, { name: string; prune: boolean; force: boolean; wan: boolean }> =
+  v.strictObject({
+    name: v.string(),
+    wan: v.optional(v.boolean(), false),
+    prune: v.optional(v.boolean(), false),
+    force: v.optional(v.boolean(), false),
+  })
 
 /** `GET events`. */
 export const eventsQuery: v.GenericSchema<unknown, { types?: string | undefined }> = v.strictObject({

@@ -7,17 +7,20 @@ import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
 import { validate } from './validate.ts'
 
+/** Returns a gateway's WAN node. @throws {RequestError} If the agent is not a gateway. */
+export function requireWan(wanNode: HearsayNode | undefined): HearsayNode {
+  if (wanNode !== undefined) return wanNode
+  throw new RequestError(
+    409,
+    'ERR_UNSUPPORTED',
+    'this agent is not a gateway: send the request to one that has wanBind',
+  )
+}
+
 /** Adds the routes for listing and changing the encryption keys of the cluster, or of a gateway's WAN pool. */
 export function addKeyRoutes(http: FastifyInstance, lan: HearsayNode, wanNode: HearsayNode | undefined): void {
-  const keysOf = ({ wan }: { readonly wan: 'true' | 'false' }): HearsayNode['keys'] => {
-    const pool = wan === 'true' ? wanNode : lan
-    if (pool !== undefined) return pool.keys
-    throw new RequestError(
-      409,
-      'ERR_UNSUPPORTED',
-      'this agent is not a gateway: send the request to one that has wanBind',
-    )
-  }
+  const keysOf = ({ wan }: { readonly wan: 'true' | 'false' }): HearsayNode['keys'] =>
+    (wan === 'true' ? requireWan(wanNode) : lan).keys
   http.get('/v1/hearsay/keys', (request): Promise<KeysResponse> => {
     const { reveal, wan } = validate(keysQuery, request.query)
     return keysOf({ wan })

@@ -25,7 +25,7 @@ import {
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
 import { addDiagnosisRoutes } from './diagnosis-routes.ts'
 import { addEvidenceRoutes } from './evidence-routes.ts'
-import { addKeyRoutes } from './key-routes.ts'
+import { addKeyRoutes, requireWan } from './key-routes.ts'
 import { LineStream } from './line-stream.ts'
 import type { MonitorTarget } from './monitor-routes.ts'
 import { addQuarantineRoutes } from './quarantine-routes.ts'
@@ -153,8 +153,10 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     return { schema: SCHEMA, ...node.sendEvent(name, decodePayload(payload), { coalesce }) }
   })
   http.post('/v1/hearsay/remove', (request): Promise<RemoveResponse> => {
-    const { name, ...options } = validate(removeBody, request.body)
-    return node.remove(name, options).then(() => ({ schema: SCHEMA, removed: true }))
+    const { name, wan, ...options } = validate(removeBody, request.body)
+    const pool = wan ? requireWan(agent.wan) : node
+    const unlisted = pool.member(name) === undefined
+    return pool.remove(name, options).then(() => ({ schema: SCHEMA, removed: true, ...(unlisted && { unlisted }) }))
   })
   http.post('/v1/hearsay/forget-missing', (): ForgetMissingResponse => {
     const { partition } = node

@@ -146,6 +146,8 @@ export interface TagsResponse extends Versioned {
 /** The response to `POST remove`. */
 export interface RemoveResponse extends Versioned {
   readonly removed: true
+  /** Set if the agent did not list the member. */
+  readonly unlisted?: true
 }
 
 /** The response to `POST forget-missing`. */

@@ -151,9 +151,9 @@ export class SignedMembership {
     return this.#verify(this.#sign(record), this.#owner.name)?.message as Alive
   }
 
-  /** Returns the key that signed a member's record. */
-  publicKeyOf(name: string): string | undefined {
-    return signedRecordOf(this.#owner.swim().find(name) ?? this.#owner.formerRecord(name))?.signer.publicKey
+  /** Returns the signer of a member's record. */
+  recordSigner(name: string): Signer | undefined {
+    return signedRecordOf(this.#owner.swim().find(name) ?? this.#owner.formerRecord(name))?.signer
   }
 
   /**
@@ -206,7 +206,7 @@ export class SignedMembership {
     const { trust } = this.#owner
     if (this.#revoked.length === 0 || this.#owner.directory().nameAt(peer) !== undefined) return false
     return this.#revoked.some(
-      (name) => this.#owner.swim().find(name)?.peer === peer && trust.isRevoked(this.publicKeyOf(name) ?? ''),
+      (name) => this.#owner.swim().find(name)?.peer === peer && trust.isRevoked(trust.publicKeyOf(name) ?? ''),
     )
   }
 

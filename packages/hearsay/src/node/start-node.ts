@@ -484,7 +484,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       countDrop: (code: string) => this.#transport.countDrop(code),
       warn: (warning: NodeWarning) => this.#events.warn(warning),
     }
-    return new Trust(owner, strict, (name) => this.#signed?.publicKeyOf(name))
+    return new Trust(owner, strict, (name) => this.#signed?.recordSigner(name))
   }
 
   #signMembership(trust: Trust): SignedMembership {

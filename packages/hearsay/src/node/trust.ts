@@ -20,6 +20,7 @@ import {
   certifiedContent,
   formatPublicKey,
   operatorMessage,
+  parsePublicKey,
   type StrictSettings,
 } from './identity.ts'
 
@@ -37,6 +38,8 @@ const STATEMENT_PURPOSE = 'statement'
 const NO_BYTES = new Uint8Array(0)
 /** Allocates short-lived buffers. All nodes in the process share it. */
 const slab = new Slab()
+/** The operator's signature of each trusted signer's name and key. */
+const certificates = new WeakMap<Signer, Uint8Array>()
 
 /** The decoded first part of a signature, which identifies the signer. */
 interface Identity {
@@ -99,16 +102,16 @@ export class Trust implements Signatures {
   readonly #statementListeners: ((statement: SignedStatement, signer: Signer) => void)[] = []
   readonly #forgeryListeners: ((sender: string, what: string) => void)[] = []
   readonly #revocationListeners: ((publicKey: string) => void)[] = []
-  readonly #publicKeyOf: (name: string) => string | undefined
+  readonly #signerOf: (name: string) => Signer | undefined
 
   /**
-   * @param publicKeyOf - Returns the key that signed a member's latest record.
+   * @param signerOf - Returns the signer of a member's latest record.
    * @throws {HearsayError} `ERR_BAD_CERTIFICATE` if the settings do not bind this node's key to this node's name.
    */
-  constructor(owner: TrustOwner, settings: StrictSettings, publicKeyOf: (name: string) => string | undefined) {
+  constructor(owner: TrustOwner, settings: StrictSettings, signerOf: (name: string) => Signer | undefined) {
     this.#owner = owner
     this.#settings = settings
-    this.#publicKeyOf = publicKeyOf
+    this.#signerOf = signerOf
     this.#key = owner.crypto.signingKey(settings.privateKey)
     this.#operators = settings.operators.map((key) => owner.crypto.verifier(key))
     this.publicKey = formatPublicKey(this.#key.publicKey)
@@ -199,7 +202,24 @@ export class Trust implements Signatures {
 
   /** Returns the public key of this node or of a known member, in text form. */
   publicKeyOf(name: string): string | undefined {
-    return name === this.#owner.name ? this.publicKey : this.#publicKeyOf(name)
+    return name === this.#owner.name ? this.publicKey : this.#signerOf(name)?.publicKey
+  }
+
+  /** @internal Returns the certificate that {@link vouchesFor} needs for another member. Empty if there is none. */
+  certificateOf(name: string): Uint8Array {
+    const signer = this.#signerOf(name)
+    return (signer && certificates.get(signer)) ?? NO_BYTES
+  }
+
+  /** @internal Returns whether the allow-list or an operator's certificate binds a key to a name. */
+  vouchesFor(name: string, publicKey: string, certificate: Uint8Array = NO_BYTES): boolean {
+    try {
+      const key = parsePublicKey('the key', publicKey)
+      if (formatPublicKey(key) !== publicKey) return false // another spelling would evade a revocation
+      return this.#settings.allow.get(name) === publicKey || this.#isCertified(name, key, certificate)
+    } catch {
+      return false
+    }
   }
 
   /** Returns whether {@link revoke} has been called for a public key. */
@@ -302,6 +322,7 @@ export class Trust implements Signatures {
     const isTrusted = this.#settings.allow.get(name) === publicKey || this.#isCertified(name, key, certificate)
     const signer = isTrusted ? { name, instance, publicKey, isRevoked: this.isRevoked(publicKey) } : undefined
     const identity = { header: signature.slice(0, reader.at), verify: this.#owner.crypto.verifier(key), signer }
+    if (signer) certificates.set(signer, certificate.slice())
     if (isTrusted) this.#identities.set(instance, identity)
     return identity
   }

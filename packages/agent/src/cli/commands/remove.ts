@@ -5,6 +5,7 @@ import { examples } from '../help.ts'
 interface RemoveCommandOptions extends ClientOptions {
   readonly prune?: boolean
   readonly force?: boolean
+  readonly wan?: boolean
 }
 
 /** `hearsay remove`. */
@@ -14,12 +15,15 @@ export function removeCommand(): Command {
     .argument('<NODE>', 'member name')
     .option('--prune', 'delete the member from all member lists immediately')
     .option('--force', 'proceed even if the member appears alive, or is not listed; a live member refutes the removal')
+    .option('--wan', 'remove the gateway NODE.DATACENTER from the WAN pool; the agent must be a gateway')
     .action(run)
   return examples(addClientOptions(command), ['hearsay remove web-3', 'hearsay remove web-3 --prune'])
 }
 
 async function run(name: string, { prune = false, force = false, ...options }: RemoveCommandOptions): Promise<void> {
   const { client, output } = createContext(options)
-  const response = await client.remove(name, { prune, force })
+  const response = await client.remove(name, { prune, force, wan: options.wan })
   if (output.mode === 'json') output.json(response)
+  else if (response.unlisted && !force)
+    process.stderr.write(`this agent did not list "${name}", but has told the other members to remove it\n`)
 }

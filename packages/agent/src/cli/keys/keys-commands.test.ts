@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -51,5 +51,28 @@ describe('hearsay keys', () => {
       .map((line) => (JSON.parse(line) as { readonly phase: string }).phase)
     expect([code, phases]).toEqual([0, ['installed', 'used', 'removed']])
     expect(b.node.keys.ring).toHaveLength(1)
+  })
+
+  // regression: keys-verify-waits-for-left-hosts
+  it('verifies a rotation without waiting for a member that has left, and names it', async () => {
+    const key = Object.keys((await a.node.keys.list({ reveal: true })).keys)
+    const gone = await createAgent({
+      bind: '127.0.0.1:0',
+      http: '127.0.0.1:0',
+      key,
+      name: 'gone',
+      join: a.node.address,
+    })
+    await waitUntil('it has joined', () => [a, b].every(({ node }) => node.member('gone') !== undefined))
+    await gone.leave()
+    await waitUntil('it has left', () => [a, b].every(({ node }) => node.member('gone')?.status === 'left'))
+    await keys('rotate')
+    expect(await keys('verify')).toMatchObject({ code: 0, stderr: expect.stringMatching(/gone \(left\).*--prune/) })
+    const report = await a.node.keys.list()
+    const kept = { keys: report.kept?.keys ?? [], members: { gone: 'failed' } }
+    vi.spyOn(a.node.keys, 'list').mockResolvedValueOnce({ ...report, kept })
+    expect(await keys('verify')).toMatchObject({ code: 1, stderr: expect.stringContaining('gone (failed)') })
+    await keys('add', randomBytes(32).toString('base64'))
+    expect(await keys('verify')).toMatchObject({ code: 1 })
   })
 })

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { escapeForTerminal } from 'hearsay-common'
 import { addClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
@@ -40,8 +41,20 @@ async function verify(options: PoolOptions): Promise<void> {
   const response = await client.keys(false, options.wan)
   printKeys(output, response)
   assertAllSucceeded(response)
-  const [count, ...others] = Object.values(response.keys)
-  if (others.length === 0 && count === response.expected) return
-  const advice = 'a key rotation is in progress or did not finish'
-  throw new CliError(EXIT.failed, `the members do not all have the same single key: ${advice}; see "hearsay status"`)
+  const { keys, primaryKeys, expected, kept } = response
+  const hasOneKey = (ignored: readonly string[] = []): boolean => {
+    const [only, ...others] = Object.entries(keys).filter(([key]) => !ignored.includes(key) || key in primaryKeys)
+    return others.length === 0 && only?.[1] === expected
+  }
+  if (hasOneKey()) return
+  const wan = options.wan ? ' --wan' : ''
+  if (kept === undefined || !hasOneKey(kept.keys)) {
+    const advice = `unless a rotation is in progress, run "hearsay keys remove FINGERPRINT${wan}" for each spare key`
+    throw new CliError(EXIT.failed, `the members do not all have the same single key: ${advice}`)
+  }
+  const members = Object.entries(kept.members)
+  const names = escapeForTerminal(members.map(([name, status]) => `${name} (${status})`).join(', '))
+  const notice = `the old key is still accepted, for ${names}: if one will not return, run "hearsay remove NAME --prune${wan}"`
+  if (members.some(([, status]) => status !== 'left')) throw new CliError(EXIT.failed, notice)
+  process.stderr.write(`${notice}\n`)
 }

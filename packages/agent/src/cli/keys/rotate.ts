@@ -23,7 +23,7 @@ async function run(options: OperatorOptions): Promise<void> {
     else output.line([step.phase, step.key, step.members, step.awaited.join(' ')].join('\t').trimEnd())
     if (step.phase !== 'kept') continue
     process.stderr.write(
-      `the agent will remove key ${step.key} later: "hearsay status" lists the members it is waiting for\n`,
+      `the agent will remove key ${step.key} later: "hearsay keys verify${options.wan ? ' --wan' : ''}" lists the members it is waiting for\n`,
     )
   }
 }

@@ -64,6 +64,11 @@ export interface KeyReport {
    * field. Serf 0.9.2 and earlier do not report their primary key.
    */
   readonly primaryKeys: Readonly<Record<string, number>>
+  /**
+   * The fingerprints of the old keys that a rotation keeps, and the status of each member that it keeps them for. The
+   * status is `unknown` if this node does not list the member. Only `list()` sets this field, while a rotation waits.
+   */
+  readonly kept?: { readonly keys: readonly string[]; readonly members: Readonly<Record<string, string>> }
 }
 
 /** Options for {@link NodeKeys.rotate}. */

@@ -94,7 +94,7 @@ export class KeyDeprecation {
    */
   async adopt(state: Retiring, secrets: readonly Uint8Array[]): Promise<boolean> {
     const { keys, awaited, publicKeys, authorization: signed = '' } = state
-    const { trust, host } = this.#context
+    const { node, trust, host } = this.#context
     const { keyring } = this.#keyringManager
     const unique = [...new Set(keys)]
     const grantOf = (key: string) => trust && findGrant(trust, signed, 'remove', key)
@@ -109,9 +109,15 @@ export class KeyDeprecation {
       const own = this.#state
       if (state.owner !== undefined && own !== undefined && own.owner === undefined) return true // both are owners
       const authorization = [...new Set(`${signed} ${own?.authorization ?? ''}`.trim().split(' '))].join(' ')
+      // In strict mode, a member can neither add unknown names to this node's own rotation, nor extend the operator's deadline.
+      const isOwn = trust && own && own.owner === undefined && unique.every((key) => own.keys.includes(key))
+      const latest = Math.max(...unique.map((key) => grantOf(key)?.expiresAt ?? Infinity))
+      const added = Object.entries(awaited)
+        .filter(([name]) => !isOwn || node.member(name) !== undefined)
+        .map(([name, until]) => [name, Math.min(until, latest)] as const)
       await this.#save({
         keys: [...new Set([...(own?.keys ?? []), ...unique])],
-        awaited: { ...awaited, ...this.#ownAwaited(state) },
+        awaited: { ...Object.fromEntries(added), ...this.#ownAwaited(state) },
         ...(trust && { publicKeys: { ...publicKeys, ...own?.publicKeys } }),
         ...(authorization && { authorization }),
         owner: state.owner,

@@ -132,7 +132,10 @@ export class NodeKeys {
     checkOptions(options, { reveal: 'boolean', ...WAIT_RULES })
     const { reveal = false } = options
     this.#assertEncrypted()
-    return toReport(this.#context, await this.#client.send('list', undefined, queryOptions(options)), reveal)
+    const report = toReport(this.#context, await this.#client.send('list', undefined, queryOptions(options)), reveal)
+    const { keys = [], awaited = {} } = this.#deprecation?.state ?? {}
+    const members = Object.keys(awaited).map((name) => [name, this.#context.node.member(name)?.status ?? 'unknown'])
+    return members.length === 0 ? report : { ...report, kept: { keys, members: Object.fromEntries(members) } }
   }
 
   /**

@@ -79,6 +79,17 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
     await untilAllHaveOnly(k2)
   })
 
+  // regression: remove-prune-fails-for-forgotten-host
+  it('is removed once a node that has forgotten the offline member prunes it', async () => {
+    const { net, a, b, d, rotate, crash, untilAllHaveOnly } = await start(strict)
+    await crash(d)
+    const restarted = await net.restart(a, { join: 'b' })
+    await net.advance(5000)
+    expect([restarted.member('d'), await rotate(b, K2)]).toEqual([undefined, 'kept d'])
+    await net.settle(restarted.remove('d', { prune: true }))
+    await untilAllHaveOnly(k2)
+  })
+
   it('stays in use on a node that has not reached its cluster', async () => {
     const { net, a, b, c, d, rotate } = await start(strict)
     net.partition([a], [b, c, d])
@@ -236,6 +247,39 @@ describe.each([false, true])('an old key (strict: %s)', (strict) => {
 })
 
 describe('an old key in strict mode', () => {
+  // regression: strict-member-blocks-key-rotation-unnamed
+  it.each(['failed', 'left'] as const)('is not kept for invented members that have %s', async (status) => {
+    const { a, d, rotate } = await start(true)
+    const blamed: unknown[] = []
+    a.on('warning', ({ code, peer }) => blamed.push([code, peer]))
+    const members = d.members()
+    const invented = members.flatMap((member) => [1, 2].map((i) => ({ ...member, name: member.name + i, status })))
+    d.members = () => [...members, ...invented]
+    expect([await rotate(a, K2), blamed]).toEqual(['removed', [['ERR_UNTRUSTED', 'd']]])
+  })
+
+  it('stays in use with an error that names who has reported the failed members', async () => {
+    const { net, a, c, d, rotate, crash } = await start(true)
+    await crash(c)
+    await crash(d)
+    const restarted = await net.restart(a, { join: 'b' })
+    await net.advance(5000)
+    await expect(rotate(restarted, K2)).rejects.toThrow('c according to b, d according to b')
+  })
+
+  it('is not kept for invented members or deadlines in a handover', async () => {
+    const { net, a, b, c, d, rotate, crash, untilAllHaveOnly } = await start(true)
+    await crash(d)
+    await rotate(a, K2)
+    const deadline = a.keys.retiring?.awaited['d'] ?? 0
+    const forged = JSON.stringify({ ...a.keys.retiring, awaited: { invented: Number.MAX_SAFE_INTEGER } })
+    for (const name of ['a', 'b']) await net.settle(c.request(name, 'hearsay.keys.retire', forged))
+    expect.soft(a.keys.retiring?.awaited).toEqual({ d: deadline })
+    expect(b.keys.retiring?.awaited['invented']).toBeLessThan(deadline + HOUR_MS)
+    await net.restart(d)
+    await untilAllHaveOnly(k2)
+  })
+
   it('is kept for an offline member that was revoked and has returned with a new identity', async () => {
     const { net, a, d, signed, rotate, crash, untilAllHaveOnly } = await start(true)
     await net.settle(a.revoke('d', signed))

@@ -69,7 +69,10 @@ function awaitedBy({ state }: KeyDeprecation): readonly string[] {
 /** Allows a rotation on at most one side of a partition. Two sides with different new keys could never reconnect. */
 function assertMajority({ node }: PluginContext, offline: readonly OfflineMember[]): void {
   const live = node.members().filter(isLive).length
-  const failed = offline.flatMap(({ name, hasFailed }) => (hasFailed ? name : [])).toSorted()
+  const failed = offline
+    .filter(({ hasFailed }) => hasFailed)
+    .map(({ name, reporter }) => (reporter === undefined ? name : `${name} according to ${reporter}`))
+    .toSorted()
   if (live > failed.length) return
   const problem = `only ${live} of ${live + failed.length} members are live, and a rotation needs a majority`
   const names = failed.slice(0, 10).join(', ') + (failed.length > 10 ? ', …' : '')

@@ -107,11 +107,11 @@ async function remove(
   const { node, membership } = context
   const member = node.member(checkString('a member name', name))
   if (name === '' || utf8Length(name) > MAX_NAME_BYTES) throw badOption(`no member can have the name "${name}"`)
-  if (member === undefined && !force) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
+  if (member === undefined && !force && !prune) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
   if (member?.self === true) throw badOption(`cannot remove "${name}", which is this node: leave the cluster instead`)
-  if (!force && member?.status !== 'left' && member?.status !== 'failed') {
+  if (!force && member !== undefined && member.status !== 'left' && member.status !== 'failed') {
     const advice = 'make it leave, or use force if it hangs'
-    throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member?.status}: ${advice}`)
+    throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member.status}: ${advice}`)
   }
   await new Promise<void>((resolve) => {
     const finish = (): void => {

@@ -41,9 +41,9 @@ export interface SerfApi {
    * Changes a failed member's status to `left` throughout the cluster, so that other members stop trying to reconnect
    * to it. This is Serf's `force-leave`. Resolves once the change has been gossiped.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member without `force`; `ERR_MEMBER_ALIVE` for a live
-   *   member without `force`; `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member without `force` or `prune`;
+   *   `ERR_MEMBER_ALIVE` for a live member without `force`; `ERR_BAD_OPTION` for this node's own name;
+   *   `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
    * @example
    * await node.remove('web-3', { prune: true })
    */
@@ -111,7 +111,7 @@ export interface SendResult {
 export interface RemoveOptions {
   /**
    * Whether to delete the member from every member list. If `false`, the member stays listed as `left` for 24 hours.
-   * Default: `false`.
+   * It also works for a member that this node has forgotten. Default: `false`.
    */
   readonly prune?: boolean
   /**
