@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { catalog, type CatalogApi } from '../../../packages/hearsay/src/features/catalog/index.ts'
 import { CATALOG_TAGS, type Delta } from '../../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
+import { signDelta } from '../../../packages/hearsay/src/features/catalog/protocol/signed-deltas.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { CATALOG_ATTACKS, catalogForger } from './stores.ts'
 
@@ -12,7 +13,7 @@ async function cluster(strict: boolean) {
   const start = (name: string) =>
     net.createNode({ name, join: name === 'owner' ? [] : 'owner', reputation: false, plugins: [catalog(), TRUST] })
   const [owner, reader] = [await start('owner'), await start('reader')]
-  const liar = await net.createNode({ name: 'liar', join: 'owner', plugins: [catalogForger()] })
+  const liar = await net.createNode({ name: 'liar', join: 'owner', plugins: [catalogForger(), TRUST] })
   await net.advance(1000)
   reader.handle('connect', () => {})
   await net.settle(liar.request('reader', 'connect'))
@@ -53,6 +54,26 @@ describe.each([true, false])('a catalog with a lying member (strict: %s)', (stri
 })
 
 describe('a catalog in strict mode', () => {
+  it('limits the number of entries of one member, because they are listed in one step', async () => {
+    const { net, owner, reader, liar } = await cluster(true)
+    const [instance, value] = [Number.parseInt(liar.instance, 16), Buffer.from('{}')]
+    for (let since = 0; since < 40_000; since += 10_000) {
+      const entries = Array.from({ length: 10_000 }, (_, i) => ({
+        key: `x${since + i}\n`,
+        version: since + i + 1,
+        value,
+      }))
+      const delta = { owner: instance, since, version: since + 10_000, floor: 0, latest: 1e6, entries }
+      liar.sendToCatalog({ tag: CATALOG_TAGS.push, deltas: [signDelta(liar.trust ?? expect.unreachable(), delta)] }, [
+        'reader',
+      ])
+      await net.advance(100)
+    }
+    expect(reader.stats().dropped['ERR_TOO_LARGE']).toBe(1)
+    const services = Array.from({ length: 24_000 }, (_, i) => ({ name: `s${i}` }))
+    expect(() => owner.catalog.registerNode({ name: 'x', address: '10.6.6.6', services })).toThrow('24000')
+  })
+
   it('ignores replayed changes, also those of an earlier instance', async () => {
     const { net, owner, reader, liar } = await cluster(true)
     const replay = { tag: CATALOG_TAGS.push, deltas: liar.receivedDeltas('owner') } as const

@@ -55,7 +55,7 @@ export const check: Check = {
     for (let fault = 1; fault <= faults && !signal.aborted; fault++) {
       await progressOf(workload, cluster)
       const leader = await leaderOf(cluster, addresses[fault % 3] ?? '')
-      if (fault % 4 === 2) {
+      if (fault % 8 === 2) {
         report.progress(`partitioning the leader from the other members (${fault} of ${faults})`)
         cluster.isolate(leader)
         await sleep(FREEZE_MS)

@@ -38,7 +38,7 @@ import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPoli
 import type { Listing } from './listing.ts'
 import type { CatalogGossip } from './protocol/catalog-gossip.ts'
 import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
-import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
+import { type CatalogEvent, MAX_ENTRIES, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
 import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
@@ -284,6 +284,12 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
     const isNew = changes.some(({ key }) => sizeOf(key) === 0)
     if (!this.isRoomReserved && bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES)
       throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
+    const added = changes.filter(({ key }) => !own.entries.has(key)).length - removed.length
+    if (added > 0 && own.entries.size + added > MAX_ENTRIES)
+      throw new HearsayError(
+        'ERR_TOO_LARGE',
+        `one member can list ${MAX_ENTRIES} instances and nodes: register some on another member`,
+      )
     this.#delete(removed)
     this.#context.run(() => {
       for (const { key, value } of changes) this.#layer.write(key, value)

@@ -14,6 +14,7 @@ import {
   CHUNK_BYTES,
   type Cursor,
   type Delta,
+  MAX_ENTRIES,
   MAX_ENTRY_BYTES,
   MAX_OWNERS,
   MAX_STATE_BYTES,
@@ -36,6 +37,8 @@ const FULL_SYNC_MS = 2000
  * entries during a transfer. Also, the state's owner can exceed `MAX_STATE_BYTES` by 50%.
  */
 const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
+/** Leaves room for tombstones, and for one chunk that overwrites entries. */
+const MAX_REPLICA_ENTRIES = MAX_ENTRIES + 8000
 /** An upper bound on an entry's size in bytes, not counting its value. */
 const MAX_KEY_BYTES = 1024
 /** The maximum number of replicas kept for owners that are not in the member list yet. */
@@ -324,7 +327,9 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   #apply(from: PeerId, replica: Replica, delta: Delta): boolean {
     const { state, member } = replica
     if (this.#signatures !== undefined && !this.#isAuthentic(this.#signatures, from, replica, delta)) return false
-    const isOverLimit = state.bytes + deltaBytes(delta) > (member === undefined ? CHUNK_BYTES : MAX_REPLICA_BYTES)
+    const isOverLimit =
+      state.entries.size + delta.entries.length > MAX_REPLICA_ENTRIES ||
+      state.bytes + deltaBytes(delta) > (member === undefined ? CHUNK_BYTES : MAX_REPLICA_BYTES)
     if (isOverLimit || delta.entries.some((entry) => entryBytes(entry) > MAX_KEY_BYTES + MAX_ENTRY_BYTES)) {
       this.#env.emit({ type: 'state-too-large' })
       return false

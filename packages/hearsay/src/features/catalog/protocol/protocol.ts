@@ -5,6 +5,8 @@ import type { Protocol } from '../../../core/protocol.ts'
 export const MAX_ENTRY_BYTES = 65_536
 /** The maximum number of bytes that one member may publish. */
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
+/** The maximum number of entries that one member may publish. Other members list them all in one step. */
+export const MAX_ENTRIES = 24_000
 /** The target size of a response, in bytes. The last entry can take a response over this size. */
 export const CHUNK_BYTES = 131_072
 /** The maximum number of owners in one message. */
