@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { sampleItems } from 'hearsay-common'
+import { checkName, sampleItems } from 'hearsay-common'
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { rpc, type StoreApi } from 'hearsay/plugins'
 import type { HearsayNode } from 'hearsay'
@@ -37,13 +37,13 @@ export class StoreInvitations {
       calls.request(member, this.#offered.has(store) ? TAKE_METHOD : METHOD, store, { timeoutMs: TIMEOUT_MS })
     calls.handle(METHOD, async (payload) => {
       await started
-      const open = this.#openers.get(Buffer.from(payload).toString())
+      const open = this.#openers.get(readStoreName(payload))
       if (open === undefined) throw new Error('this agent does not use that store')
       await open()
     })
     calls.handle(TAKE_METHOD, async (payload) => {
       if (context.trust !== undefined) throw new Error('in strict mode, members cannot create stores on an agent')
-      await started.then(() => this.onOffer(Buffer.from(payload).toString()))
+      await started.then(() => this.onOffer(readStoreName(payload)))
     })
     context.onEvent((event) => {
       if (event.type !== 'join') return
@@ -107,6 +107,10 @@ export class StoreInvitations {
       () => false, // a member need not be an agent
     )
   }
+}
+
+function readStoreName(payload: Uint8Array): string {
+  return checkName('store', Buffer.from(payload.subarray(0, 1024)).toString()) // a name that is cut is still too long
 }
 
 /** Returns the plugin that adds `node.invitations`. */

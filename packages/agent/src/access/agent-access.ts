@@ -108,11 +108,14 @@ export class AgentAccess {
     return this.isRpcOpen || (this.#options.rpcAuthKey === undefined && (await isSameUser(socket)))
   }
 
+  /** The tokens that an operator can give to a client. */
+  get tokens(): string[] {
+    return [...this.#tokens, this.readOnlyToken]
+  }
+
   /** Answers a client's challenge with one {@link tokenProof} for each of the agent's tokens. */
   proofs(challenge: string, socket: Socket): string[] {
-    return [...this.#tokens, this.readOnlyToken].map((token) =>
-      tokenProof(token, challenge, channelOf(socket, 'local')),
-    )
+    return this.tokens.map((token) => tokenProof(token, challenge, channelOf(socket, 'local')))
   }
 }
 

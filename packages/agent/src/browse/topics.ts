@@ -2,6 +2,7 @@ import { HearsayError, type HearsayNode } from 'hearsay'
 import { DIAGNOSTICS, type TopicReport } from 'hearsay/admin'
 import * as v from 'valibot'
 import { SCHEMA } from '../http/responses.ts'
+import { readPeerJson } from '../peer-json.ts'
 import type { TopicsResponse, TopicSummary } from './responses.ts'
 
 const TIMEOUT_MS = 2000
@@ -47,9 +48,7 @@ export async function surveyTopics(node: HearsayNode, only = ''): Promise<Topics
 async function ask(node: HearsayNode, member: string, only: string): Promise<TopicReport[] | undefined> {
   try {
     const answer = await node.request(member, DIAGNOSTICS.topics, only, { timeoutMs: TIMEOUT_MS })
-    return answer.length > MAX_REPORT_BYTES
-      ? undefined
-      : v.parse(reportList, JSON.parse(Buffer.from(answer).toString()))
+    return readPeerJson(reportList, answer, MAX_REPORT_BYTES)
   } catch (error) {
     return error instanceof HearsayError && ['ERR_NO_HANDLER', 'ERR_UNSUPPORTED'].includes(error.code) ? [] : undefined
   }

@@ -171,6 +171,11 @@ export class Acl {
     }
   }
 
+  /** The SHA-256 hashes of the tokens' secrets, in hexadecimal. */
+  get secretHashes(): Iterable<string> {
+    return this.#tokens.keys()
+  }
+
   /** Returns the name of the token that a request presents, if that token is valid. */
   tokenNameOf(request: Pick<ConsulRequest, 'query' | 'headers'>, access: OwnTokens): string | undefined {
     const token = tokenOf(request)
@@ -208,7 +213,8 @@ function secretHash(name: string, { secret, secretSha256 }: AclToken): string {
   throw badAcl(`the token "${name}" needs either ${fields}`)
 }
 
-function sha256(text: string): string {
+/** Returns the hash of a secret, in the format of `secretSha256`. */
+export function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { ClientConnection } from '../clients/client-connection.ts'
-import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
+import { foreignHostProblem, foreignOriginProblem, unknownOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
 import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
@@ -86,11 +86,11 @@ export class HttpTransport {
       if (this.#isClosing) throw new ConsulError(503, 'The agent is shutting down')
       const permissions = this.#authorizer.permissionsOf({ query, headers, isLoopback })
       // A web page has no token, so a client with a token may use any host name.
-      const hostProblem =
-        permissions.tokenName === undefined ? foreignHostProblem(request, this.#authorizer.hosts()) : undefined
+      const isAnonymous = permissions.tokenName === undefined
+      const hostProblem = isAnonymous ? foreignHostProblem(request, this.#authorizer.hosts()) : undefined
       const problem = hostProblem
         ? `${hostProblem}: send a token, or add it to "acl.hosts"`
-        : foreignOriginProblem(headers)
+        : (foreignOriginProblem(headers) ?? (isAnonymous ? unknownOriginProblem(headers) : undefined))
       if (problem !== undefined) throw new ConsulError(403, `Permission denied: ${problem}`)
       const body = hasBody ? await readBody(request, routeOf(match, method)) : NO_BODY
       const call = { method, url, headers, body, isLoopback, client, permissions, signal }

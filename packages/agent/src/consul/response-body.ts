@@ -2,6 +2,12 @@ import { randomUUID } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import type { ConsulResponse } from './route.ts'
 
+/** The headers that stop browsers from treating an untrusted body as a web page or a script (CVE-2020-25864). */
+export const SANDBOX_HEADERS: Readonly<Record<string, string>> = {
+  'X-Content-Type-Options': 'nosniff',
+  'Content-Security-Policy': 'sandbox',
+}
+
 /** A JSON value that is serialized only once, even if many responses use it as their `json`. */
 export class CachedJson {
   readonly bytes: Buffer

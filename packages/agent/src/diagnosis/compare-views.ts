@@ -32,8 +32,10 @@ type View = ReadonlyMap<string, ViewEntry>
 const MAX_VIEWS = 16
 /** Several members can report the same membership view. To fetch that view, at most this many of them are tried. */
 const MAX_ATTEMPTS = 3
-/** The maximum number of pages to fetch for one membership view. The limit is enough for over 100,000 members. */
-const MAX_PAGES = 4096
+/** The maximum number of members in a view, which is the limit of the member table. */
+const MAX_MEMBERS = 65_536
+/** The time for fetching all pages of a view. It grows with the number of members that this node knows. */
+const VIEW_TIMEOUT = { baseMs: 10_000, perMemberMs: 100 }
 const EVERY_GROUP: readonly number[] = Array.from({ length: DIAGNOSTICS.viewGroups }, (_, group) => group)
 
 /**
@@ -54,7 +56,7 @@ export async function compareViews(node: HearsayNode): Promise<ViewComparison> {
 }
 
 /**
- * Fetches a member's view. Returns undefined if it does not respond. @throws {HearsayError} As {@link compareViews}.
+ * Fetches a member's view. Returns undefined if it is late or too large. @throws {HearsayError} As {@link compareViews}.
  */
 export async function fetchView(
   node: HearsayNode,
@@ -63,15 +65,16 @@ export async function fetchView(
 ): Promise<View | undefined> {
   const view = new Map<string, ViewEntry>()
   let after = ''
-  for (let page = 0; page < MAX_PAGES; page++) {
+  const deadline = node.diagnosis.now + VIEW_TIMEOUT.baseMs + VIEW_TIMEOUT.perMemberMs * node.members().length
+  while (view.size <= MAX_MEMBERS && node.diagnosis.now < deadline) {
     const part = await fetchPage(node, name, viewRequest(groups, after))
     const last = part?.members.at(-1)?.[0]
     if (part === undefined) return undefined
     for (const [member, status, incarnation] of part.members) view.set(member, { status, incarnation })
-    if (!part.more || last === undefined || last <= after) break
+    if (!part.more || last === undefined || last <= after) return view
     after = last
   }
-  return view
+  return undefined
 }
 
 async function fetchPage(node: HearsayNode, name: string, request: Uint8Array): Promise<ViewPage | undefined> {

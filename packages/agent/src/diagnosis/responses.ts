@@ -1,7 +1,7 @@
 import type { MemberStatus } from 'hearsay'
-import { decodeUtf8 } from 'hearsay-common'
 import type { HistoryEntry, MemberHistory } from 'hearsay/admin'
 import * as v from 'valibot'
+import { readPeerJson } from '../peer-json.ts'
 
 /** A member's response to a survey. Later versions may add fields. */
 export interface SurveyResponse {
@@ -55,10 +55,6 @@ export interface ReportResponse {
   readonly probes: readonly { readonly name: string; readonly at: number; readonly rttMs: number }[]
 }
 
-/**
- * A response is rejected if it is larger than this. No valid response is that large, because it must fit in a datagram.
- */
-const MAX_BYTES = 65_536
 const name = v.pipe(v.string(), v.maxLength(512))
 const word = v.pipe(v.string(), v.maxLength(64))
 const number = v.pipe(v.number(), v.finite())
@@ -122,32 +118,20 @@ const report: v.GenericSchema<unknown, ReportResponse> = v.object({
 
 /** Parses a report. Returns undefined for any other payload. */
 export function readReport(payload: Uint8Array): ReportResponse | undefined {
-  return read(report, payload)
+  return readPeerJson(report, payload)
 }
 
 /** Parses a survey response. Returns undefined for any other payload, such as the output of a Serf event handler. */
 export function readSurvey(payload: Uint8Array): SurveyResponse | undefined {
-  return read(survey, payload)
+  return readPeerJson(survey, payload)
 }
 
 /** Parses one page of a member's view of the cluster. Returns undefined for any other payload. */
 export function readView(payload: Uint8Array): ViewPage | undefined {
-  return read(view, payload)
+  return readPeerJson(view, payload)
 }
 
 /** Parses a member report. Returns undefined for any other payload. */
 export function readOpinion(payload: Uint8Array): OpinionResponse | undefined {
-  return read(opinion, payload)
-}
-
-function read<T>(schema: v.GenericSchema<unknown, T>, payload: Uint8Array): T | undefined {
-  if (payload.length > MAX_BYTES) return undefined
-  let value: unknown
-  try {
-    value = JSON.parse(decodeUtf8(payload))
-  } catch {
-    return undefined
-  }
-  const result = v.safeParse(schema, value)
-  return result.success ? result.output : undefined
+  return readPeerJson(opinion, payload)
 }

@@ -75,7 +75,9 @@ export function srvRecord(ttl: number, weight: number, port: number, target: str
  */
 export function metaRecords(name: Owner, ttl: number, meta: Readonly<Record<string, string>>): DnsRecord[] {
   return Object.entries(meta).map(([key, value]) => {
-    const quotedKey = key.replaceAll(/[`=]|(?<=^ *) | (?= *$)/g, '`$&')
+    const quotedKey = key.replaceAll(/[`=]| +/g, (run, at: number) =>
+      run[0] === ' ' && at > 0 && at + run.length < key.length ? run : `\`${run[0]}`.repeat(run.length),
+    )
     const text = key.toLowerCase().startsWith('rfc1035-') ? value : `${quotedKey}=${value.replaceAll('`', '``')}`
     const bytes = Buffer.from(text)
     const parts: Uint8Array[] = []

@@ -49,14 +49,14 @@ export function attachFederation(
   }
   let anonymousForwards = 0
   const send = async (datacenter: string, request: ConsulRequest): Promise<ConsulResponse> => {
-    if (request.permissions.tokenName !== undefined) return forward(federation, datacenter, request, access)
+    if (request.permissions.tokenName !== undefined) return forward(federation, datacenter, request)
     if (anonymousForwards >= MAX_ANONYMOUS_FORWARDS)
       throw new ConsulError(
         429,
         `${MAX_ANONYMOUS_FORWARDS} requests without a token are waiting for other datacenters: send a token`,
       )
     anonymousForwards++
-    return forward(federation, datacenter, request, access).finally(() => anonymousForwards--)
+    return forward(federation, datacenter, request).finally(() => anonymousForwards--)
   }
   consul.router.forward = async (datacenter, request) => {
     await gatewaysListed(request.signal)

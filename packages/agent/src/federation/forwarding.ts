@@ -1,54 +1,78 @@
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import type { Federation } from 'hearsay/plugins'
+import * as v from 'valibot'
 import type { AgentAccess } from '../access/agent-access.ts'
-import { mayReadCatalog, RulePermissions, tokenOf } from '../consul/acl.ts'
+import { mayReadCatalog, RulePermissions, sha256, tokenOf } from '../consul/acl.ts'
 import { waitParam } from '../consul/blocking.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
-import { responseBody } from '../consul/response-body.ts'
+import { responseBody, SANDBOX_HEADERS } from '../consul/response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type Permissions } from '../consul/route.ts'
 import { errorResponse, queryOf, routeOf } from '../consul/router.ts'
+import { readPeerJson } from '../peer-json.ts'
+import { encryptToken, TokenDecrypter } from './encrypted-token.ts'
 
 const METHOD = 'hearsay.agent.consul'
 /** The timeout of a forwarded request. A blocking query's wait time is added to it. */
 const TIMEOUT_MS = 15_000
 const CATALOG_RULES = ['service::read', 'node::read']
 
-const FORWARDED_HEADER = /^(?:x-consul-[\w-]+|content-type)$/i
+const word = v.pipe(v.string(), v.maxLength(64))
+/** The JSON header of a forwarded request. */
+const requestHead = v.object({
+  method: word,
+  url: v.string(),
+  /** A placeholder if the client has a token. Version 0.3.0 sends the token itself. */
+  token: v.string(),
+  encrypted: v.optional(v.object({ id: word, nonce: word, at: v.number(), data: v.string() })),
+  /** Whether the forwarding agent allows the client to read the whole catalog. */
+  readsCatalog: v.boolean(),
+})
 
-/**
- * The JSON header of a forwarded request. `readsCatalog` is true if the forwarding agent allows the client to read the
- * whole catalog.
- */
-interface RequestHead {
-  readonly method: string
-  readonly url: string
-  readonly token: string
-  readonly readsCatalog: boolean
-}
+const digits = v.exactOptional(v.pipe(v.string(), v.regex(/^\d{1,20}$/)))
+const flag = v.exactOptional(v.picklist(['true', 'false']))
+/** The JSON header of a response. Of its HTTP headers, only the metadata of a query is read. */
+const responseHead = v.object({
+  status: v.union([v.literal(200), v.pipe(v.number(), v.integer(), v.minValue(400), v.maxValue(599))]),
+  headers: v.object({
+    'X-Consul-Index': digits,
+    'X-Consul-LastContact': digits,
+    'X-Consul-KnownLeader': flag,
+    'X-Consul-Results-Filtered-By-ACLs': flag,
+    'X-Consul-Effective-Consistency': v.exactOptional(v.picklist(['leader', 'consistent', 'stale'])),
+  }),
+})
 
 /** Sends a request to the router of a gateway in another datacenter. */
 export async function forward(
   federation: Federation,
   datacenter: string,
   request: ConsulRequest,
-  access: AgentAccess,
 ): Promise<ConsulResponse> {
-  const { method, url, body, permissions, query, signal } = request
-  const readsCatalog = mayReadCatalog(permissions)
-  const isLocal = [access.token, ...Object.values(access.sessions)].includes(tokenOf(request))
-  const token = isLocal ? 'local' : tokenOf(request) // the secrets of this agent stay here
-  const search = new URLSearchParams([...query].filter(([name]) => name !== 'token'))
-  const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search.toString()}`, token, readsCatalog }, body)
+  const { method, body, permissions, query, signal } = request
+  const [path = ''] = request.url.split('?', 1)
+  const url = `${path}?${new URLSearchParams([...query].filter(([name]) => name !== 'token')).toString()}`
+  const token = tokenOf(request)
+  // Any member can pose as a gateway, and any gateway as a datacenter.
+  const credential =
+    token === '' ? { token } : { token: 'encrypted', encrypted: encryptToken(token, { method, url, body }) }
+  const payload = pack({ method, url, ...credential, readsCatalog: mayReadCatalog(permissions) }, body)
   const idempotent = method === 'GET'
   const waitMs = idempotent && query.has('index') ? (waitParam(request) * 17) / 16 : 0
   try {
     const options = { idempotent, signal, timeoutMs: waitMs + TIMEOUT_MS }
-    const response = unpack(await federation.request(datacenter, METHOD, payload, options))
-    const headers = Object.entries(Object(response.head['headers'])).filter(([name]) => FORWARDED_HEADER.test(name))
+    const response = unpack(responseHead, await federation.request(datacenter, METHOD, payload, options))
+    if (response === undefined)
+      throw new Error(`Datacenter "${datacenter}" sent an invalid response: check its gateways`)
+    const { status } = response.head
+    const headers = { ...response.head.headers, ...SANDBOX_HEADERS }
+    if (response.body.length === 0) return { status, headers }
+    const isRaw =
+      idempotent && path.startsWith('/v1/kv/') && query.has('raw') && !query.has('keys') && !query.has('recurse')
+    const isJson = status === 200 ? !isRaw : status === 409 && path === '/v1/txn'
     return {
-      status: Number(response.head['status']),
-      headers: Object.fromEntries(headers) as Record<string, string>,
+      status,
+      headers: { ...headers, ...(isJson && { 'Content-Type': 'application/json' }) },
       body: response.body,
     }
   } catch (error) {
@@ -63,8 +87,13 @@ export function serveForwarded(
   consul: ConsulApi,
   access: AgentAccess,
 ): void {
-  const dispatch = async (request: RequestHead, body: Buffer, signal: AbortSignal): Promise<ConsulResponse> => {
-    const { method, url, token, readsCatalog } = request
+  const decrypter = new TokenDecrypter()
+  const dispatch = async (
+    request: v.InferOutput<typeof requestHead>,
+    body: Buffer,
+    signal: AbortSignal,
+  ): Promise<ConsulResponse> => {
+    const { method, url, encrypted, readsCatalog } = request
     const match = consul.router.match(url)
     const query = queryOf(url)
     if (
@@ -73,6 +102,8 @@ export function serveForwarded(
       query.get('dc')?.toLowerCase() !== datacenter
     )
       throw new ConsulError(403, 'Permission denied: this endpoint is not available to other datacenters')
+    const hashes = [...access.tokens.map(sha256), ...consul.acl.secretHashes]
+    const token = (encrypted && decrypter.decrypt(encrypted, { method, url, body }, hashes)) ?? request.token
     const call = { method, url, query, body, signal, headers: { 'x-consul-token': token }, isLoopback: false }
     let granted: Permissions = new RulePermissions([])
     let unknownToken: unknown
@@ -93,11 +124,10 @@ export function serveForwarded(
     )
   }
   federation.handle(METHOD, async (payload, { signal }) => {
-    const { head, body: requestBody } = unpack(payload)
-    const [method = '', url = '', token = ''] = [head['method'], head['url'], head['token']].map(String)
-    const request = { method, url, token, readsCatalog: head['readsCatalog'] === true }
-    const response = await dispatch(request, requestBody, signal).catch(errorResponse)
-    const { body, type } = responseBody(response, queryOf(url).has('pretty'))
+    const request = unpack(requestHead, payload)
+    if (request === undefined) throw new HearsayError('ERR_UNDECODABLE', 'the forwarded request is invalid')
+    const response = await dispatch(request.head, request.body, signal).catch(errorResponse)
+    const { body, type } = responseBody(response, queryOf(request.head.url).has('pretty'))
     if (!(body instanceof Uint8Array)) throw new Error('a stream cannot be forwarded')
     const headers = { ...(type !== undefined && { 'Content-Type': type }), ...response.headers }
     return pack({ status: response.status ?? 200, headers }, body)
@@ -130,8 +160,9 @@ function pack(head: object, body: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), body])
 }
 
-function unpack({ buffer, byteOffset, length }: Uint8Array): { head: Record<string, unknown>; body: Buffer } {
-  const bytes = Buffer.from(buffer, byteOffset, length)
-  const end = bytes.indexOf('\n')
-  return { head: JSON.parse(bytes.toString('utf8', 0, end)), body: bytes.subarray(end + 1) }
+function unpack<T>(schema: v.GenericSchema<unknown, T>, message: Uint8Array): { head: T; body: Buffer } | undefined {
+  const bytes = Buffer.from(message.buffer, message.byteOffset, message.length)
+  const end = bytes.indexOf('\n') + 1
+  const head = readPeerJson(schema, bytes.subarray(0, end))
+  return head === undefined ? undefined : { head, body: bytes.subarray(end) }
 }

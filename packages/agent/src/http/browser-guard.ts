@@ -49,3 +49,14 @@ export function foreignOriginProblem(headers: IncomingHttpHeaders): string | und
   if (!isForeign && isOwn) return undefined
   return `cross-origin requests from ${origin ?? 'another site'} are not allowed`
 }
+
+/**
+ * Returns an error message if a request comes from a browser that does not name its source. Browsers omit
+ * `Sec-Fetch-Site` on plain HTTP, except to the usual spellings of loopback, and omit `Origin` from a GET whose response
+ * the page cannot read. A page cannot change the `User-Agent` of such a request.
+ */
+export function unknownOriginProblem(headers: IncomingHttpHeaders): string | undefined {
+  const { origin, 'sec-fetch-site': site, 'user-agent': client = '' } = headers
+  if (origin !== undefined || site !== undefined || !client.includes('Gecko')) return undefined // also "like Gecko"
+  return 'this request may come from a page of another site: send a token, or use localhost or HTTPS'
+}

@@ -7,6 +7,7 @@ import { rpc, type StrongStore } from 'hearsay/plugins'
 const GOSSIP = 'gossip'
 const IDENTITY_KEY = 'consul/id'
 const METHOD = 'hearsay.agent.kv'
+const MAX_IDENTITY_BYTES = 64
 const INTERVAL_MS = 10_000
 const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
@@ -30,7 +31,7 @@ class KvPeers {
     this.#request = (member, identity) => calls.request(member, METHOD, identity, { timeoutMs: TIMEOUT_MS })
     calls.handle(METHOD, async (payload, { from }) => {
       const own = await this.#identify()
-      this.#compare(from, own, Buffer.from(payload).toString())
+      this.#compare(from, own, readIdentity(payload))
       return own
     })
     context.onEvent((event) => {
@@ -75,7 +76,7 @@ class KvPeers {
   async #askFirst(names: readonly string[], own: string): Promise<void> {
     for (const name of names) {
       try {
-        return this.#compare(name, own, Buffer.from(await this.#request(name, own)).toString())
+        return this.#compare(name, own, readIdentity(await this.#request(name, own)))
       } catch (error) {
         const code = error instanceof HearsayError ? error.code : ''
         if (code === 'ERR_NO_HANDLER' || code === 'ERR_UNSUPPORTED') this.#notAgents.add(name)
@@ -112,15 +113,21 @@ class KvPeers {
   }
 }
 
+function readIdentity(payload: Uint8Array): string {
+  if (payload.length <= MAX_IDENTITY_BYTES) return Buffer.from(payload).toString()
+  throw new HearsayError('ERR_TOO_LARGE', `the id of a KV store has at most ${MAX_IDENTITY_BYTES} bytes`)
+}
+
 /** Returns the random id that identifies the store. Creates the id if it is missing. */
 async function identify(store: StrongStore): Promise<string> {
-  const [entry] = (await store.read({ key: IDENTITY_KEY })).entries
-  if (entry !== undefined) return Buffer.from(entry.value).toString()
+  const read = async () => (await store.read({ key: IDENTITY_KEY })).entries[0]?.value
+  const known = await read()
+  if (known !== undefined) return readIdentity(known)
   await store.transact({
     guards: [{ key: IDENTITY_KEY, createRevision: 0 }],
     operations: [{ type: 'put', key: IDENTITY_KEY, value: Buffer.from(randomUUID()) }],
   })
-  return identify(store)
+  return readIdentity((await read()) ?? new Uint8Array())
 }
 
 /** Returns the plugin that reports `ERR_KV_SPLIT` when agents use different KV stores. */

@@ -1,14 +1,12 @@
 import { aclFilterHeader } from '../consul/acl.ts'
 import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
+import { SANDBOX_HEADERS } from '../consul/response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
 import { entryJson, keyProblem, type KvEntry } from './entry.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import type { KvOperation } from './operations.ts'
 import { checkSessionId } from './session-routes.ts'
-
-/** The response headers for a raw value. They stop browsers from treating the value as a web page (CVE-2020-25864). */
-const RAW_HEADERS = { 'X-Content-Type-Options': 'nosniff', 'Content-Security-Policy': 'sandbox' }
 
 /** `/v1/kv`. */
 export function kvRoutes(target: KvTarget): ConsulRoute[] {
@@ -35,7 +33,7 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
     const [first] = visible
     if (query.has('keys') && (first !== undefined || rest === '')) return { headers, json: listKeys(request, visible) }
     if (first === undefined) return { headers, status: 404 }
-    if (query.has('raw') && !isTree) return { headers: RAW_HEADERS, body: first.value }
+    if (query.has('raw') && !isTree) return { headers: SANDBOX_HEADERS, body: first.value }
     return { headers, json: visible.map(entryJson) }
   })
 }

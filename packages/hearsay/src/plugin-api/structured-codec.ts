@@ -39,8 +39,13 @@ export function encodeStructured(value: unknown): Uint8Array {
  * decodeStructured(encodeStructured(new Map([['a', 1]])))
  */
 export function decodeStructured(bytes: Uint8Array): unknown {
+  return decodeBounded(bytes, Infinity)
+}
+
+/** Like {@link decodeStructured}, but fails after `maxValues` values. Their number determines the time and memory. */
+export function decodeBounded(bytes: Uint8Array, maxValues: number): unknown {
   const reader = new ByteReader(bytes)
-  const value = read(reader, 0)
+  const value = read(reader, 0, { values: maxValues })
   reader.end()
   return value
 }
@@ -129,9 +134,10 @@ function readText(from: ByteReader): string {
   }
 }
 
-function read(from: ByteReader, nesting: number): unknown {
+function read(from: ByteReader, nesting: number, budget: { values: number }): unknown {
+  if (budget.values-- === 0) from.fail('there are too many values')
   if (nesting > MAX_NESTING) from.fail('a value is nested too deeply')
-  const next = (): unknown => read(from, nesting + 1)
+  const next = (): unknown => read(from, nesting + 1, budget)
   const type = from.byte('the type of a value')
   switch (type) {
     case TYPES.integer:

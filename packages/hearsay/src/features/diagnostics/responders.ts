@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import { decodeUtf8, encodeUtf8, HearsayError } from 'hearsay-common'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
@@ -102,6 +102,7 @@ export function respondWithReport(
   history: MemberHistoryLog,
   payload: Uint8Array,
 ): string {
+  if (payload.length > 65_536) throw new HearsayError('ERR_TOO_LARGE', 'the list of members exceeds 64 KiB')
   const { relayed } = node.stats()
   const describe = (name: string) => ({
     status: node.member(name)?.status ?? null,

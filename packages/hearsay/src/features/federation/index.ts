@@ -15,6 +15,7 @@ import type {
 } from './api.ts'
 import { lookUp } from './failover.ts'
 import { Gateway } from './gateway.ts'
+import type { Mirror } from './mirror.ts'
 import { checkDatacenter, checkQuery, timeoutOf, timingOf } from './options.ts'
 import { RemoteCatalogs } from './remote-catalogs.ts'
 import { CALL, METHODS, OUTCOME } from './wire.ts'
@@ -120,7 +121,13 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   }
 
   function importOf(name: string, isExpiredAtGateway: boolean): DatacenterImport {
-    const { table, ageMs, isUsable, state } = remote.mirror({ datacenter: name, service: '', isReplicated: true })
+    let mirror: Mirror
+    try {
+      mirror = remote.mirror({ datacenter: name, service: '', isReplicated: true })
+    } catch {
+      return { name, state: 'syncing', ageMs: undefined, services: undefined } // until there is room for another copy
+    }
+    const { table, ageMs, isUsable, state } = mirror
     if (state === 'syncing' && !isExpiredAtGateway) return { name, state, ageMs, services: undefined }
     if (!isUsable) return { name, state: 'expired', ageMs, services: none }
     if (servicesOf.get(table)?.index !== table.index) {

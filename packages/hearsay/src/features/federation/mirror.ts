@@ -12,6 +12,8 @@ const MIN_RETRY_MS = 100
 const MAX_RETRY_MS = 2000
 /** The maximum encoded size of a mirrored catalog and its pending changes, in bytes. */
 const MAX_BYTES = 64 * 1024 * 1024
+/** Small items cost more time and memory than their bytes suggest, so each counts as at least this much. */
+const MIN_BYTES = { entry: 2048, item: 256 }
 const RTT_SAMPLES = 5
 const START: Cursor = { epoch: '', sequence: 0, base: 0 }
 
@@ -160,20 +162,28 @@ export class Mirror {
     if (chunk.isReset) this.#staged = { isReset: true, bytes: 0, entries: [] }
     const staged = this.#staged
     for (const bytes of chunk.entries) {
-      staged.entries.push({ ...ENTRY.decode(bytes), bytes: bytes.length })
-      staged.bytes += bytes.length
+      const entry = ENTRY.decode(bytes)
+      const size = Math.max(
+        bytes.length,
+        MIN_BYTES.entry,
+        MIN_BYTES.item * (itemsOf(entry.node) + itemsOf(entry.service)),
+      )
+      staged.entries.push({ ...entry, bytes: size })
+      staged.bytes += size
     }
-    if (staged.bytes + (staged.isReset ? 0 : this.#bytes) > MAX_BYTES) {
-      this.#restart()
-      const message = `the services from datacenter "${scope.datacenter}" exceed ${MAX_BYTES} bytes: replicate fewer`
-      throw new HearsayError(staged.isReset ? 'ERR_TOO_LARGE' : 'ERR_NOT_CAUGHT_UP', message)
-    }
+    if (staged.bytes + (staged.isReset ? 0 : this.#bytes) > MAX_BYTES) this.#refuse(staged.isReset)
     if (chunk.hasMore) return false
     this.#staged = { isReset: false, bytes: 0, entries: [] }
     this.#confirmedAt = answeredAt - chunk.ageMs
     this.witnesses = chunk.witnesses
     if (staged.isReset || staged.entries.length > 0) this.#apply(staged.isReset, staged.entries)
     return true
+  }
+
+  #refuse(isFullCopy: boolean): never {
+    this.#restart()
+    const message = `the services from datacenter "${this.#scope.datacenter}" exceed ${MAX_BYTES} bytes: replicate fewer`
+    throw new HearsayError(isFullCopy ? 'ERR_TOO_LARGE' : 'ERR_NOT_CAUGHT_UP', message)
   }
 
   /** Makes the next poll fetch a full copy. */
@@ -183,7 +193,7 @@ export class Mirror {
   }
 
   #apply(isReset: boolean, entries: readonly SizedEntry[]): void {
-    const changed = new Set(isReset ? this.#nodes.keys() : [])
+    const changed = new Set(isReset ? this.table.nodes().map(({ name }) => name) : [])
     if (isReset) {
       this.#nodes.clear()
       this.#bytes = 0
@@ -198,6 +208,14 @@ export class Mirror {
       else this.#nodes.set(entry.nodeName, held)
       changed.add(entry.nodeName)
     }
+    // Responses repeat a node for each of its services.
+    let repeatedBytes = 0
+    for (const held of this.#nodes.values()) repeatedBytes += held.size * (held.get('')?.bytes ?? 0)
+    if (repeatedBytes > MAX_BYTES) {
+      this.#confirmedAt = undefined
+      this.#apply(true, [])
+      this.#refuse(true)
+    }
     this.table.batch(() => {
       for (const name of changed) {
         const held = this.#nodes.get(name)
@@ -208,4 +226,13 @@ export class Mirror {
       }
     })
   }
+}
+
+/** Counts the tags, metadata and checks of a node or a service. */
+function itemsOf({
+  tags = [],
+  meta = {},
+  checks = [],
+}: Partial<Pick<Service, 'tags' | 'meta' | 'checks'>> = {}): number {
+  return tags.length + Object.keys(meta).length + checks.length
 }

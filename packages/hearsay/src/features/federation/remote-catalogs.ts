@@ -6,7 +6,7 @@ import type { Datacenter } from './api.ts'
 import { GatewayPool } from './gateway-pool.ts'
 import { Mirror, type MirrorContext, type Timing } from './mirror.ts'
 import { ScopeCache } from './scope-cache.ts'
-import { DATACENTERS, GATEWAY_SERVICE, METHODS, type Scope } from './wire.ts'
+import { DATACENTERS, GATEWAY_SERVICE, MAX_DATACENTERS, METHODS, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
 /** The maximum age of the cached list of datacenters. An older list is refreshed on its next use. */
@@ -96,6 +96,7 @@ export class RemoteCatalogs {
       const oldest = host.now() - this.#mirrorContext.timing.expireAfterMs - LIST_INTERVAL_MS
       const names = new Set(listed.map(({ name }) => name))
       this.#known = [...listed, ...this.#known.filter(({ name, listedAt }) => !names.has(name) && listedAt > oldest)]
+      this.#known = this.#known.slice(0, MAX_DATACENTERS)
       this.listError = undefined
     } catch (error) {
       this.listError = error as HearsayError

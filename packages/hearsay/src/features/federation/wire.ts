@@ -1,6 +1,6 @@
-import { ByteWriter, VarintReader } from 'hearsay-common'
+import { ByteWriter, VarintReader, WireError } from 'hearsay-common'
 import { type Addresses, BYTES, type Field, FLAG, list, optional, record, TEXT, UINT } from '../../core/fields.ts'
-import { NODE_DESCRIPTION, type NodeDescription, SERVICE, type Service } from '../catalog/index.ts'
+import { DATACENTER_NAME, NODE_DESCRIPTION, type NodeDescription, SERVICE, type Service } from '../catalog/index.ts'
 import type { Datacenter, DatacenterState } from './api.ts'
 
 /**
@@ -123,13 +123,17 @@ const MS: Field<number> = {
   write: (sink, ms, addresses) => UINT.write(sink, Math.max(0, Math.round(1000 * ms)), addresses),
   read: (reader, addresses) => UINT.read(reader, addresses) / 1000,
 }
-const CURSOR = record<Cursor>({ epoch: TEXT, sequence: UINT, base: UINT })
-const SCOPE = record<Scope>({ datacenter: TEXT, service: TEXT, isReplicated: FLAG })
-const WITNESSES = optional(list(TEXT, MAX_WITNESSES))
+const KIB = 1024
+const NAME = textThat((text) => text.length <= KIB)
+const ERROR_TEXT = textThat((text) => text.length <= 4 * KIB)
+const CURSOR = record<Cursor>({ epoch: NAME, sequence: UINT, base: UINT })
+const SCOPE = record<Scope>({ datacenter: NAME, service: NAME, isReplicated: FLAG })
+const WITNESSES = optional(list(NAME, MAX_WITNESSES))
 
 /** The payload of `pull`. */
 export const PULL: PayloadCodec<Pull> = codecOf(
   record<Pull>({ scope: SCOPE, cursor: CURSOR, waitMs: MS, ageMs: optional(MS), witnesses: WITNESSES }),
+  64 * KIB,
 )
 /** The response to `pull`. */
 export const PULLED: PayloadCodec<Pulled> = codecOf(
@@ -142,25 +146,33 @@ export const PULLED: PayloadCodec<Pulled> = codecOf(
     ageMs: MS,
     witnesses: WITNESSES,
   }),
+  256 * KIB,
 )
 /** An item of {@link Chunk.entries}. */
 export const ENTRY: PayloadCodec<Entry> = codecOf(
-  record<Entry>({ nodeName: TEXT, id: TEXT, node: optional(NODE_DESCRIPTION), service: optional(SERVICE) }),
+  record<Entry>({ nodeName: NAME, id: NAME, node: optional(NODE_DESCRIPTION), service: optional(SERVICE) }),
+  128 * KIB,
 )
 /** The payload of `call`. */
 export const CALL: PayloadCodec<Call> = codecOf(
   record<Call>({
-    datacenter: TEXT,
-    method: TEXT,
+    datacenter: NAME,
+    method: NAME,
     payload: BYTES,
     timeoutMs: MS,
     idempotent: FLAG,
     witnesses: WITNESSES,
   }),
+  (KIB + 64) * KIB,
 )
 /** The response to `call`. */
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
-  record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
+  record<Outcome>({
+    gateway: NAME,
+    payload: BYTES,
+    error: optional(record({ code: ERROR_TEXT, message: ERROR_TEXT })),
+  }),
+  16 * KIB * KIB,
 )
 /**
  * The response to `list`. The local datacenter comes first, and is marked `syncing` while the list may be incomplete.
@@ -168,15 +180,16 @@ export const OUTCOME: PayloadCodec<Outcome> = codecOf(
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({
-      name: TEXT,
+      name: textThat((text) => DATACENTER_NAME.test(text)),
       isLocal: FLAG,
       state: STATE,
       ageMs: optional(MS),
       rttMs: optional(MS),
-      gateways: list(TEXT, 65_536),
+      gateways: list(NAME, 65_536),
     }),
     MAX_DATACENTERS + 1,
   ),
+  KIB * KIB,
 )
 
 /** Returns a key that is unique to a scope. */
@@ -184,7 +197,18 @@ export function keyOf({ datacenter, service, isReplicated }: Scope): string {
   return `${datacenter}/${Number(isReplicated)}/${service}`
 }
 
-function codecOf<T>(field: Field<T>): PayloadCodec<T> {
+function textThat(isValid: (text: string) => boolean): Field<string> {
+  return {
+    ...TEXT,
+    read(reader, addresses) {
+      const text = TEXT.read(reader, addresses)
+      if (isValid(text)) return text
+      throw new WireError('ERR_BAD_VALUE', 'a federation message has an invalid or oversized text')
+    },
+  }
+}
+
+function codecOf<T>(field: Field<T>, maxBytes: number): PayloadCodec<T> {
   const addresses = {} as Addresses // no field holds a peer id
   return {
     encode(value) {
@@ -192,6 +216,10 @@ function codecOf<T>(field: Field<T>): PayloadCodec<T> {
       field.write(writer, value, addresses)
       return writer.toBytes()
     },
-    decode: (bytes) => field.read(new VarintReader(bytes), addresses),
+    decode(bytes) {
+      if (bytes.length > maxBytes)
+        throw new WireError('ERR_TOO_LARGE', `a federation message exceeds ${maxBytes} bytes`)
+      return field.read(new VarintReader(bytes), addresses)
+    },
   }
 }

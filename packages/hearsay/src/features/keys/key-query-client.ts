@@ -100,6 +100,7 @@ export function responseError(response: KeyResponse | undefined): string | undef
 /** Decodes a member's response. An invalid one counts as a failure. */
 export function decodeResponse(payload: Uint8Array): KeyResponse {
   try {
+    if (payload.length > 65_536) throw new WireError('ERR_TOO_LARGE', 'it exceeds 64 KiB')
     return decodeKeyResponse(payload)
   } catch (error) {
     if (!(error instanceof WireError)) throw error

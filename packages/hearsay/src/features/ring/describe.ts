@@ -1,32 +1,37 @@
 import { HearsayError } from 'hearsay-common'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import { decodeStructured } from '../../plugin-api/structured-codec.ts'
+import { arrayOf, isCount, numberUpTo, objectOf, textUpTo } from '../../plugin-api/shape.ts'
+import { decodeBounded } from '../../plugin-api/structured-codec.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { RingStats } from './api.ts'
 import { MAX_BACKUPS, View } from './backups/view.ts'
 import { candidate, Placement } from './protocol/placement.ts'
+import { MAX_CLAIMS, MAX_WEIGHT } from './protocol/protocol.ts'
 
 /** The rpc method that returns a member's {@link RingReport}s, in the `structured` codec. */
 export const DESCRIBE_METHOD = 'hearsay.ring.describe'
 
 const TIMEOUT_MS = 2000
 const MAX_RINGS = 10_000
-const COUNTS = [
-  'weight',
-  'served',
-  'waiting',
-  'keysToSend',
-  'backups',
-  'keys',
-  'backupKeys',
-  'keysWithoutBackup',
-] as const
+const MAX_RESPONSE = { bytes: 4 * 1024 * 1024, values: 262_144 }
+type Count = 'weight' | 'served' | 'waiting' | 'keysToSend' | 'backups' | 'keys' | 'backupKeys' | 'keysWithoutBackup'
+const isReport = objectOf({
+  weight: numberUpTo(MAX_WEIGHT),
+  served: isCount,
+  waiting: isCount,
+  keysToSend: isCount,
+  backups: numberUpTo(MAX_BACKUPS),
+  keys: isCount,
+  backupKeys: isCount,
+  keysWithoutBackup: isCount,
+  claims: (claims) => claims instanceof Map && arrayOf(arrayOf(isCount, 2), MAX_CLAIMS)([...claims]),
+})
 /** Version 0.3.0 has no backups, and does not report these. */
 const NO_BACKUPS = { backups: 0, keys: 0, backupKeys: 0, keysWithoutBackup: 0 }
 
 /** A member's report of its own state in a ring. */
-interface RingReport extends Pick<RingStats, 'name' | (typeof COUNTS)[number]> {
+interface RingReport extends Pick<RingStats, 'name' | Count> {
   /**
    * The shards that were moved to the member, each with a generation number. If several members claim a shard, the
    * highest generation wins.
@@ -88,19 +93,16 @@ export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: R
 
 async function ask(node: RpcApi, member: Member): Promise<RingParticipant[] | undefined> {
   try {
-    const reports = decodeStructured(await node.request(member, DESCRIBE_METHOD, '', { timeoutMs: TIMEOUT_MS }))
-    if (!Array.isArray(reports) || reports.length > MAX_RINGS) return undefined
-    const participants = reports.map((report: RingReport) => ({ ...NO_BACKUPS, ...report, member }))
-    return participants.every(isReport) ? participants : undefined
+    const response = await node.request(member, DESCRIBE_METHOD, '', { timeoutMs: TIMEOUT_MS })
+    const reports = response.length > MAX_RESPONSE.bytes ? undefined : decodeBounded(response, MAX_RESPONSE.values)
+    if (!arrayOf(objectOf({ name: textUpTo(256) }), MAX_RINGS)(reports)) return undefined
+    const participants = (reports as RingReport[]).map((report) => ({ ...NO_BACKUPS, ...report, member }))
+    const areDistinct = new Set(participants.map(({ name }) => name)).size === participants.length
+    return areDistinct && participants.every(isReport) ? participants : undefined
   } catch (error) {
     const lacksPlugin = error instanceof HearsayError && ['ERR_NO_HANDLER', 'ERR_UNSUPPORTED'].includes(error.code)
     return lacksPlugin ? [] : undefined
   }
-}
-
-function isReport(report: RingReport): boolean {
-  const areCounts = COUNTS.every((field) => Number.isFinite(report[field]) && report[field] >= 0)
-  return typeof report.name === 'string' && report.claims instanceof Map && areCounts && report.backups <= MAX_BACKUPS
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {

@@ -15,6 +15,7 @@ import {
   type RpcMessage,
   type RpcRequest,
 } from './protocol.ts'
+import { cut } from './server.ts'
 
 const DEFAULT_TIMEOUT_MS = 30_000
 /** The upper limit for timeouts (about 24 days) and for request ids. */
@@ -87,12 +88,12 @@ export class RpcClient {
     const request = this.#pending.get(response.id)
     if (request?.peer !== from) return // it has timed out or was aborted
     if (response.tag === RPC_TAGS.response) return this.#finish(request).resolve(response.payload)
-    const { code, message, isFromHandler } = response
+    const [code, message] = [cut(response.code), cut(response.message)]
     const { member, message: sent } = request
     const refusal = REFUSALS.find((known) => known === code) ?? 'ERR_UNAVAILABLE'
     this.#fail(
       request,
-      isFromHandler ? new RemoteError(code, message, member, sent.method) : new HearsayError(refusal, message),
+      response.isFromHandler ? new RemoteError(code, message, member, sent.method) : new HearsayError(refusal, message),
     )
   }
 

@@ -219,6 +219,7 @@ function propertyOf(value: unknown, name: string): unknown {
   }
 }
 
-function cut(text: string): string {
+/** Shortens the message or the code of a remote error. */
+export function cut(text: string): string {
   return text.slice(0, MAX_ERROR_LENGTH)
 }

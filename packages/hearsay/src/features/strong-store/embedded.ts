@@ -5,6 +5,7 @@ import {
   errorMessage,
   HearsayError,
   type HearsayErrorCode,
+  isUint8Array,
   matching,
   positiveNumbers,
 } from 'hearsay-common'
@@ -12,7 +13,17 @@ import type { ClosableStorage } from '../../host/host.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
+import {
+  arrayOf,
+  isCount,
+  isFlag,
+  numberUpTo,
+  objectOf,
+  orUndefined,
+  type Shape,
+  textUpTo,
+} from '../../plugin-api/shape.ts'
+import { decodeBounded, encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
 import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
 import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
@@ -56,6 +67,27 @@ type Request =
  * The server's response: a result, or an error if the server refused the request. A refused request was not applied.
  */
 type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
+
+/** The maximum number of values in a message. An entry has six. */
+const MAX_VALUES = { request: 8192, response: 1_048_576 }
+const isText = textUpTo(4096)
+const isEntry = objectOf({
+  key: isText,
+  value: isUint8Array,
+  createRevision: isCount,
+  modRevision: isCount,
+  lease: orUndefined(isText),
+})
+const isChange = objectOf({ key: isText, revision: isCount, entry: orUndefined(isEntry) })
+const isRefusal = objectOf({ code: textUpTo(64), message: isText })
+const RESULTS: Readonly<Record<Request[0], Shape>> = {
+  transact: objectOf({ succeeded: isFlag, revision: isCount, results: arrayOf(arrayOf(isEntry, Infinity), 128) }),
+  grant: objectOf({ id: isText, ttlMs: numberUpTo(Number.MAX_SAFE_INTEGER) }),
+  renew: isFlag,
+  revoke: (result) => result === undefined,
+  poll: objectOf({ revision: isCount, changes: arrayOf(isChange, Infinity) }),
+  status: objectOf({ leader: orUndefined(isText), peers: arrayOf(isText, 16) }),
+}
 
 /**
  * A {@link StrongStore} that runs on one designated node. The other nodes reach it through rpc. It is not highly
@@ -101,7 +133,7 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
     const started = (engine = new StrongEngine(host, storage, maxBytes))
     requests.handle(METHOD, async (payload, call) => {
       try {
-        const result = await execute(started, node.address, decodeStructured(payload) as Request, call)
+        const result = await execute(started, node.address, decodeBounded(payload, MAX_VALUES.request) as Request, call)
         return encodeStructured({ result } satisfies Response)
       } catch (error) {
         if (!(error instanceof HearsayError)) throw error
@@ -154,7 +186,7 @@ function connect(requests: RpcApi, server: string): StrongBackend {
         const failure = `the embedded store on "${server}": ${text}`
         throw new HearsayError(mayHaveRun ? 'ERR_OUTCOME_UNKNOWN' : 'ERR_UNAVAILABLE', failure, { cause })
       })
-    const response = decodeStructured(payload) as Response
+    const response = readResponse(server, message, payload)
     if ('code' in response) throw new HearsayError(response.code, response.message)
     return response.result as T
   }
@@ -172,6 +204,18 @@ function connect(requests: RpcApi, server: string): StrongBackend {
       }
     },
   }
+}
+
+function readResponse(server: string, [kind]: Request, payload: Uint8Array): Response {
+  try {
+    const response = decodeBounded(payload, MAX_VALUES.response) as Response
+    if ('code' in response ? isRefusal(response) : RESULTS[kind](response.result)) return response
+  } catch {
+    // reported below
+  }
+  const message = `the embedded store on "${server}" sent an invalid response, or over 170,000 keys at once`
+  // As after a compaction, a watcher must read again: a retry would get the same changes.
+  return { code: kind === 'poll' ? 'ERR_COMPACTED' : 'ERR_OUTCOME_UNKNOWN', message }
 }
 
 function isGet({ type }: { readonly type: string }): boolean {

@@ -161,7 +161,7 @@ describe('forwarding', () => {
       response.writeHead(200, { connection: 'X-Inner', 'x-inner': '1', 'proxy-authenticate': 'Basic' })
       echo(request, response)
     })
-    const headers = { connection: 'Upgrade, X-Hop', 'x-hop': '1', upgrade: 'websocket', te: 'trailers', host: 'shop' }
+    const headers = { connection: 'Upgrade', upgrade: 'websocket', te: 'trailers', host: 'shop' }
     const response = await responseTo(open(entry, { headers: { ...headers, 'x-forwarded-for': '192.0.2.1' } }).end())
     expect(Object.keys(response.headers).sort()).toEqual(['connection', 'date', 'keep-alive', 'transfer-encoding'])
     expect(JSON.parse(await text(response)).headers).toEqual({
@@ -172,6 +172,24 @@ describe('forwarding', () => {
       'hearsay-hops': '1',
       'hearsay-timeout-ms': expect.stringMatching(/^\d+$/),
     })
+  })
+
+  // regression: forwarded-request-loses-client-address
+  it('lets no client push its address out with other headers', async () => {
+    const [entry, owner] = await pair()
+    const padded = (length: number) => ({
+      headers: { host: 'shop', ...Object.fromEntries(Array.from({ length }, (_, i) => [`p${i}`, '1'])) },
+    })
+    expect(await call(entry, padded(1000))).toEqual(failure(400, 'ERR_TOO_LARGE'))
+    owner.server.maxHeadersCount = 50
+    expect((await echoed(entry, padded(200))).headers['x-forwarded-for']).toBe('127.0.0.1')
+  })
+
+  // regression: forwarded-request-loses-client-address
+  it.each([{}, { 'x-user': 'guest' }])('lets no client remove a header that middleware has set: %o', async (sent) => {
+    const [entry] = await pair()
+    entry.server.prependListener('request', ({ headers }) => (headers['x-user'] = 'guest'))
+    expect((await echoed(entry, { headers: { ...sent, connection: 'x-user' } })).headers['x-user']).toBe('guest')
   })
 
   it.each(['content-length', 'transfer-encoding'])('lets no client smuggle a request by removing %s', async (name) => {

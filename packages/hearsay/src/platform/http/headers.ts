@@ -1,7 +1,10 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import { HearsayError } from 'hearsay-common'
 
 const HOPS = 'hearsay-hops'
 const TIMEOUT = 'hearsay-timeout-ms'
+/** Node.js silently drops the headers after the first 1,000, which would include those that middleware has added. */
+const MAX_HEADERS = 256
 
 /**
  * The headers that are not forwarded (RFC 9110, section 7.6.1). `Expect` is on the list because this server has already
@@ -41,19 +44,23 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
 }
 
-/** Returns the headers for forwarding a request. */
+/** Returns the headers for forwarding a request. @throws {HearsayError} `ERR_TOO_LARGE` */
 export function requestHeaders(request: IncomingMessage, { hops, timeoutMs }: Budget): OutgoingHttpHeaders {
-  const headers = endToEnd(request.headers)
-  // Whatever `Connection` lists: without its framing, the owner would read the body as another request.
+  if (request.rawHeaders.length > 2 * MAX_HEADERS)
+    throw new HearsayError('ERR_TOO_LARGE', `a request may have at most ${MAX_HEADERS} headers`)
+  const { headers, socket } = request
+  const own: OutgoingHttpHeaders = {
+    'x-forwarded-for': [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? 'unknown'].flat().join(', '),
+    'x-forwarded-proto': headers['x-forwarded-proto'] ?? ('encrypted' in socket ? 'https' : 'http'),
+    [HOPS]: hops,
+    [TIMEOUT]: timeoutMs,
+  }
+  // Without its framing, the owner would read the body as another request.
   for (const name of ['host', 'content-length', 'transfer-encoding'])
-    if (request.headers[name] !== undefined) headers[name] = request.headers[name]
-  const clients = [request.headers['x-forwarded-for'] ?? [], request.socket.remoteAddress ?? 'unknown']
-  headers['x-forwarded-for'] = clients.flat().join(', ')
-  headers['x-forwarded-proto'] =
-    request.headers['x-forwarded-proto'] ?? ('encrypted' in request.socket ? 'https' : 'http')
-  headers[HOPS] = hops
-  headers[TIMEOUT] = timeoutMs
-  return headers
+    if (headers[name] !== undefined) own[name] = headers[name]
+  // The list in `Connection` is ignored, or a client could remove a header that middleware has set. This member's own
+  // headers come first, in case the owner has a low `maxHeadersCount`.
+  return { ...own, ...endToEnd({ ...headers, connection: '' }), ...own }
 }
 
 /** Returns a copy of the headers. Omits the hop-by-hop headers, because they apply to only one connection. */
