@@ -5,11 +5,19 @@ import { flatString } from './text.ts'
  * surrogate (U+DC80…U+DCFF), and is encoded back to the same byte.
  */
 
+/** A long text is decoded in parts, because one array for all of it would block the event loop. */
+const MAX_UNITS = 2048
+
 /** Decodes `bytes[start, end)`. */
 export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
-  const units: number[] = []
+  let units: number[] = []
+  let text = ''
   let at = start
   while (at < end) {
+    if (units.length >= MAX_UNITS) {
+      text += flatString(units)
+      units = []
+    }
     const lead = bytes[at] as number
     if (lead < 0x80) {
       units.push(lead)
@@ -21,7 +29,7 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
     else pushPoint(units, codePointAt(bytes, at, length))
     at += length || 1
   }
-  return flatString(units)
+  return text + flatString(units)
 }
 
 /** Returns the number of bytes that {@link writeUtf8} writes for `text`. */

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { toNode, toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
@@ -19,7 +20,6 @@ export interface Kind {
 
 const LAN: readonly Role[] = ['member', 'strict member']
 const ALL: readonly Role[] = [...LAN, 'datacenter']
-const UNUSED_KEY = Buffer.alloc(32, 7).toString('base64')
 
 const get =
   (...paths: string[]) =>
@@ -28,8 +28,11 @@ const get =
 const json = (...paths: string[]): Kind => ({ roles: LAN, format: JSON_FORMAT, trigger: get(...paths) })
 const keyChange = (action: string): Kind => ({
   roles: ['member', 'datacenter'],
-  trigger: (scene) =>
-    scene.http(`hearsay/keys/${action}${scene.pool}`, 'POST', { key: action === 'remove' ? UNUSED_KEY : scene.key }),
+  async trigger(scene) {
+    const key = action === 'remove' || action === 'rotate' ? randomBytes(32).toString('base64') : scene.key
+    if (action === 'remove') await scene.http(`hearsay/keys/install${scene.pool}`, 'POST', { key })
+    await scene.http(`hearsay/keys/${action}${scene.pool}`, 'POST', { key })
+  },
 })
 
 /** Sends a catalog in chunks of a valid size. */
@@ -162,6 +165,7 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
     '_hearsay_find_payloads',
     '_hearsay_offer_payload',
     'hearsay.distinct',
+    'hearsay.yaml',
     'hearsay.external-nodes',
   ],
   /** Votes of one datagram each, which can stop the agent by design. */

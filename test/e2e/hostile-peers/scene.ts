@@ -1,10 +1,11 @@
-import { randomBytes } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import { Resolver } from 'node:dns/promises'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
+import { FOLDERS } from '../../../packages/agent/src/kv/strong-reader.ts'
 import { CALL, METHODS, OUTCOME, PULL } from '../../../packages/hearsay/src/features/federation/wire.ts'
 import { RpcServer } from '../../../packages/hearsay/src/features/rpc/server.ts'
 import { QueryEngine } from '../../../packages/hearsay/src/features/serf/query-engine.ts'
@@ -42,12 +43,13 @@ export class Scene {
   /** The LAN key, if the peer is another datacenter. */
   readonly #otherKey = secret()
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-peers-'))
-  readonly #resolver = new Resolver({ timeout: 10_000, tries: 1 })
   readonly #nodes: { close(): Promise<unknown> }[] = []
   readonly #pending: Promise<unknown>[] = []
   #armed: { method: string; attack: Attack; hitAt?: number } | undefined
   #step = ''
+  #isInvalidSessionGone = async (): Promise<boolean> => true
   #http = ''
+  #dns = ''
   #agent: TestProcess | undefined
   #peer: Pick<HearsayNode, 'request' | 'setTags'> | undefined
 
@@ -64,7 +66,7 @@ export class Scene {
   async start(): Promise<void> {
     const [http = '', dns = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
     this.#http = http
-    this.#resolver.setServers([dns])
+    this.#dns = dns
     const isWan = this.role === 'datacenter'
     const args = ['--name', 'victim', '--datacenter', 'paris', '--bind', bind, '--http', http, '--dns', dns]
     args.push(
@@ -85,6 +87,7 @@ export class Scene {
   /** Waits for all requests, and until the agent serves the peer's honest answers. */
   async recovered(): Promise<void> {
     await Promise.all(this.#pending)
+    if (this.#step !== '') await this.#until('the agent ends an invalid session', this.#isInvalidSessionGone)
     const url = `http://${this.#http}/v1/catalog/nodes?dc=london`
     await this.#until('the agent reaches london', () =>
       fetch(url).then(
@@ -154,7 +157,9 @@ export class Scene {
   }
 
   async dns(name: string, type: string): Promise<void> {
-    await this.#resolver.resolve(name, type).catch(({ code }) => code === 'ETIMEOUT' && this.#fail('DNS timed out'))
+    const resolver = new Resolver({ timeout: 5000, tries: 3 }) // a reused one shortens its timeout
+    resolver.setServers([this.#dns])
+    await resolver.resolve(name, type).catch(({ code }) => code === 'ETIMEOUT' && this.#fail('DNS timed out'))
   }
 
   changeTags(): void {
@@ -206,6 +211,16 @@ export class Scene {
       this.#nodes.push(node, wan)
       this.#peer = node
       node.handle('hearsay.agent.kv', (id) => id)
+      // A session that lacks most fields.
+      const value = Buffer.from('{"node":"victim","agent":"victim"}')
+      const key = `${FOLDERS.session}${randomUUID()}`
+      await node.strongStore.transact({
+        operations: [
+          { type: 'put', key, value },
+          { type: 'put', key: `${key}/valid`, value: Buffer.of() },
+        ],
+      })
+      this.#isInvalidSessionGone = async () => (await node.strongStore.read({ key })).entries.length === 0
       await node.shardedMap('m').set('k', 'value')
       await node.topic('t').publish('message')
       return node.address

@@ -2,6 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
 import type { StrongEntry, StrongOperation, StrongRange, StrongStore } from 'hearsay/plugins'
+import * as v from 'valibot'
+import { readPeerJson } from '../peer-json.ts'
 import { toKvEntry } from './commit-plan.ts'
 import { encodeValue, type Listing, type Watchable } from './entry.ts'
 import { retryConflicts } from './retry.ts'
@@ -207,8 +209,31 @@ export function validKey(id: string): string {
   return `${FOLDERS.session}${id}/valid`
 }
 
-/** Converts an entry of the strong store to a session. */
+const texts = v.array(v.string())
+const duration = v.pipe(v.number(), v.finite())
+const storedSession = v.object({
+  ...v.entriesFromList(['name', 'node', 'agent', 'ttl'], v.string()),
+  ...v.entriesFromList(['checks', 'nodeChecks', 'serviceChecks'], texts),
+  ...v.entriesFromList(['graceMs', 'lockDelayNs'], duration),
+  behavior: v.picklist(['release', 'delete']),
+  lease: v.optional(v.string()),
+})
+/** Replaces a record that cannot be read. It has no node, so the agents end the session. */
+const INVALID: SessionSettings = {
+  name: 'invalid record',
+  node: '',
+  agent: '',
+  ttl: '',
+  checks: [],
+  nodeChecks: [],
+  serviceChecks: [],
+  graceMs: 0,
+  lockDelayNs: 0,
+  behavior: 'release',
+}
+
+/** Converts an entry of the strong store, which another agent may have written, to a session. */
 export function toSession({ key, value, createRevision }: StrongEntry): Session {
-  const stored = JSON.parse(Buffer.from(value).toString()) as SessionSettings
+  const stored = readPeerJson(storedSession, value, 1_048_576) ?? INVALID
   return { ...stored, id: key.slice(FOLDERS.session.length), index: createRevision }
 }
