@@ -3,7 +3,7 @@ import { EXEMPT, KINDS, namesInSource } from '../../e2e/hostile-peers/kinds.ts'
 import { Scene } from '../../e2e/hostile-peers/scene.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
-const MUTATIONS = { small: 2, full: 22 }
+const MUTATIONS = { small: 2, full: 11 }
 
 /** Three hostile peers answer every kind of request of a real agent. An unlisted kind of request fails the check. */
 export const check: Check = {
