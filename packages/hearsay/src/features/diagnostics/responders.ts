@@ -113,6 +113,7 @@ export function respondWithReport(
   history: MemberHistoryLog,
   payload: Uint8Array,
 ): string {
+  if (payload.length > 65_536) throw new HearsayError('ERR_TOO_LARGE', 'the list of members exceeds 64 KiB')
   const { relayed } = node.stats()
   const describe = (name: string) => ({
     status: node.member(name)?.status ?? null,
