@@ -72,6 +72,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   },
   'hearsay.members.describe': json('hearsay/matrix', 'hearsay/topology'),
   'hearsay.topics.describe': json('hearsay/topics'),
+  'hearsay.stores.describe': json('hearsay/cluster-stores'),
   'hearsay.ring.describe': {
     roles: LAN,
     format: STRUCTURED,
@@ -158,10 +159,11 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
     '_hearsay_revoked',
     '_serf_ping',
   ],
-  /** Only applications send these, or they are not requests. The check fails if an agent sends one. */
+  /** Only applications and visitors send these, or they are not requests. The check fails if an agent sends one. */
   notSent: [
     ...'nested borrow handoff claim delete served collect synced copy'.split(' ').map((name) => `hearsay.ring.${name}`),
     'hearsay.map.scan',
+    'hearsay.node.describe',
     '_hearsay_find_payloads',
     '_hearsay_offer_payload',
     'hearsay.distinct',
@@ -174,7 +176,7 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
 
 /** Returns every name of an internal method or query in the source of the agent and of the library's features. */
 export function namesInSource(): Set<string> {
-  const sources = ['packages/agent/src', 'packages/hearsay/src/features'].flatMap((folder) =>
+  const sources = ['packages/agent/src', 'packages/common/src', 'packages/hearsay/src/features'].flatMap((folder) =>
     readdirSync(inProject(folder), { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts') && !file.startsWith('metrics'))
       .map((file) => readFileSync(inProject(`${folder}/${file}`), 'utf8')),

@@ -10,7 +10,7 @@ import { CALL, METHODS, OUTCOME, PULL } from '../../../packages/hearsay/src/feat
 import { RpcServer } from '../../../packages/hearsay/src/features/rpc/server.ts'
 import { QueryEngine } from '../../../packages/hearsay/src/features/serf/query-engine.ts'
 import { createKeyPair, createNode, type HearsayNode, issueCertificate } from '../../../packages/hearsay/src/index.ts'
-import { catalog, embeddedStore, federation, shardedMap } from '../../../packages/hearsay/src/plugins/index.ts'
+import { catalog, embeddedStore, federation, shardedMap, store } from '../../../packages/hearsay/src/plugins/index.ts'
 import { TestProcess } from '../../support/child-process.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { builtScript, HEARSAY } from '../../support/project.ts'
@@ -202,6 +202,7 @@ export class Scene {
         key: this.key,
         ...(isStrict && { strict: identity('mallory') }),
         plugins: [
+          store(),
           catalog({ datacenter: 'paris' }),
           federation({ wan }),
           shardedMap(),
@@ -222,6 +223,7 @@ export class Scene {
       })
       this.#isInvalidSessionGone = async () => (await node.strongStore.read({ key })).entries.length === 0
       await node.shardedMap('m').set('k', 'value')
+      await node.store('s', { conflicts: { 'a/': 'all' } })
       await node.topic('t').publish('message')
       return node.address
     })

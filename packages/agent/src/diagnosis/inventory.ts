@@ -3,6 +3,7 @@ import { isVisitor, MAX_DESCRIBED, VISITOR_METHODS } from 'hearsay-common'
 import * as v from 'valibot'
 import type { ClusterStoresResponse } from '../browse/responses.ts'
 import { SCHEMA } from '../http/responses.ts'
+import { readPeerJson } from '../peer-json.ts'
 
 const TIMEOUT_MS = 2000
 const MAX_RESPONSE_BYTES = 1024 * 1024
@@ -90,8 +91,9 @@ async function askMembers<T>(
   const ask = async ({ name }: Member): Promise<void> => {
     try {
       const response = await node.request(name, method, payload, { timeoutMs: TIMEOUT_MS })
-      if (response.length > MAX_RESPONSE_BYTES) silent.push(name)
-      else answers.push([name, v.parse(schema, JSON.parse(Buffer.from(response).toString()), { abortEarly: true })])
+      const answer = readPeerJson(schema, response, MAX_RESPONSE_BYTES)
+      if (answer === undefined) silent.push(name)
+      else answers.push([name, answer])
     } catch (error) {
       if (!(error instanceof HearsayError && error.code === 'ERR_NO_HANDLER')) silent.push(name)
     }
