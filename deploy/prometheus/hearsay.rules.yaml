@@ -181,6 +181,14 @@ groups:
           summary: '{{ $labels.instance }} cannot resolve host names'
           action: 'Run hearsay doctor there, and repair the name servers. Checks use the last known addresses until a restart.'
 
+      - alert: HearsayPortInUse
+        expr: hearsay_finding{code="ERR_PORT_IN_USE"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot open its HTTPS port'
+          action: 'Run hearsay doctor there, and stop the process that uses the port. The agent recovers without a restart.'
+
       - alert: HearsayCertificateProblem
         expr: hearsay_finding{code="ERR_BAD_CERTIFICATE"} == 1
         for: 5m

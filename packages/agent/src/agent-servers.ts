@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { NodeWarning } from 'hearsay'
+import type { Finding, HearsayError, NodeWarning } from 'hearsay'
 import { WarningRateLimiter } from 'hearsay-common'
 import { certificateFindings } from 'hearsay-common/node'
 import type { DiskMonitor } from 'hearsay/plugin-api'
@@ -37,6 +37,9 @@ export class AgentServers {
   readonly #https: HttpServer | undefined
   readonly #monitor: HttpServer | undefined
   readonly #rpc: RpcServer | undefined
+  #portFindings: Finding[] = []
+  #retry: NodeJS.Timeout | undefined
+  #retrying: Promise<void> | undefined
 
   constructor(options: AgentOptions, target: RouteTarget & RpcTarget & ConsulTarget) {
     this.#options = options
@@ -70,7 +73,9 @@ export class AgentServers {
       warn,
     }
     this.tls = options.httpsTls && new Https(options.httpsTls, target.log)
-    sourcesOf(target.node).push(() => (this.tls === undefined ? [] : certificateFindings(this.tls.files)))
+    sourcesOf(target.node).push(() =>
+      this.tls === undefined ? [] : [...this.#portFindings, ...certificateFindings(this.tls.files)],
+    )
     this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept, clients)
     this.#https = this.tls && new HttpServer('https', addAll, intercept, clients, this.tls)
     this.#monitor =
@@ -85,9 +90,9 @@ export class AgentServers {
     return this.#api?.address
   }
 
-  /** The `host:port` of the HTTPS server, or undefined if there is none. */
+  /** The `host:port` of the HTTPS server, or undefined if it is not listening. */
   get httpsAddress(): string | undefined {
-    return this.#https?.address
+    return this.#https?.address || undefined
   }
 
   /** The `host:port` of the separate health and metrics endpoint, or undefined if there is none. */
@@ -106,8 +111,9 @@ export class AgentServers {
     if (http !== false || https !== undefined)
       await disk.attempt('the API token', 'tokenDir', () => this.access.writeFile())
     if (http !== false) await this.#api?.listen(http)
-    if (https !== undefined) await this.#https?.listen(https)
-    const address = this.address ?? (this.#options.httpsTls?.clientCa === undefined ? this.httpsAddress : undefined)
+    if (https !== undefined) await this.#listenHttps(https)
+    const address =
+      this.address ?? (this.#options.httpsTls?.clientCa === undefined ? (this.httpsAddress ?? https) : undefined)
     if (this.access.isHttpOpen && address !== undefined) logger?.warn({ address }, `the HTTP API ${UNGUARDED}`)
     if (monitor !== undefined) await this.#monitor?.listen(monitor)
     if (rpc !== false) {
@@ -116,7 +122,25 @@ export class AgentServers {
     }
   }
 
+  /** While the port is in use, reports a finding and keeps trying. */
+  async #listenHttps(address: string): Promise<void> {
+    try {
+      await this.#https?.listen(address)
+      this.#portFindings = []
+    } catch (error) {
+      const { code, message } = error as HearsayError
+      if (this.#retry === undefined) {
+        if (code !== 'ERR_PORT_IN_USE') throw error
+        this.#options.logger?.warn({ code }, `${message}; the agent keeps trying`)
+      }
+      this.#portFindings = [{ code: 'ERR_PORT_IN_USE', message, advice: 'the agent opens the port once it is free' }]
+      this.#retry = setTimeout(() => (this.#retrying = this.#listenHttps(address)), RETRY_MS)
+    }
+  }
+
   async close(): Promise<void> {
+    if (this.#retrying !== undefined) await this.#retrying
+    clearTimeout(this.#retry)
     this.tls?.files.close()
     await this.consul.http.close()
     await Promise.all([
@@ -129,4 +153,5 @@ export class AgentServers {
   }
 }
 
+const RETRY_MS = 1000
 const UNGUARDED = 'has no authentication: anyone who can reach it controls this agent and can read the cluster key'

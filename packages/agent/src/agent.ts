@@ -14,6 +14,7 @@ import { DEFAULTS, observeMetrics, type OpenTelemetryMeter } from 'hearsay/admin
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
+import { recallAdvertised } from './advertised-name.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores } from './agent-stores.ts'
 import { Acl } from './consul/acl.ts'
@@ -24,7 +25,7 @@ import { defaultKeyring } from './default-keyring.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
-import { agentFaults, diskOf } from './faults.ts'
+import { agentFaults, diskOf, sourcesOf } from './faults.ts'
 import { attachFederation } from './federation/consul-federation.ts'
 import { remoteLookup } from './federation/dns-federation.ts'
 import { checkFederation, startWanNode } from './federation/wan-node.ts'
@@ -120,6 +121,7 @@ export class Agent implements AsyncDisposable {
       started: node.catalog.ready({ timeoutMs: READY_TIMEOUT_MS }).catch(() => {}),
     }
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
+    sourcesOf(node).push(() => this.#dns.findings())
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat, options.logger)
     this.#metrics.wan = wan
     this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current?.expiresAt
@@ -177,7 +179,7 @@ export class Agent implements AsyncDisposable {
     return this.#servers.address
   }
 
-  /** The `host:port` of the HTTP API over TLS, or undefined if the `https` option is not set. */
+  /** The `host:port` of the HTTP API over TLS, or undefined if the `https` option is not set or its port is in use. */
   get httpsAddress(): string | undefined {
     return this.#servers.httpsAddress
   }
@@ -493,9 +495,15 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
   const keyring = options.keyring ?? (await defaultKeyring(dataDir, '.keyring', options.key, log))
-  const wan = await startWanNode(options, await defaultKeyring(dataDir, '.wan-keyring', options.wan?.key, log), log)
+  const [lanName, wanName] = await Promise.all([
+    recallAdvertised(options.advertise, dataDir, '.advertise'),
+    recallAdvertised(options.wan?.advertise, dataDir, '.wan-advertise'),
+  ])
+  const gateway = { ...options, wan: options.wan && { ...options.wan, advertise: wanName.advertise } }
+  const wan = await startWanNode(gateway, await defaultKeyring(dataDir, '.wan-keyring', options.wan?.key, log), log)
   const node = await createNode({
     ...toNodeOptions(options, plugins, wan),
+    advertise: lanName.advertise,
     snapshot,
     keyring,
     strict,
@@ -507,6 +515,8 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   const agent = new Agent(options, node, log, saved, lock, wan)
   try {
     await agent.start()
+    await lanName.onStarted?.(node, node.address, log)
+    if (wan !== undefined) await wanName.onStarted?.(node, wan.address, log)
   } catch (error) {
     await agent.close()
     throw error

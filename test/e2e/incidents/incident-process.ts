@@ -34,7 +34,7 @@ async function outlast(finding: string, repair: () => unknown): Promise<void> {
   await expectDegraded(finding)
   site.expected.delete('mail') // a new process has no address from before the incident
   site.step = 'a restart'
-  await site.restart(first, incident !== 'full-disk')
+  await site.restart(first)
   site.step = 'a reboot'
   await site.boot(site.hosts)
   await expectDegraded(finding)
@@ -98,7 +98,10 @@ const INCIDENTS: Record<string, () => Promise<void>> = {
       sh(`! cat /dev/zero > ${host.folder}/disk/filler 2> /dev/null`)
       await host.http('/v1/agent/check/register', { Name: 'large', ServiceID: 'mail', ...LARGE_CHECK })
     }
-    await outlast('ERR_DISK_FULL', () => sh('rm /run/host-*/disk/filler'))
+    await outlast('ERR_DISK_FULL', async () => {
+      await site.restart(first) // the statuses on its disk are now from an earlier boot
+      sh('rm /run/host-*/disk/filler')
+    })
   },
   async 'read-only-disk'() {
     await site.start()

@@ -13,6 +13,9 @@ import { waitUntil } from '../../support/wait-until.ts'
 /** The address of the private machine, which runs the name server and etcd. */
 export const GATEWAY = '10.0.0.254'
 const SECRET = randomBytes(32).toString('base64')
+/** A query to a booting host is often lost. A long timeout would count as part of the boot. */
+const BOOT_QUERY = { timeout: 1000, tries: 1 }
+const UNIT = readFileSync(inProject('deploy/systemd/hearsay.service'), 'utf8')
 const APPLICATION = '$s = IO::Socket::INET->new(Listen => 99, LocalAddr => "127.0.0.1:80"); 1 while $s->accept'
 
 /** Runs shell commands, and throws at the first that fails. */
@@ -51,7 +54,7 @@ export class Host {
 
   boot(): void {
     writeFileSync(`${this.folder}/boot_id`, randomUUID())
-    sh(`ip -n ${this.name} link set eth0 up`)
+    sh(`rm -rf ${this.folder}/run; ip -n ${this.name} link set eth0 up`)
     this.start()
   }
 
@@ -69,8 +72,8 @@ export class Host {
   }
 
   /** Returns the sorted addresses of a service, or the code of the DNS error. */
-  resolve(service: string): Promise<string> {
-    const resolver = new Resolver({ timeout: 5000, tries: 2 })
+  resolve(service: string, limits = { timeout: 5000, tries: 2 }): Promise<string> {
+    const resolver = new Resolver(limits)
     resolver.setServers([this.ip])
     return resolver.resolve4(`${service}.service.consul`).then(
       (addresses) => addresses.sort().join(),
@@ -134,23 +137,16 @@ export class Site {
     await this.#serve(hosts, performance.now())
   }
 
-  /**
-   * Restarts an agent as `systemctl restart` does. The time that the old process takes to exit counts too.
-   * @param keepsStatuses - If false, the host's instance may be missing until its check has run again.
-   */
-  async restart(host: Host, keepsStatuses: boolean): Promise<void> {
+  /** Restarts an agent as `systemctl restart` does. The time that the old process takes to exit counts too. */
+  async restart(host: Host): Promise<void> {
     const startedAt = performance.now()
     this.serving.delete(host)
     host.agent?.signal('SIGTERM')
     await host.agent?.exited
-    const web = this.expected.get('web') as RegExp
-    const others = addressesOf([...this.serving])
-    if (!keepsStatuses) this.expected.set('web', new RegExp(`${web.source}|^${others}$`))
+    if (!/^RuntimeDirectoryPreserve=restart$/m.test(UNIT)) sh(`rm -rf ${host.folder}/run`)
     host.start()
-    await this.until('web is listed', async () => web.test(await host.resolve('web')), [host])
     await this.#serve([host], startedAt)
     await this.expectChanges()
-    this.expected.set('web', web)
   }
 
   /** Starts and stops the service `api`. DNS follows only if checks and gossip work. */
@@ -185,14 +181,14 @@ export class Site {
   }
 
   async #serve(hosts: readonly Host[], since: number): Promise<void> {
-    await this.until('DNS is right', async (host) => (await this.#wrongAnswers(host)).length === 0, hosts)
+    await this.until('DNS is right', async (host) => (await this.#wrongAnswers(host, BOOT_QUERY)).length === 0, hosts)
     this.slowestBootMs = Math.max(this.slowestBootMs, performance.now() - since)
     for (const host of hosts) this.serving.add(host)
   }
 
-  async #wrongAnswers(host: Host): Promise<string[]> {
+  async #wrongAnswers(host: Host, limits?: typeof BOOT_QUERY): Promise<string[]> {
     const asked = [...this.expected].map(async ([service, pattern]) => {
-      const answer = await host.resolve(service)
+      const answer = await host.resolve(service, limits)
       return pattern.test(answer) ? [] : `${host.name} answered ${answer} for ${service} during ${this.step}`
     })
     return (await Promise.all(asked)).flat()

@@ -49,6 +49,13 @@ export async function writeTokenFile(token: string, configured: string | undefin
   throw new Error(problems.map(errorMessage).join('; '), { cause: problems.at(-1) })
 }
 
+/** Returns the first usable token directory. Only this user can write to it. */
+export async function findTokenDirectory(configured: string | undefined): Promise<string | undefined> {
+  for (const directory of configured === undefined ? userDirectories() : [resolve(configured)])
+    if ((await createPrivateDirectory(directory).catch(() => false)) !== false) return directory
+  return undefined
+}
+
 /** Removes a token file, if it still exists. */
 export async function removeTokenFile({ directory, name }: TokenFile): Promise<void> {
   await rm(join(directory, name), { force: true }).catch(() => {}) // a token is useless once its agent has stopped

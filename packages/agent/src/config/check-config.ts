@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { checkConfiguration } from 'hearsay/admin'
+import { readCredentials } from 'hearsay-common/node'
 import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
@@ -20,7 +21,7 @@ export interface CheckedConfig {
  * Validates settings as `createAgent()` would, without binding any ports.
  *
  * @param origin - The location to report if an error is not tied to one setting.
- * @throws {ConfigError} If an agent could not start with these settings, or could not serve HTTPS.
+ * @throws {ConfigError} If an agent could not start with these settings, or could not use `httpsTls` or `checkTls`.
  * @example
  * const { settings } = await loadConfig({ flags: {}, environment: {}, file: 'hearsay.yaml' })
  * const { options } = checkConfig(settings, 'hearsay.yaml')
@@ -43,4 +44,5 @@ function checkAgent(options: AgentOptions): void {
   dnsSettings(options.dns)
   checkServiceOptions(options)
   if (options.httpsTls !== undefined) readHttpsFiles(options.httpsTls)
+  if (options.checkTls !== undefined) readCredentials(options.checkTls)
 }

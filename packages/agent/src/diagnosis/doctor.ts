@@ -74,6 +74,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_KEY_USAGE: 'key usage',
   ERR_BAD_CERTIFICATE: 'certificates',
   ERR_NAME_SERVER: 'name servers',
+  ERR_PORT_IN_USE: 'ports',
   ERR_SNAPSHOT: 'disk',
   ERR_STRONG_STORE: 'strong store',
 }

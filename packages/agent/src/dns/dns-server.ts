@@ -1,7 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
-import type { Logger } from 'hearsay'
+import type { Finding, Logger } from 'hearsay'
 import { errorMessage, formatHostPort, isLoopback, parseIp } from 'hearsay-common'
 import { ClientConnection, logEvictions, type OnEvicted } from '../clients/client-connection.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
@@ -98,6 +98,10 @@ export class DnsServer {
         { address },
         'DNS has no authentication: anyone who can reach it can look up nodes and services',
       )
+  }
+
+  findings(): Finding[] {
+    return this.#recursors?.findings() ?? []
   }
 
   async close(): Promise<void> {

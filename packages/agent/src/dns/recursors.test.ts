@@ -19,7 +19,7 @@ async function start(...recursors: string[]) {
   const ask = (name: string, type = 'A') => dnsQuery(agent.dnsAddress as string, { name, type })
   const lookUp = async (service: string, type = 'A') =>
     recordLines((await ask(`${service}.service.consul`, type)).answers)
-  return { ask, lookUp, warnings: () => JSON.stringify(warn.mock.calls) }
+  return { ask, lookUp, node: agent.node, warnings: () => JSON.stringify(warn.mock.calls) }
 }
 
 async function startRecursor(data = '10.0.0.9', port = 0): Promise<DnsServer> {
@@ -67,14 +67,16 @@ describe('recursors', () => {
   it('leave their last answer in use during an outage', async () => {
     const recursor = await startRecursor()
     const { address } = recursor
-    const { lookUp, warnings } = await start(address)
+    const { lookUp, node, warnings } = await start(address)
     await lookUp('db')
     await recursor[Symbol.asyncDispose]()
     await expect.poll(() => lookUp('db').then(warnings), POLLING).toContain('recursors')
     expect(await lookUp('db')).toEqual(['A 10.0.0.9', ALIAS])
+    expect(node.findings()).toMatchObject([{ code: 'ERR_NAME_SERVER', message: expect.stringContaining(HOST) }])
     const restarted = await startRecursor('10.0.0.10', Number(address.split(':')[1]))
     onTestFinished(() => restarted[Symbol.asyncDispose]())
     await expect.poll(() => lookUp('db'), POLLING).toEqual(['A 10.0.0.10', ALIAS])
+    expect(node.findings()).toEqual([])
   })
 
   it.each(['dns.example', '10.0.0.1:0'])('cannot be %s', (recursor) => {

@@ -1,6 +1,6 @@
 import { Resolver } from 'node:dns/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Logger } from 'hearsay'
+import type { Finding, Logger } from 'hearsay'
 import { BoundedMap, parseIp } from 'hearsay-common'
 import type { DnsSettings } from './dns-options.ts'
 import type { Answer } from './message.ts'
@@ -26,6 +26,8 @@ const MAX_ADDRESSES = 32
 const MIN_CACHE_MS = 1000
 const MAX_TTL_SECONDS = 300
 const WARNING_INTERVAL_MS = 60_000
+/** How long a failed lookup is reported if the name is not looked up again. */
+const REPORTED_MS = 60_000
 
 /**
  * Adds the addresses of external host names to DNS answers. The names come from the catalog and never from a query, so
@@ -39,6 +41,7 @@ export class Recursors {
   #waiting = 0
   #lookups = 0
   #nextWarningAt = 0
+  #lastFailure: { readonly host: string; readonly entry: Entry } | undefined
 
   constructor({ recursors, domain }: DnsSettings, logger?: Logger) {
     this.#resolver.setServers(recursors)
@@ -61,6 +64,14 @@ export class Recursors {
     this.#waiting++
     const done = Promise.all(lookups).finally(() => this.#waiting--)
     return Promise.race([done, sleep(WAIT_MS[section], undefined, { ref: false })]).then(finish)
+  }
+
+  /** Reports the latest failed lookup, until it succeeds. */
+  findings(): Finding[] {
+    const { host, entry } = this.#lastFailure ?? {}
+    if (!entry?.hasFailed || performance.now() > entry.expiresAt + REPORTED_MS) return []
+    const advice = 'check the name servers in "recursors"; DNS answers have the last known addresses meanwhile'
+    return [{ code: 'ERR_NAME_SERVER', message: `the recursors do not resolve ${host}`, advice }]
   }
 
   /** Cancels the running lookups. */
@@ -96,6 +107,7 @@ export class Recursors {
       else if (code !== 'ECANCELLED') this.#warn(host, code)
     }
     this.#lookups--
+    if (entry.hasFailed) this.#lastFailure = { host, entry }
     entry.expiresAt = performance.now() + Math.max(MIN_CACHE_MS, 1000 * seconds)
   }
 

@@ -71,6 +71,19 @@ async function failure(...args: string[]): Promise<string> {
 }
 
 describe('the HTTPS port', () => {
+  it('is a finding while it is in use, and opens once it is free', async (context) => {
+    const files = await (await createAuthority(context)).issue('server')
+    const other = createTcpServer().listen(0, '127.0.0.1')
+    onTestFinished(() => void other.close())
+    await once(other, 'listening')
+    const { port } = other.address() as AddressInfo
+    const { agent } = await start(files, { https: `127.0.0.1:${port}` })
+    expect([agent.httpsAddress, agent.node.findings()]).toMatchObject([undefined, [{ code: 'ERR_PORT_IN_USE' }]])
+    other.close()
+    await waitUntil('the finding ends', () => agent.node.findings().length === 0)
+    expect([agent.httpsAddress, await servedName(port)]).toEqual([`127.0.0.1:${port}`, 'server'])
+  })
+
   it('serves both APIs to the CLI, with streams, uploads and locks', async (context) => {
     const authority = await createAuthority(context)
     const { agent } = await start(await authority.issue('server'), { strongStore: { embedded: 'a' } })

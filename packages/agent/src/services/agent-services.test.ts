@@ -287,7 +287,7 @@ describe('a restart', () => {
     renameSync(path, `${path}.old`)
     mkdirSync(path)
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(services.register({ name: 'b' })).rejects.toThrow(/would not survive a restart/)
+      await expect(services.register({ name: 'b' })).rejects.toThrow(/may not survive a restart/)
     expect(warnings[0]?.code).toBe('ERR_FILE')
     rmSync(path, { recursive: true })
     vi.advanceTimersByTime(2000)

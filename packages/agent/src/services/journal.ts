@@ -1,4 +1,4 @@
-import { constants, open, readFile } from 'node:fs/promises'
+import { constants, open, readFile, rm, stat } from 'node:fs/promises'
 import { HearsayError } from 'hearsay'
 import { fileError, writeFileAtomically } from 'hearsay-common/io'
 import { NODE_FILES } from 'hearsay-common/node'
@@ -12,16 +12,22 @@ const FORMAT = 1
 const RETRY_MS = 2000
 /** The journal is compacted when it grows beyond `2 × size after the last compaction + SLACK_BYTES`. */
 const SLACK_BYTES = 1 << 20
+/** The key under which a fallback copy names the version of the journal that it supersedes. */
+const SUPERSEDES = 'supersedes'
 
 /**
  * A durable map, stored as an append-only file. Each line is a JSON object of changes, in which `null` deletes a key. A
  * crash can damage only the last line. Losing that line is safe, because its changes were never reported as durable.
+ *
+ * While the file cannot be written, a fallback copy on another file system carries the records over a restart.
  */
 export class Journal {
   readonly #path: string
   readonly #records: Map<string, unknown>
   readonly #onFailure: (error: HearsayError) => void
   readonly #faults: Faults | undefined
+  readonly #fallback: string | undefined
+  #isCopied = false
   #changes = new Map<string, unknown>()
   /**
    * The number of bytes that may still be appended before the file is rewritten. It is 0 at startup and after a failed
@@ -34,11 +40,19 @@ export class Journal {
   #isClosed = false
   #isFailing = false
 
-  constructor(path: string, records: Map<string, unknown>, onFailure: (error: HearsayError) => void, faults?: Faults) {
+  constructor(
+    path: string,
+    records: Map<string, unknown>,
+    onFailure: (error: HearsayError) => void,
+    faults?: Faults,
+    fallback?: string,
+  ) {
     this.#faults = faults
     this.#path = path
     this.#records = records
     this.#onFailure = onFailure
+    this.#fallback = fallback
+    this.set(SUPERSEDES, undefined) // saves records that came from the fallback copy
   }
 
   /**
@@ -77,6 +91,7 @@ export class Journal {
     this.#retry = undefined
     this.#isQueued = false
     const line = Buffer.from(toLine(this.#changes))
+    this.#isCopied &&= this.#changes.size === 0
     this.#changes = new Map()
     this.#spareBytes -= line.length
     try {
@@ -85,9 +100,10 @@ export class Journal {
       this.#isFailing = false
     } catch (cause) {
       this.#spareBytes = 0
+      await this.#copy().catch(() => {}) // the journal's own failure is reported
       if (!this.#isClosed) this.#retry = setTimeout(() => this.#queue(), RETRY_MS)
       const { code, message } = cause instanceof HearsayError ? cause : fileError(cause, this.#path)
-      const problem = `the change is in effect, but would not survive a restart, because it could not be saved: ${message}`
+      const problem = `the change is in effect, but may not survive a restart, because it could not be saved: ${message}`
       const error = new HearsayError(code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', problem, { cause })
       const advice = 'free up space or repair the disk; the agent keeps trying'
       this.#faults?.set(this, { code: error.code, message: `registrations cannot be saved: ${message}`, advice })
@@ -108,9 +124,21 @@ export class Journal {
   }
 
   async #rewrite(): Promise<void> {
-    const records = [['format', FORMAT] as const, ...this.#records]
+    this.#spareBytes = (await this.#writeAll(this.#path)) + SLACK_BYTES
+    if (this.#fallback !== undefined) await rm(this.#fallback).catch(() => {}) // an outdated copy is ignored
+  }
+
+  async #copy(): Promise<void> {
+    if (this.#fallback === undefined || this.#isCopied) return
+    await this.#writeAll(this.#fallback, [SUPERSEDES, await versionOf(this.#path)])
+    this.#isCopied = true
+  }
+
+  /** Replaces a file with all records, and returns its size. */
+  async #writeAll(path: string, ...more: [string, unknown][]): Promise<number> {
+    const records = [['format', FORMAT] as const, ...more, ...this.#records]
     let size = 0
-    await writeFileAtomically(NODE_FILES, this.#path, Date.now(), async (write) => {
+    await writeFileAtomically(NODE_FILES, path, Date.now(), async (write) => {
       for (let start = 0; start < records.length; start += 500) {
         const lines = Buffer.from(
           records
@@ -122,8 +150,19 @@ export class Journal {
         await write(lines)
       }
     })
-    this.#spareBytes = size + SLACK_BYTES
+    return size
   }
+}
+
+async function versionOf(path: string): Promise<string> {
+  const stats = await stat(path).catch(() => undefined)
+  return [stats?.size, stats?.mtimeMs].join()
+}
+
+/** Returns the records in a {@link Journal}'s fallback copy, unless the journal has changed or been removed since. */
+export async function readFallback(path: string, fallback?: string): Promise<Map<string, unknown> | undefined> {
+  const records = fallback === undefined ? undefined : await readJournal(fallback).catch(() => undefined)
+  return records?.get(SUPERSEDES) === (await versionOf(path)) ? records : undefined
 }
 
 function toLine(changes: Iterable<readonly [string, unknown]>): string {

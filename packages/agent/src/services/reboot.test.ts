@@ -3,18 +3,30 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { NODE_FILES } from 'hearsay-common/node'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent, type ServiceDefinition } from '../index.ts'
 
-const host = vi.hoisted(() => ({ boots: 0 }))
+const host = vi.hoisted(() => ({ boots: 0, isDiskFull: false }))
 vi.mock(import('node:fs'), async (load) => {
   const fs = await load()
   const readFileSync = (...args: Parameters<typeof fs.readFileSync>) =>
     args[0] === '/proc/sys/kernel/random/boot_id' ? `${host.boots}` : fs.readFileSync(...args)
   return { ...fs, readFileSync: readFileSync as typeof fs.readFileSync }
 })
+vi.mock(import('node:fs/promises'), async (load) => {
+  const fs = await load()
+  const open: typeof fs.open = (path, ...rest) => refuse(String(path)) ?? fs.open(path, ...rest)
+  return { ...fs, open }
+})
+
+/** Fails the writes to the host's journal while its disk is full. */
+function refuse(path: string): Promise<never> | undefined {
+  if (!host.isDiskFull || !path.includes(join('b', '.services'))) return undefined
+  return Promise.reject(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' }))
+}
 
 const NAMES = ['alias', 'http', 'script', 'tcp', 'ttl']
 /** A reboot is then faster than failure detection, however busy the machine is. */
@@ -135,6 +147,31 @@ describe('a healthy service', () => {
     observer.node.catalog.view.subscribe(() => counts.add(passing().length))
     await (kind === 'leave' ? first.leave({ restart: true }) : first.close())
     expect([await passingAfterStart(), [...counts]]).toEqual([NAMES, [NAMES.length]])
+  })
+
+  it('stays listed through a restart on a full disk, and is saved once there is space', async () => {
+    const { first, start } = await createHost({ swim: NEVER_FAILS })
+    await first.services.updateCheck('service:ttl', 'critical')
+    host.isDiskFull = true
+    const openFile = NODE_FILES.open.bind(NODE_FILES)
+    const spy = vi.spyOn(NODE_FILES, 'open').mockImplementation((path, flag) => refuse(path) ?? openFile(path, flag))
+    onTestFinished(() => {
+      host.isDiskFull = false
+      spy.mockRestore()
+    })
+    for (const change of [
+      first.services.updateCheck('service:ttl', 'passing'),
+      first.services.register({ name: 'unsaved' }),
+    ])
+      await expect(change).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })
+    await first.leave({ restart: true })
+    const second = await start()
+    await second.node.ready()
+    expect(second.services.checks().map(({ status }) => status)).toEqual(NAMES.map(() => 'passing'))
+    host.isDiskFull = false
+    await second.services.register({ name: 'written' })
+    await second.leave({ restart: true })
+    expect((await start()).services.list().map(({ id }) => id)).toEqual([...NAMES, 'unsaved', 'written'])
   })
 
   it('is listed again after a reboot once its check has passed', async () => {

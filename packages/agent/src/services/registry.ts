@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Logger, NodeWarning } from 'hearsay'
+import type { Finding, Logger, NodeWarning } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { catalogHooks } from 'hearsay/admin'
 import type { Catalog, HealthStatus } from 'hearsay/plugins'
@@ -23,10 +23,13 @@ export interface RegistryContext {
   readonly log: Logger
   readonly warn: (warning: NodeWarning) => void
   readonly faults?: Faults
+  readonly faultSources?: (() => Finding[])[]
   /** If there is a strong store, resolves when that store has received all changes. */
   readonly confirmed?: () => Promise<void> | undefined
-  /** The file that stores registrations: its path, and the records that it held at startup. */
-  readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
+  /** The file that stores registrations: its path, the path of its fallback copy, and the records that it held at startup. */
+  readonly saved:
+    | { readonly path: string; readonly fallback?: string | undefined; readonly records: Map<string, unknown> }
+    | undefined
 }
 
 /**
@@ -83,14 +86,13 @@ export class Registry {
   constructor(context: RegistryContext) {
     const { nodeName, catalog, options, log } = context
     this.#context = context
+    const tls = new CheckTls(options.checkTls, log)
+    context.faultSources?.push(() => tls.findings())
     this.#host = {
       nodeName,
       bootId: bootId(),
       catalog,
-      scheduler: new ProbeScheduler(
-        new CheckTls(options.checkTls, log),
-        ({ serviceId }) => this.service(serviceId)?.name ?? '',
-      ),
+      scheduler: new ProbeScheduler(tls, ({ serviceId }) => this.service(serviceId)?.name ?? ''),
       updateIntervalMs: options.checkUpdateIntervalMs ?? 300_000,
       mayRunScript: ({ isConfigured }) => options.scriptChecks === 'all' || isConfigured,
       publish: (check, previous) => this.#onResult(check, previous),
@@ -172,7 +174,13 @@ export class Registry {
   #startSaving(): void {
     const { saved, warn, faults } = this.#context
     if (saved === undefined) return
-    this.#journal = new Journal(saved.path, saved.records, ({ code, message }) => warn({ code, message }), faults)
+    this.#journal = new Journal(
+      saved.path,
+      saved.records,
+      ({ code, message }) => warn({ code, message }),
+      faults,
+      saved.fallback,
+    )
     const kept = new Set([...this.#unrestored.values()].flat())
     const keys = [...saved.records.keys()].filter((key) => !kept.has(key))
     for (const key of keys) this.#save(key)

@@ -1,17 +1,18 @@
 import { createHash } from 'node:crypto'
 import { isIPv6 } from 'node:net'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Logger } from 'hearsay'
+import { findTokenDirectory } from '../access/token-files.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import type { ConsulRoute } from '../consul/route.ts'
-import { faultsOf } from '../faults.ts'
+import { faultsOf, sourcesOf } from '../faults.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'
 import { ServiceRoutes } from './agent-routes.ts'
 import { AgentServices } from './agent-services.ts'
 import { checkServiceOptions } from './budget.ts'
 import { externalNodeRoutes } from './catalog-routes.ts'
 import { ExternalNodes } from './external-nodes.ts'
-import { readJournal } from './journal.ts'
+import { readFallback, readJournal } from './journal.ts'
 import type { RegistryContext } from './registry.ts'
 
 /** The registrations saved in the data directory. Undefined if there is no data directory. */
@@ -26,7 +27,9 @@ export async function loadServices(options: AgentOptions): Promise<SavedServices
   checkServiceOptions(options)
   if (options.dataDir === undefined) return undefined
   const path = join(options.dataDir, '.services') // store directories never start with a dot
-  return { path, records: await readJournal(path) }
+  const folder = await findTokenDirectory(options.tokenDir)
+  const fallback = folder && join(folder, `${createHash('sha256').update(resolve(path)).digest('hex')}.services`)
+  return { path, fallback, records: (await readFallback(path, fallback)) ?? (await readJournal(path)) }
 }
 
 /** Manages the agent's own services and the external nodes, and provides their HTTP routes. */
@@ -49,7 +52,12 @@ export class ServiceFeature {
   ) {
     this.#node = node
     const confirmed = (): Promise<void> | undefined => this.writeThrough?.local()
-    const context = { nodeName: node.name, catalog: node.catalog, faults: faultsOf(node) }
+    const context = {
+      nodeName: node.name,
+      catalog: node.catalog,
+      faults: faultsOf(node),
+      faultSources: sourcesOf(node),
+    }
     this.local = new AgentServices({ ...context, options, saved, log, warn, confirmed })
     this.external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
   }

@@ -17,7 +17,7 @@ export type StrongStoreOptions = { readonly embedded: string } | { readonly etcd
 /**
  * Returns the plugin that adds `node.strongStore`, as a one-element array. The array is empty if no strong store is
  * configured.
- * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
 export function strongStorePlugins(agent: {
   readonly strongStore?: StrongStoreOptions | undefined

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 import { createProbes } from '../index.ts'
 import { cache, ring, singleton } from '../plugins/index.ts'
 import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../testing/index.ts'
+import { VirtualHost } from '../testing/virtual-host.ts'
 
 const aliveCount = (node: Pick<DataNode, 'members'>): number =>
   node.members().filter(({ status }) => status === 'alive').length
@@ -246,6 +247,21 @@ describe('a cold start without one machine', () => {
     const restarted = await restartWithout(net, await startAll(net, size, () => options))
     expect(await countReady(net, restarted, 35_000)).toBe(size - 1)
     expect(restarted.map(aliveCount)).toEqual(restarted.map(() => size - 1))
+  })
+
+  it('waits only briefly for mute name servers after an outage', async () => {
+    const net = dataNetwork()
+    const nodes = await startAll(net, 3, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))
+    const mute = vi.spyOn(VirtualHost.prototype, 'resolve').mockImplementation(function (
+      this: VirtualHost,
+      host,
+      port,
+    ) {
+      const peer = this.book.internText(host, port)
+      return new Promise((resolve) => peer !== undefined && resolve([peer]))
+    })
+    onTestFinished(() => mute.mockRestore())
+    expect(await countReady(net, await restartWithout(net, nodes, 0), 5500)).toBe(3)
   })
 
   it('joins a running minority instead, if the only seed is lost', async () => {

@@ -118,7 +118,7 @@ export class Seeds implements RejoinTarget {
   }
 
   async joinSeeds(force: boolean): Promise<void> {
-    const { readiness, membership, syncWith } = this.#context
+    const { readiness, membership, syncWith, graceMs } = this.#context
     const live = this.#livePeers()
     const replay = this.#shouldReplay
     const join: JoinPeer = (peer) => {
@@ -139,7 +139,10 @@ export class Seeds implements RejoinTarget {
       triesAll ? former.missing(addresses) : former.next(addresses, !this.#isSearching()),
     )
     const cancel = triesAll
-      ? this.#host.schedule(SLOW_LOOKUP_MS, () => void joiningFormer.then(() => this.#reportSlowLookups()))
+      ? this.#host.schedule(
+          Math.min(graceMs, SLOW_LOOKUP_MS),
+          () => void joiningFormer.then(() => this.#reportSlowLookups()),
+        )
       : undefined
     const [outcomes] = await Promise.all([joiningSeeds, joiningFormer])
     cancel?.()

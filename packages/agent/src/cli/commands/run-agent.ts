@@ -57,6 +57,7 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
 /**
  * Node.js waits for running lookups before it exits, which takes longer than the restart grace period while the name
  * servers are mute. An unhandled SIGTERM ends the process at once, and systemd counts it as a clean exit.
+ * Process 1 of a container ignores the signal, and exits once the lookups end.
  */
 function skipStuckLookups(exitCode: number): void {
   const isStuck = nameServerFindings().length > 0 && process.getActiveResourcesInfo().includes('GetAddrInfoReqWrap')

@@ -1,10 +1,11 @@
 import { once } from 'node:events'
-import { copyFileSync, readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createSecureServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, it, onTestFinished, type TestContext, vi } from 'vitest'
 import { CertificateAuthority, replaceFiles } from '../../../../../test/support/certificates.ts'
 import { KvAgent } from '../../../../../test/support/kv-agents.ts'
+import { runCli } from '../../../../../test/support/run-cli.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
 import type { AgentOptions, CheckDefinition } from '../../index.ts'
 
@@ -58,6 +59,19 @@ describe('a check over TLS', () => {
     await expect.poll(statuses, POLLING).toBe('critical critical critical critical')
     copyFileSync(company.path('ca.pem'), store.path('company.pem'))
     await expect.poll(statuses, POLLING).toBe('passing passing passing critical')
+  })
+
+  it('has its unusable certificate reported as a finding, and by "hearsay validate"', async (context) => {
+    const authority = await createAuthority(context)
+    const files = await authority.issue('client', -1)
+    const checkTls = { cert: files.cert, key: files.key }
+    const message = expect.stringContaining('client.pem expired at')
+    writeFileSync(authority.path('agent.json'), JSON.stringify({ checkTls }))
+    expect.soft(await runCli(['validate', authority.path('agent.json')])).toMatchObject({ code: 2, stdout: message })
+    const { node } = (await KvAgent.start('a', { checkTls })).agent
+    expect(node.findings()).toMatchObject([{ code: 'ERR_BAD_CERTIFICATE', message }])
+    replaceFiles(files, await authority.issue('renewed'))
+    await expect.poll(() => node.findings(), POLLING).toEqual([])
   })
 
   // regression: check-cannot-present-client-certificate

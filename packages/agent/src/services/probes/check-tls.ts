@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
-import type { Logger } from 'hearsay'
+import type { Finding, Logger } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { readCredentials } from 'hearsay-common/node'
+import { certificateFindings, type Credentials, readCredentials } from 'hearsay-common/node'
 import type { ServiceOptions } from '../api.ts'
 
 /** Where Debian, Red Hat, SUSE, Alpine and the BSDs keep the host's CA certificates. */
@@ -24,7 +24,7 @@ export class CheckTls {
   readonly #log: Logger
   /** The key tells whether the context has the client certificate. */
   readonly #contexts = new Map<boolean, SecureContext>()
-  #identity: { cert?: string; key?: string; problem?: string } = {}
+  #identity: { current?: Credentials; problem?: string } = {}
   #version = ''
   #refreshAt = 0
 
@@ -36,7 +36,7 @@ export class CheckTls {
   /** Returns the context for a connection. An unusable certificate is left out, because most targets need none. */
   context(mayIdentify = true): SecureContext {
     if (performance.now() >= this.#refreshAt) this.#refresh()
-    const { cert, key } = mayIdentify ? this.#identity : {}
+    const { cert, key } = (mayIdentify ? this.#identity.current : undefined) ?? {}
     // As in Go, an intermediate CA in the trust store is trusted without its root.
     const context =
       this.#contexts.get(cert !== undefined) ??
@@ -45,10 +45,17 @@ export class CheckTls {
     return context
   }
 
+  /** Reports a client certificate that is unusable, or whose renewal is overdue. */
+  findings(): Finding[] {
+    if (this.#files !== undefined && performance.now() >= this.#refreshAt) this.#refresh()
+    const { current, problem } = this.#identity
+    return certificateFindings({ current, problem })
+  }
+
   #refresh(): void {
     this.#refreshAt = performance.now() + REFRESH_INTERVAL_MS
     try {
-      if (this.#files !== undefined) this.#identity = readCredentials(this.#files)
+      if (this.#files !== undefined) this.#identity = { current: readCredentials(this.#files) }
     } catch (error) {
       const problem = errorMessage(error)
       if (problem !== this.#identity.problem)
@@ -56,7 +63,7 @@ export class CheckTls {
       this.#identity = { problem }
     }
     const version = [
-      this.#identity.cert,
+      this.#identity.current?.cert,
       ...trustedPaths().map((path) => ifReadable(() => statSync(path).ctimeMs)),
     ].join()
     if (version !== this.#version) this.#contexts.clear()

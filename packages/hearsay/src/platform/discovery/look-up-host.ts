@@ -29,6 +29,9 @@ const names = new Map<string, NameState>()
  *
  * If the system's resolver is slow, this function also tries the hosts file and a direct DNS query. Without this
  * fallback, two stuck lookups would block all others, because Node.js runs only two `getaddrinfo` calls at a time.
+ *
+ * @example
+ * const addresses = await lookUpHost('localhost')
  */
 export function lookUpHost(host: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {

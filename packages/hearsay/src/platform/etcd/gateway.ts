@@ -27,12 +27,12 @@ interface Failure {
 /** A client for the JSON gateway of one etcd member. It reports errors as specified by `StrongBackend`. */
 export class Gateway {
   readonly #url: URL
-  readonly #secureContext: SecureContext | undefined
+  readonly #secureContext: (() => SecureContext) | undefined
   readonly #user: EtcdUser | undefined
   #transport: Promise<{ readonly agent: Agent; readonly request: typeof httpRequest }> | undefined
   #token: string | undefined
 
-  constructor(url: URL, secureContext: SecureContext | undefined, user: EtcdUser | undefined) {
+  constructor(url: URL, secureContext: (() => SecureContext) | undefined, user: EtcdUser | undefined) {
     this.#url = url
     this.#secureContext = secureContext
     this.#user = user
@@ -95,7 +95,6 @@ export class Gateway {
         keepAlive: true,
         timeout: 30_000,
         lookup: socketLookup,
-        ...(isSecure && { secureContext: this.#secureContext }),
       }),
       request,
     }))
@@ -108,7 +107,8 @@ export class Gateway {
     }
     return new Promise((resolve, reject) => {
       let isSent = false
-      const outgoing = request(new URL(`/v3/${path}`, this.#url), { method: 'POST', agent, headers, signal }, resolve)
+      const options = { method: 'POST', agent, headers, signal, secureContext: this.#readTls() }
+      const outgoing = request(new URL(`/v3/${path}`, this.#url), options, resolve)
       const timer = setTimeout(() => outgoing.destroy(new Error('the connection timed out')), CONNECT_TIMEOUT_MS)
       const send = (): void => {
         clearTimeout(timer)
@@ -125,6 +125,14 @@ export class Gateway {
         reject(this.error(isSent ? 'ERR_OUTCOME_UNKNOWN' : 'ERR_UNAVAILABLE', problem))
       })
     })
+  }
+
+  #readTls(): SecureContext | undefined {
+    try {
+      return this.#secureContext?.()
+    } catch (error) {
+      throw this.error('ERR_UNAVAILABLE', errorMessage(error))
+    }
   }
 }
 

@@ -1,10 +1,11 @@
-import { readFileSync } from 'node:fs'
 import type { SecureContext } from 'node:tls'
-import { badOption, checkOptions, errorMessage, HearsayError } from 'hearsay-common'
-import { NODE_CLOCK } from 'hearsay-common/node'
+import { badOption, checkOptions } from 'hearsay-common'
+import { NODE_CLOCK, readAuthorities, readCredentials } from 'hearsay-common/node'
 import { checkRange, StrongClient, type StrongStore } from '../../features/strong-store/index.ts'
 import { EtcdBackend } from './backend.ts'
 import { Gateway } from './gateway.ts'
+
+const TLS_REFRESH_MS = 2000
 
 /** Options for {@link etcdStore}. */
 export interface EtcdOptions {
@@ -22,7 +23,7 @@ export interface EtcdOptions {
   readonly password?: string | undefined
   /**
    * The paths of PEM files for `https` endpoints. Default: the system's certificate authorities, and no client
-   * certificate.
+   * certificate. Replaced files apply to new connections. Without usable files, calls fail with `ERR_UNAVAILABLE`.
    */
   readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: string | undefined } | undefined
 }
@@ -32,7 +33,7 @@ export interface EtcdOptions {
  * etcd's JSON gateway on first use. If an endpoint fails, the store switches to the next one. Close the nodes that use
  * the store before you close the store.
  *
- * @throws {HearsayError} `ERR_BAD_CERTIFICATE` if a TLS file cannot be used; `ERR_BAD_OPTION`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`.
  * @example
  * const store = etcdStore({ endpoints: ['http://etcd-1:2379', 'http://etcd-2:2379', 'http://etcd-3:2379'] })
  * const { succeeded } = await store.transact({
@@ -51,7 +52,7 @@ export function etcdStore(options: EtcdOptions): StrongStore {
     throw badOption('etcd needs both a user and a password, or none')
   if (tls !== undefined && urls.some(({ protocol }) => protocol === 'http:'))
     throw badOption('TLS files are set for etcd, so all of its endpoints must start with https://')
-  const secureContext = tls === undefined ? undefined : readTls(tls)
+  const secureContext = tls === undefined ? undefined : tlsReader(tls)
   const credentials = user === undefined ? undefined : { name: user, password: password ?? '' }
   const members = urls.map((url) => new Gateway(url, secureContext, credentials))
   return new StrongClient(new EtcdBackend(members, prefix), NODE_CLOCK)
@@ -64,16 +65,23 @@ function parseEndpoint(endpoint: string, index: number): URL {
   throw badOption(`etcd endpoint ${index + 1} must be http://HOST:PORT or https://HOST:PORT, without a user or a path`)
 }
 
-function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
+/** Returns a function that rereads the files. While they are unusable, the previous ones serve until they expire. */
+function tlsReader(tls: NonNullable<EtcdOptions['tls']>): () => SecureContext {
   checkOptions(tls, { ca: 'string', cert: 'string', key: 'string' })
   if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
-  try {
-    const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))
-    const options = { ca, cert, key, allowPartialTrustChain: ca !== undefined } // "ca" may be an intermediate CA
-    return process.getBuiltinModule('node:tls').createSecureContext(options) // loaded on first use
-  } catch (cause) {
-    throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, {
-      cause,
-    })
+  const files = tls.cert === undefined ? undefined : { cert: tls.cert, key: tls.key as string }
+  let loaded: { readonly context: SecureContext; readonly expiresAt: number } | undefined
+  let refreshAt = 0
+  return () => {
+    if (loaded !== undefined && performance.now() < refreshAt) return loaded.context
+    try {
+      const { cert, key, expiresAt = Infinity } = (files && readCredentials(files)) ?? {}
+      const ca = tls.ca === undefined ? undefined : readAuthorities(tls.ca)
+      loaded = { context: process.getBuiltinModule('node:tls').createSecureContext({ ca, cert, key }), expiresAt }
+    } catch (error) {
+      if (loaded === undefined || Date.now() >= loaded.expiresAt) throw error
+    }
+    refreshAt = performance.now() + TLS_REFRESH_MS
+    return loaded.context
   }
 }
