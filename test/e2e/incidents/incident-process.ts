@@ -17,6 +17,7 @@ const SETTINGS: Record<string, object> = {
 }
 // The small size runs beside other tests, where starting a process can take longer than the default grace period.
 const site = new Site({ ...SETTINGS[incident], ...(size === 'small' && { restartGraceMs: 90_000 }) })
+if (size === 'full') site.startLock = process.argv[1]
 const first = site.hosts[0] as Host
 const names = await DnsServer.start(53, GATEWAY)
 for (const { name: label, ip } of [...site.hosts, { name: 'mail', ip: GATEWAY }])

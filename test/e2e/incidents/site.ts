@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -104,6 +104,8 @@ export class Site {
   answers = 0
   slowestBootMs = 0
   step = 'the first start'
+  /** A file that concurrent sites lock while their agents load, because real hosts do not share their cores. */
+  startLock: string | undefined
 
   constructor(settings: object) {
     if (Object.keys(networkInterfaces()).length > 1 || !readFileSync('/proc/1/cmdline', 'utf8').includes('resolv.conf'))
@@ -129,23 +131,25 @@ export class Site {
 
   /** Cuts the power of all hosts, and boots the given ones. */
   async boot(hosts: readonly Host[], whileOff?: () => void): Promise<void> {
+    const endTurn = await this.#takeTurn()
     this.serving.clear()
     await Promise.all(this.hosts.map((host) => host.cutPower()))
     whileOff?.()
     this.expected.set('web', new RegExp(`^${addressesOf(hosts)}$`))
     for (const host of hosts) host.boot()
-    await this.#serve(hosts, performance.now())
+    await Promise.all([this.#serve(hosts, performance.now()), endTurn(hosts)])
   }
 
   /** Restarts an agent as `systemctl restart` does. The time that the old process takes to exit counts too. */
   async restart(host: Host): Promise<void> {
+    const endTurn = await this.#takeTurn()
     const startedAt = performance.now()
     this.serving.delete(host)
     host.agent?.signal('SIGTERM')
     await host.agent?.exited
     if (!/^RuntimeDirectoryPreserve=restart$/m.test(UNIT)) sh(`rm -rf ${host.folder}/run`)
     host.start()
-    await this.#serve([host], startedAt)
+    await Promise.all([this.#serve([host], startedAt), endTurn([host])])
     await this.expectChanges()
   }
 
@@ -178,6 +182,17 @@ export class Site {
       return waitUntil(`${what} on ${host.name}`, test, { everyMs: 250, seen })
     }
     await Promise.all(hosts.map(wait))
+  }
+
+  /** Takes {@link startLock}. The returned function releases it once the hosts' agents have started. */
+  async #takeTurn(): Promise<(hosts: readonly Host[]) => Promise<void>> {
+    if (this.startLock === undefined) return async () => {}
+    const holder = spawn('flock', [this.startLock, 'sh', '-c', 'echo; cat'])
+    await once(holder.stdout, 'data')
+    return async (hosts) => {
+      await this.until('the agent has started', async ({ agent }) => /agent started/.test(agent?.output ?? ''), hosts)
+      holder.stdin.end()
+    }
   }
 
   async #serve(hosts: readonly Host[], since: number): Promise<void> {

@@ -7,7 +7,7 @@ import type { Check } from '../check.ts'
 
 const MAX_BOOT_MS = 30_000
 /** The delay between the starts of two incidents, so that their hosts do not all boot on the same cores at once. */
-const STAGGER_MS = { small: 3000, full: 12_000 }
+const STAGGER_MS = 3000
 const PEERS = ['openssl', 'etcd'] as const
 const SMALL = ['name-server', 'certificate', 'etcd', 'full-disk', 'read-only-disk', 'power-host-1']
 
@@ -22,7 +22,7 @@ export const check: Check = {
     if (networkNamespacePrefix().length === 0) return report.skip('cannot create namespaces (requires root)')
     const script = builtScript('test/e2e/incidents/incident-process.js')
     const run = async (incident: string, index: number): Promise<void> => {
-      await sleep(index * STAGGER_MS[size])
+      await sleep(index * STAGGER_MS)
       const command = [process.execPath, script, incident, size, ...PEERS.map((peer) => findPeer(peer) ?? '')]
       const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { timeoutMs: 280_000 })
       if (stdout === '') return report.expect(false, `${incident} did not finish: ${stderr}`)
