@@ -8,14 +8,20 @@ export class DnsServer implements AsyncDisposable {
   readonly records: Map<string, readonly Answer[]> = new Map()
   /** Whether queries are dropped. */
   isMute = false
+  /** Whether all queries get SERVFAIL. */
+  isFailing = false
+  delayMs = 0
   readonly #socket: Socket
 
   private constructor(socket: Socket) {
     this.#socket = socket
-    socket.on(
-      'message',
-      (message, { address, port }) => this.isMute || socket.send(this.#respond(message), port, address),
-    )
+    socket.on('message', (message, { address, port }) => {
+      if (this.isMute) return
+      const send = (): void => socket.send(this.#respond(message), port, address)
+      if (this.delayMs === 0) return send()
+      const timer = setTimeout(send, this.delayMs)
+      socket.once('close', () => clearTimeout(timer))
+    })
   }
 
   static async start(port = 0, host = '127.0.0.1'): Promise<DnsServer> {
@@ -43,7 +49,7 @@ export class DnsServer implements AsyncDisposable {
     return encode({
       id,
       type: 'response',
-      flags: AUTHORITATIVE_ANSWER | (isMissing ? 3 : 0),
+      flags: AUTHORITATIVE_ANSWER | (this.isFailing ? 2 : isMissing ? 3 : 0),
       questions,
       answers: ofType,
     })

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type Command, Option } from 'commander'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
-import type { Agent } from '../index.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { collect } from './repeatable-options.ts'
+import type { Visit, VisitFlags } from './visitor.ts'
 
 /** The commands that are about the cluster, and so need no agent of their own host. */
 const COMMANDS = [
@@ -21,16 +21,6 @@ const FLAGS = {
   bind: ['--bind <HOST:PORT>', 'gossip address of this command (default: a free port)'],
   advertise: ['--advertise <HOST:PORT>', 'address at which the members reach it'],
 } as const
-
-/** The values of the flags, by setting. */
-export type VisitFlags = Readonly<Record<string, readonly string[]>>
-
-/** An agent in this process, which has joined a cluster for one command. */
-export interface Visit {
-  readonly agent: Agent
-  /** Leaves the cluster. @throws {CliError} If the visit was cut short, or no member has its writes. */
-  end(): Promise<void>
-}
 
 let visit: Visit | undefined
 

@@ -94,6 +94,7 @@ it('serves the dashboard until it is interrupted', async () => {
   const get = (path: string) => fetch(`${origin}/v1/hearsay/${path}`, { headers: { authorization: `Bearer ${token}` } })
   await waitUntil('it has the store', async () => (await (await get('store/keys?store=flags')).text()).includes('asha'))
   expect(app.catalog.view.nodes().map(({ name }) => name)).toEqual(['app'])
+  expect((await run('doctor')).stdout).toMatch(/visitors\thearsay-visitor-/)
   ui.signal('SIGINT')
   await ui.exited
   expect(ui.child.exitCode).toBe(130)

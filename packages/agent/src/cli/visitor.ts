@@ -9,12 +9,21 @@ import { surveyStores } from '../diagnosis/inventory.ts'
 import { type Agent, type AgentOptions, ConfigError, createAgent, loadConfig } from '../index.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { onTerminationSignals } from './termination-signals.ts'
-import type { Visit, VisitFlags } from './visit.ts'
 
 const JOIN_TIMEOUT_MS = 10_000
 const LOOPBACK_SEED = /^(?:127\.[\d.]+|localhost)(?::\d+)?$/
 /** The application's settings that name its own process, files or vote. */
 const PRIVATE_SETTINGS = ['tags', 'partition', 'snapshot', 'rejoin', 'strictRevocations']
+
+/** The values of the flags, by setting. */
+export type VisitFlags = Readonly<Record<string, readonly string[]>>
+
+/** An agent in this process, which has joined a cluster for one command. */
+export interface Visit {
+  readonly agent: Agent
+  /** Leaves the cluster. @throws {CliError} If the visit was cut short, or no member has its writes. */
+  end(): Promise<void>
+}
 
 /** Starts an agent without files, DNS or a vote, and resolves when it has joined. @throws {CliError} */
 export async function startVisit(flags: VisitFlags): Promise<Visit> {

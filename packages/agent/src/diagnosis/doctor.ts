@@ -86,6 +86,8 @@ export function diagnose(findings: Findings): CheckResult[] {
     const check = ownCheckOf(finding)
     return check === undefined ? [] : { check, ...warningFor([finding]) }
   })
+  const { visitors = [] } = findings
+  if (visitors.length > 0) results.push({ check: 'visitors', ...ok(visitors.join(', ')) })
   return [...results, ...others]
 }
 

@@ -1,4 +1,5 @@
 import type { Finding, HearsayNode, JoinResult, Member, NodeStats, PartitionView, StoreInfo } from 'hearsay'
+import { isVisitor } from 'hearsay-common'
 import type { MemberHistory, SeedState } from 'hearsay/admin'
 import type { StoreApi } from 'hearsay/plugins'
 import { redactSeed } from '../config/redact.ts'
@@ -13,6 +14,8 @@ export interface Findings {
   readonly now: number
   /** All members except revoked ones. */
   readonly members: readonly Member[]
+  /** The names of the live visitors, other than this node. */
+  readonly visitors?: readonly string[]
   readonly stats: NodeStats
   /** The differences between the members' views. Undefined in the memberlist dialect, which has no queries. */
   readonly comparison: ViewComparison | undefined
@@ -46,11 +49,15 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     node.diagnosis.seeds(),
   ])
   const inventory = await takeInventory(node)
+  const speakers = node
+    .protocols()
+    .flatMap(({ compatible, incompatible, missing }) => [...compatible, ...incompatible, ...missing])
   const revoked = revokedMembers(node)
   return {
     self: node.name,
     now: node.diagnosis.now,
     members: inventory.members.filter(({ name, self }) => self || !revoked.has(name)),
+    visitors: [...new Set(speakers.filter(isVisitor))],
     stats: node.stats(),
     comparison,
     streams,

@@ -6,7 +6,7 @@ import { randomInt, Rng } from 'hearsay-common'
 import { socketShare } from 'hearsay-common/node'
 import { CatalogTable } from 'hearsay/admin'
 import type { HealthCheck, HealthStatus, NodeDescription, Service } from 'hearsay/plugins'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   type DnsQuestion,
   type DnsReply,
@@ -55,7 +55,7 @@ function createTable(datacenter = 'dc1'): CatalogTable {
     service('web', { id: 'web2', port: 81 }),
     service('down', { checks: [check('critical')] }),
     service('alias', { address: 'web.service.consul' }),
-    service('loop', { address: 'loop.service.consul.' }),
+    service('loop', { address: 'loop.service.dc1.consul.' }),
     service('mixed'),
     service('broken', { address: 'not..valid' }),
   ])
@@ -132,7 +132,7 @@ describe('names', () => {
     ['db.service.consul', 'SRV', ['SRV 1 1 80 db.example.com']],
     ['mixed.service.consul', 'A', ['A 10.0.0.1']],
     ['alias.service.consul', 'A', ['A 10.0.0.1', 'A 10.1.0.2', 'CNAME web.service.consul']],
-    ['loop.service.consul', 'A', Array(4).fill('CNAME loop.service.consul')],
+    ['loop.service.consul', 'A', Array(4).fill('CNAME loop.service.dc1.consul')],
     ['odd.service.consul', 'SRV', ['SRV 1 1 80 0a000007.addr.dc1.consul']],
     ['broken.service.consul', 'SRV', []],
     ['a.node.consul', 'A', ['A 10.0.0.1']],
@@ -496,6 +496,8 @@ describe('TCP', () => {
 
   it('closes the least recently used of too many connections', async () => {
     const { open, ask, server } = await start()
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }) // opening them can take longer than the idle timeout
+    onTestFinished(() => void vi.useRealTimers())
     const [active, idle] = [await open(), await open()]
     for (let i = 2; i < Math.min(4096, socketShare('anonymous')); i++) await open()
     active.write(query('a.node.consul'))

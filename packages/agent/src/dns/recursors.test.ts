@@ -11,7 +11,13 @@ const ALIAS = `CNAME ${HOST}`
 const POLLING = { timeout: 20_000 }
 
 async function start(...recursors: string[]) {
-  const addresses = { db: HOST, alias: 'db.service.consul', web: '10.0.0.1' }
+  const addresses = {
+    db: HOST,
+    alias: 'db.service.consul',
+    web: '10.0.0.1',
+    www: 'web.service.consul',
+    own: 'own.service.consul',
+  }
   const services = Object.entries(addresses).map(([name, address]) => ({ name, address, port: 80 }))
   const warn = vi.fn()
   const logger = { debug() {}, info() {}, warn, error() {} }
@@ -62,6 +68,19 @@ describe('recursors', () => {
     await using recursor = await startRecursor()
     const { lookUp } = await start(await startMute(), recursor.address)
     await expect.poll(() => lookUp('db'), POLLING).toEqual(['A 10.0.0.9', ALIAS])
+  })
+
+  it('are tried in turn after SERVFAIL, and may be slow', async () => {
+    await using failing = Object.assign(await startRecursor(), { isFailing: true })
+    await using slow = Object.assign(await startRecursor(), { delayMs: 1300 })
+    const { lookUp } = await start(failing.address, slow.address)
+    await expect.poll(() => lookUp('db'), POLLING).toEqual(['A 10.0.0.9', ALIAS])
+  })
+
+  it('are not needed for host names inside the domain', async () => {
+    const { ask, lookUp } = await start()
+    const { additionals } = await ask('www.service.consul', 'SRV')
+    expect([await lookUp('own'), recordLines(additionals)]).toEqual([['A 127.0.0.1'], ['A 10.0.0.1']])
   })
 
   it('leave their last answer in use during an outage', async () => {

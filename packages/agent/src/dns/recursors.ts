@@ -1,3 +1,4 @@
+import type { RecordWithTtl } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding, Logger } from 'hearsay'
@@ -18,6 +19,8 @@ interface Entry {
 
 /** An SRV answer is useful without the addresses of its targets, so it waits only briefly. */
 const WAIT_MS = { answers: 2000, additional: 250 } as const
+const NEXT_QUERY_MS = 500
+const ABSENT: readonly unknown[] = ['ENOTFOUND', 'ENODATA']
 const MAX_WAITING_QUERIES = 1024
 const MAX_LOOKUPS = 256
 const MAX_ENTRIES = 4096
@@ -34,7 +37,8 @@ const REPORTED_MS = 60_000
  * the agent cannot be an open resolver. Lookups do not use the thread pool.
  */
 export class Recursors {
-  readonly #resolver = new Resolver({ timeout: 500, tries: 2 })
+  /** One per recursor, because a resolver does not try its next server after SERVFAIL or REFUSED. */
+  readonly #resolvers: Resolver[]
   readonly #entries = new BoundedMap<string, Entry>(MAX_ENTRIES)
   readonly #domain: string
   readonly #logger: Logger | undefined
@@ -44,7 +48,11 @@ export class Recursors {
   #lastFailure: { readonly host: string; readonly entry: Entry } | undefined
 
   constructor({ recursors, domain }: DnsSettings, logger?: Logger) {
-    this.#resolver.setServers(recursors)
+    this.#resolvers = recursors.map((recursor) => {
+      const resolver = new Resolver({ timeout: WAIT_MS.answers, tries: 1 })
+      resolver.setServers([recursor])
+      return resolver
+    })
     this.#domain = domain
     this.#logger = logger
   }
@@ -76,7 +84,7 @@ export class Recursors {
 
   /** Cancels the running lookups. */
   cancel(): void {
-    this.#resolver.cancel()
+    for (const resolver of this.#resolvers.splice(0)) resolver.cancel()
   }
 
   #entry(host: string, type: number): Entry {
@@ -93,7 +101,7 @@ export class Recursors {
     let seconds = 0
     this.#lookups++
     try {
-      const all = await this.#resolver[type === TYPE.A ? 'resolve4' : 'resolve6'](host, { ttl: true })
+      const all = await this.#ask(host, type)
       const found = all.slice(0, MAX_ADDRESSES)
       entry.records = found
         .map(({ address }) => addressRecord(host, 0, parseIp(address) as Uint8Array))
@@ -101,14 +109,30 @@ export class Recursors {
       entry.hasFailed = false
       if (found.length > 0) seconds = Math.min(MAX_TTL_SECONDS, ...found.map(({ ttl }) => ttl || 0))
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
-      entry.hasFailed = code !== 'ENOTFOUND' && code !== 'ENODATA'
-      if (!entry.hasFailed) entry.records = []
-      else if (code !== 'ECANCELLED') this.#warn(host, code)
+      const [{ code } = {}] = ((error as Partial<AggregateError>).errors ?? [error]) as Partial<NodeJS.ErrnoException>[]
+      entry.hasFailed = true
+      if (this.#resolvers.length > 0) this.#warn(host, code)
     }
     this.#lookups--
     if (entry.hasFailed) this.#lastFailure = { host, entry }
     entry.expiresAt = performance.now() + Math.max(MIN_CACHE_MS, 1000 * seconds)
+  }
+
+  /** Asks each recursor up to twice, in turn. The first answer counts, also if later queries have been sent by then. */
+  async #ask(host: string, type: number): Promise<RecordWithTtl[]> {
+    const queries: Promise<RecordWithTtl[]>[] = []
+    for (let i = 0; i < 2 * this.#resolvers.length; i++) {
+      const resolver = this.#resolvers[i % this.#resolvers.length] as Resolver
+      const query = resolver[type === TYPE.A ? 'resolve4' : 'resolve6'](host, { ttl: true })
+      queries.push(
+        query.catch((error: NodeJS.ErrnoException) => (ABSENT.includes(error.code) ? [] : Promise.reject(error))),
+      )
+      const answer = await Promise.race([Promise.any(queries), sleep(NEXT_QUERY_MS, undefined, { ref: false })]).catch(
+        () => {},
+      )
+      if (answer) return answer
+    }
+    return Promise.any(queries)
   }
 
   #warn(host: string, reason: string | undefined): void {

@@ -34,6 +34,7 @@ const REMOTE_TIMEOUT_MS = 2000
 const MAX_REMOTE_LOOKUPS = 1024
 const MAX_EARLY_QUERIES = 1024
 const MAX_ALIASES = 3
+const MAX_LOCAL_TARGETS = 8
 /** The DNS record types that a service lookup can return. */
 const SERVICE_TYPES: ReadonlySet<number> = new Set([TYPE.A, TYPE.AAAA, TYPE.SRV, TYPE.CNAME, TYPE.ANY])
 const NOT_READY: Answer = { status: 'SERVFAIL', reason: 'this agent has not received the catalog from its peers yet' }
@@ -138,15 +139,33 @@ export class Resolver {
       name.kind === 'service'
         ? this.#resolveService(view.instances(name.service), name, type)
         : this.#resolveNode(view.nodes(), name.node, type)
+    if (type === TYPE.SRV) return this.#withLocalTargets(resolution)
     const alias = resolution.answers?.[0]
     if (alias?.type !== 'CNAME' || type === TYPE.CNAME || aliasesLeft === 0) return resolution
-    const target = parseName((alias.target as string).toLowerCase(), this.#settings.domain)
-    if (!('datacenter' in target) || (target.datacenter ?? view.datacenter) !== view.datacenter) return resolution
-    const { answers = [] } = this.#resolveLocally(target, type, aliasesLeft - 1)
-    return {
-      ...resolution,
-      answers: [alias, ...answers.map((record) => ({ ...record, name: record.name ?? alias.target }))],
-    }
+    const answers = this.#follow(alias.target as string, type, aliasesLeft - 1)
+    return answers === undefined ? resolution : { ...resolution, answers: [alias, ...answers] }
+  }
+
+  /** Adds the addresses of the SRV targets that are other names in the local catalog. */
+  #withLocalTargets(resolution: Resolution): Resolution {
+    const { answers = [], additional = [] } = resolution
+    const last = additional[answers.length - 1]
+    if (last !== undefined && last.type !== 'TXT') return resolution // every target has its address
+    const known = new Set(additional.flatMap(({ name, type }) => (type === 'TXT' ? [] : name)))
+    const targets = [...new Set(answers.flatMap(({ target }) => (known.has(target) ? [] : (target ?? []))))]
+    const addresses = targets
+      .slice(0, MAX_LOCAL_TARGETS)
+      .flatMap((target) => [TYPE.A, TYPE.AAAA].flatMap((type) => this.#follow(target, type, 0) ?? []))
+    return { ...resolution, additional: [...addresses.filter(({ type }) => type !== 'CNAME'), ...additional] }
+  }
+
+  /** Returns the records of a host name, or undefined if it is not a name in the local catalog. */
+  #follow(host: string, type: number, aliasesLeft: number): DnsRecord[] | undefined {
+    const { datacenter } = this.#sources.catalog.view
+    const target = parseName(host.toLowerCase(), this.#settings.domain)
+    if (!('datacenter' in target) || (target.datacenter ?? datacenter) !== datacenter) return undefined
+    const { answers = [] } = this.#resolveLocally(target, type, aliasesLeft)
+    return answers.map((record) => ({ ...record, name: record.name ?? host }))
   }
 
   #resolveRemotely(name: CatalogName, type: number, client?: string): Promise<Resolution> | undefined {

@@ -73,8 +73,11 @@ function recordsOf(
   settings: DnsSettings,
 ): InstanceRecords | string {
   const { node, taggedAddresses: tagged, weights, status, port } = instance
+  // An alias for the service itself would never end in an address.
+  const isAlias =
+    hostName(instance.address.toLowerCase()) === `${instance.name.toLowerCase()}.service.${settings.domain}`
   const host =
-    instance.address === ''
+    instance.address === '' || isAlias
       ? nodeHost(node, type)
       : preferredHost(instance.address, tagged['lan_ipv4']?.address, tagged['lan_ipv6']?.address, type)
   if (type !== TYPE.SRV) {

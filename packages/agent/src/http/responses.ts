@@ -19,7 +19,7 @@ import type {
   UserEventDelivery,
 } from 'hearsay'
 import type { MessageArrival } from 'hearsay/admin'
-import { describeStructured } from '../browse/preview.ts'
+import { describeStructured } from '../describe-structured.ts'
 import type { CatalogStats, FederationStats, PayloadsStats } from 'hearsay/plugins'
 import type { HandlerStats } from '../handlers/handler-stats.ts'
 

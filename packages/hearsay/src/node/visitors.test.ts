@@ -68,4 +68,5 @@ it.each([false, true])('gives a visitor the new key of a rotation (strict: %s)',
   }
   await net.settle(rotate())
   expect(visitor.keys.ring).toEqual(app.keys.ring)
+  if (strict) expect(Object.keys(app.publicKeys())).toContain(visitor.name) // so that it can be revoked
 })

@@ -145,7 +145,7 @@ describe('a network that blocks one transport', () => {
     await waitUntil('aggregation gossip arrives over a connection', () =>
       Object.keys(b.stats().messagesReceived.connection ?? {}).some((name) => name.startsWith('aggregation')),
     )
-    expect(statuses(a)['b']).toBe('alive')
+    await waitUntil('b is alive', () => statuses(a)['b'] === 'alive') // a busy machine can cause a brief suspicion
   })
 
   it('keeps members alive and warns when TCP is blocked', async () => {

@@ -21,7 +21,12 @@ async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
   const listeners: ((event: NodeEvent) => void)[] = []
   const onEvent = (listener: (event: NodeEvent) => void): number => listeners.push(listener)
   let now = 0
-  eventLog(logger).setup({ host: { now: () => now++ }, joined: Promise.resolve(), onEvent } as never)
+  eventLog(logger).setup({
+    host: { now: () => now++ },
+    joined: Promise.resolve(),
+    onEvent,
+    membership: { serf: { on() {} } },
+  } as never)
   await Promise.resolve()
   for (const event of events) listeners[0]?.(event)
   return lines

@@ -1,4 +1,4 @@
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, isVisitor } from 'hearsay-common'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
 import type { EvidenceApi, EvidenceEvent } from './api.ts'
@@ -63,8 +63,11 @@ function start(context: PluginContext<EvidenceEvent>, trust: Trust): EvidenceApi
   })
   return {
     revoke: (target, options = {}) => revocations.submit(target, options),
-    publicKeys: () =>
-      Object.fromEntries(context.node.members().map((one) => [one.name, trust.publicKeyOf(one.name) ?? ''])),
+    publicKeys() {
+      const visitors = [...context.membership.swim.layer.members()].map(({ node }) => node).filter(isVisitor)
+      const names = [...context.node.members().map(({ name }) => name), ...visitors]
+      return Object.fromEntries(names.map((name) => [name, trust.publicKeyOf(name) ?? '']))
+    },
     revocations: () => revocations.list(),
     proofs: () => proofs.list(),
   }
