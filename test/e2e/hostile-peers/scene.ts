@@ -142,7 +142,7 @@ export class Scene {
       const response = await fetch(`http://${this.#http}/v1/${path}`, {
         method,
         headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json', connection: 'close' },
-        body: body === undefined ? null : JSON.stringify(body),
+        ...(body !== undefined && { body: JSON.stringify(body) }),
         redirect: 'manual',
         signal: AbortSignal.timeout(DEADLINE_MS),
       })

@@ -39,7 +39,7 @@ export class Host {
       mkdir ${folder}/disk/hearsay; ip netns add ${name}
       ip link add to-${n} up master lan type veth peer name eth0 netns ${name}
       ip -n ${name} link set lo up; ip -n ${name} address add ${ip}/24 dev eth0`)
-    new TestProcess('nsenter', [`--net=/run/netns/${name}`, 'perl', '-MIO::Socket', '-e', APPLICATION])
+    void new TestProcess('nsenter', [`--net=/run/netns/${name}`, 'perl', '-MIO::Socket', '-e', APPLICATION])
     copyFileSync(inProject('deploy/debian/hearsay.yaml'), `${folder}/etc/hearsay.yaml`)
     const targets = { web: 'localhost:80', api: `${GATEWAY}:81`, mail: 'mail.corp.test:82' }
     const services = Object.entries(targets).map(([service, tcp]) => ({
@@ -162,7 +162,9 @@ export class Site {
   }
 
   async expectHealthy(): Promise<void> {
-    await this.until('KV accepts writes', async (host) => /^true/.test(await host.http(`/v1/kv/${host.name}`, {})))
+    await this.until('KV accepts writes', async (host) =>
+      (await host.http(`/v1/kv/${host.name}`, {})).startsWith('true'),
+    )
     await this.until('mail is listed', async (host) => (await host.resolve('mail')) === addressesOf(this.hosts))
     await this.until('there is no finding', async (host) => (await host.findings()).length === 0)
   }

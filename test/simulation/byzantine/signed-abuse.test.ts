@@ -149,7 +149,7 @@ it.each([1, 2])('withstands a member that alters and replays every kind of messa
         context.mount(
           protocol,
           (env, peers) => {
-            const [layer, raw] = [create(env, peers), env as unknown as Env]
+            const [layer, raw] = [create(env, peers), env as Env]
             const send = raw.send.bind(raw)
             const forge = (message: Message): void => {
               const forged = mutate(message, `${protocol.id}/${message.tag}`) as Message
@@ -183,7 +183,7 @@ it.each([1, 2])('withstands a member that alters and replays every kind of messa
     const node = await net.createNode({ name, join: name === 'a' ? [] : 'a', reputation: false, plugins })
     const received: string[] = []
     node.on('warning', ({ code, peer }) => code === 'ERR_BAD_SIGNATURE' && blamed.add(peer))
-    node.topic('t').on('message', ({ from, payload }) => received.push(`${from} ${Buffer.from(payload)}`))
+    node.topic('t').on('message', ({ from, payload }) => received.push(`${from} ${Buffer.from(payload).toString()}`))
     return { node, received, counter: node.crdt('c', GCounter), store: await net.settle(node.store('s')) }
   }
   const honest = [await join('a'), await join('b'), await join('c')]
@@ -203,7 +203,7 @@ it.each([1, 2])('withstands a member that alters and replays every kind of messa
   for (const { node, received, counter, store: replica } of honest) {
     expect([counter.value.value, replica.size, received.length]).toEqual([45, 3, 45])
     for (const [name, { values, writers }] of replica.entries()) {
-      expect([values.map((value) => `${Buffer.from(value)}`), writers]).toEqual([['14'], [name]])
+      expect([values.map((value) => Buffer.from(value).toString()), writers]).toEqual([['14'], [name]])
       expect(received.filter((line) => line.startsWith(name))).toEqual(times(15, (i) => `${name} ${i}`))
       expect(node.catalog.view.instancesOn(name)).toMatchObject([{ port: 14 }])
     }

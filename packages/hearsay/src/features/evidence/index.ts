@@ -65,8 +65,8 @@ function start(context: PluginContext<EvidenceEvent>, trust: Trust): EvidenceApi
     revoke: (target, options = {}) => revocations.submit(target, options),
     publicKeys() {
       const visitors = [...context.membership.swim.layer.members()].map(({ node }) => node).filter(isVisitor)
-      const names = [...context.node.members().map(({ name }) => name), ...visitors]
-      return Object.fromEntries(names.map((name) => [name, trust.publicKeyOf(name) ?? '']))
+      const names = [...context.node.members().map((member) => member.name), ...visitors]
+      return Object.fromEntries(names.map((one) => [one, trust.publicKeyOf(one) ?? '']))
     },
     revocations: () => revocations.list(),
     proofs: () => proofs.list(),

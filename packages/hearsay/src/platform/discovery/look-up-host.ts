@@ -60,7 +60,8 @@ export function socketLookup(
     const all = addresses.map((address) => ({ address, family: isIP(address) }))
     callback(null, options.all ? all : (addresses[0] as string), all[0]?.family)
   }
-  lookUpOrRecall(host).then(onFound, (error: Error) => callback(error, []))
+  const onError = (error: Error): void => callback(error, [])
+  lookUpOrRecall(host).then(onFound, onError)
 }
 
 /**
