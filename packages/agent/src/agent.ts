@@ -68,6 +68,8 @@ export class Agent implements AsyncDisposable {
   readonly strongStore: StrongStore | undefined
   /** Resolves when the agent has stopped, for any reason. */
   readonly closed: Promise<void>
+  /** @internal The error for which the agent has stopped itself. */
+  failure: HearsayError | undefined
   readonly #options: AgentOptions
   readonly #servers: AgentServers
   readonly #dns: DnsServer
@@ -165,6 +167,7 @@ export class Agent implements AsyncDisposable {
     await this.#lock?.acquire().catch((error: HearsayError) => {
       if (error.code !== 'ERR_BUSY') throw error
       this.#log.error({ code: error.code }, error.message)
+      this.failure = error
       void this.close()
     })
   }
@@ -393,6 +396,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #leave(isRestart = false): Promise<LeaveResult> {
+    this.services.stopChecks() // first, because a check may depend on this agent's readiness
     this.#readiness.leave()
     const keepsData = isRestart && this.#options.dataDir !== undefined
     if (this.#leaving === undefined && !keepsData) this.#stores.offerAll()

@@ -81,3 +81,10 @@ it('an agent without stores moves to the corrected datacenter, and keeps its reg
   expect(agent.services.get('web')).toBeDefined()
   expect(readFileSync(join(options.dataDir, '.meta.json'), 'utf8')).toContain('paris')
 })
+
+// regression: empty-file-prevents-start
+it.for(['.meta.json', '.lock/records.mdb'])('an agent replaces an empty %s', async (file) => {
+  writeFileSync(join(dataDir, file), '')
+  await expectData()
+  expect(readFileSync(join(dataDir, file))).not.toHaveLength(0)
+})

@@ -1,12 +1,12 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { access, constants, readFile, rm } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import { HearsayError } from 'hearsay'
 import { fileError, isDiskFailure, writeFileAtomically } from 'hearsay-common/io'
-import { createFolder, NODE_FILES } from 'hearsay-common/node'
+import { createFolder, NODE_FILES, WRITE_GUARDS } from 'hearsay-common/node'
 import { checkFolder, lockFolder } from 'hearsay/admin'
 import { catalog } from 'hearsay/plugins'
-import { assertFormat } from './services/journal.ts'
+import { assertFormat, versionOf } from './services/journal.ts'
 import { listStoreFolders, storeFolder } from './store-folders.ts'
 
 /** The format version of the data directory. Increase it when the format of any file in the directory changes. */
@@ -30,15 +30,41 @@ export interface DataDirLock {
  *   `ERR_FOREIGN_CLUSTER` or `ERR_UNSUPPORTED`.
  */
 export async function openDataDir(path: string, datacenter = 'dc1'): Promise<DataDirLock> {
-  let locking = lockDataDir(path, datacenter)
-  await locking.catch((error: HearsayError) => {
+  try {
+    const lock = await lockDataDir(path, datacenter)
+    return { acquire: async () => {}, close: () => lock.close() }
+  } catch (error) {
     // A read-only directory that no agent has used is a mistake in the configuration.
-    if (!isDiskFailure(error) || !existsSync(error.code === 'ERR_DISK_FULL' ? path : join(path, '.meta.json')))
-      throw error
-  })
+    const isFull = (error as HearsayError).code === 'ERR_DISK_FULL'
+    if (!isDiskFailure(error) || !existsSync(isFull ? path : join(path, '.meta.json'))) throw error
+    return deferLock(resolve(path), datacenter, error)
+  }
+}
+
+/** Makes each write in the directory take the lock first. Without the lock, the write fails with `diskError`. */
+async function deferLock(path: string, datacenter: string, diskError: unknown): Promise<DataDirLock> {
+  const journal = join(path, '.services')
+  const version = await versionOf(journal)
+  const retry = async (previous?: HearsayError): ReturnType<typeof lockDataDir> => {
+    if (previous?.code === 'ERR_BUSY') throw previous
+    const lock = await lockDataDir(path, datacenter, true)
+    if ((await versionOf(journal)) === version) return lock
+    await lock.close()
+    const advice = 'restart this agent, and give each agent its own dataDir'
+    throw new HearsayError('ERR_BUSY', `another agent has changed the data directory ${path}: ${advice}`)
+  }
+  let locking: ReturnType<typeof retry> | undefined
+  const acquire = (): Promise<unknown> => (locking = locking?.catch(retry) ?? retry())
+  const isPartOfLocking = (file: string): boolean => /^\.(?:lock|meta\.json)/.test(relative(path, file))
+  WRITE_GUARDS.set(path, (file) =>
+    isPartOfLocking(file) ? undefined : acquire().catch(() => Promise.reject(diskError)),
+  )
   return {
-    acquire: () => (locking = locking.catch(() => lockDataDir(path, datacenter, true))),
-    close: async () => (await locking.catch(() => undefined))?.close(),
+    acquire,
+    async close() {
+      await (await locking?.catch(() => undefined))?.close()
+      WRITE_GUARDS.delete(path)
+    },
   }
 }
 
@@ -60,6 +86,8 @@ async function lockDataDir(path: string, datacenter: string, isRunning = false):
       throw new HearsayError('ERR_FOREIGN_CLUSTER', `${path} ${problem}: ${advice}`)
     }
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
+    const lockFile = join(path, '.lock', 'records.mdb')
+    if (isEmpty(lockFile)) await rm(lockFile, { force: true })
     lock = await lockFolder(join(path, '.lock'))
     for (const folder of folders) await checkFolder(folder, folder === strong ? 'strong' : 'replicated')
     if (hasMoved && !isRunning) await rm(join(path, SNAPSHOT_FILE), { force: true }) // it lists the former members
@@ -83,9 +111,14 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   ERR_DISK_FULL: 'is on a full disk: free up space',
 }
 
+/** A power failure or a copy to a full disk can leave a file empty. */
+function isEmpty(file: string): boolean {
+  return statSync(file, { throwIfNoEntry: false })?.size === 0
+}
+
 /** Checks the metadata file, and returns its datacenter if the file exists. */
 async function readDatacenter(file: string, path: string): Promise<string | undefined> {
-  if (!existsSync(file)) return undefined
+  if (!existsSync(file) || isEmpty(file)) return undefined
   const saved = await readFile(file, 'utf8').then((text) => {
     try {
       const { format, datacenter: name } = JSON.parse(text) as { format?: unknown; datacenter?: unknown }

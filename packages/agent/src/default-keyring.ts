@@ -4,6 +4,7 @@ import { copyFile, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger, NodeOptions } from 'hearsay'
 import { fileError, isDiskFailure } from 'hearsay-common/io'
+import { assertMayWrite } from 'hearsay-common/node'
 import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
@@ -68,6 +69,7 @@ function hasHeld(path: string, keys: readonly Uint8Array[]): boolean {
  * The move is crash-safe.
  */
 async function carryOver(from: string, to: string, configured: Uint8Array[], files: readonly string[]): Promise<void> {
+  await assertMayWrite(to)
   const { keys: ring, retired } = readKeyring(from)
   const isCurrent = (key: Uint8Array): boolean => !retired.includes(hashKey(key))
   const kept = ring.filter((key) => !from.endsWith(idOf(ring)) || configured.map(hashKey).includes(hashKey(key)))

@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
+import type { AgentOptions } from '../options.ts'
+import { toDefinitions } from '../services/definitions.ts'
 import { checkConfig } from './check-config.ts'
 import { LiveConfig } from './live-config.ts'
 import { loadConfig } from './load-config.ts'
@@ -89,6 +91,46 @@ describe('reloading a configuration', () => {
     })
     await expect(reloading).rejects.toThrow(/db\.json:1/)
     expect(ports).toEqual({ db: 1, web: 2 })
+  })
+})
+
+describe('a reload of a renamed file with a mistake', () => {
+  async function applied(before: object, after: object): Promise<AgentOptions> {
+    const parts = mkdtempSync(join(folder, 'renamed-'))
+    writeFileSync(join(parts, 'old.json'), JSON.stringify(before))
+    const { config } = await LiveConfig.load({ flags: {}, environment: {}, file: parts })
+    rmSync(join(parts, 'old.json'))
+    writeFileSync(join(parts, 'new.json'), JSON.stringify(after))
+    const seen = {}
+    const configure = async (options: AgentOptions) => void (toDefinitions(options) && Object.assign(seen, options))
+    await expect(config.reload({} as HearsayNode, {} as AdjustableLogger, { configure })).rejects.toThrow(/new\.json:1/)
+    return seen
+  }
+
+  // regression: reload-skips-acl-restrictions
+  const [a, b] = [...'ab'].map((digit) => ({ secretSha256: digit.repeat(64), rules: ['kv::write'] }))
+  it.for([
+    [{ tokens: { b, c: { secretFile: join(folder, 'missing'), rules: [] } } }, { b }],
+    [{ tokens: { b: { ...b, rules: ['nonsense'] } } }, { b }],
+    [{ tokens: { b, copy: b } }, { b }],
+    [{ tokens: { b }, anonymous: ['nonsense'] }, { b }],
+    [{ tokns: { a, b } }, { a, b }],
+  ])('applies the restrictions of the ACL (%#)', async ([acl, tokens]) => {
+    const before = { aclOpenLoopback: true, acl: { anonymous: [], tokens: { a, b } } }
+    const after = { aclOpenLoopback: false, acl: { anonymous: [], ...acl } }
+    expect((await applied(before, after)).acl).toEqual({ openLoopback: false, anonymous: [], tokens })
+  })
+
+  // regression: reload-of-renamed-file-deregisters
+  const [web, api] = [{ name: 'web', port: 80, check: { ttl: '1m' } }, { name: 'api' }]
+  it.for([
+    { services: [api, { name: 'web', prot: 80 }] },
+    { services: [api, { ...web, port: 81 }, web] },
+    { services: [api, { name: 'web' }], checks: [{ name: 'moved', serviceId: 'wbe', ttl: '1m' }] },
+    { services: [api], checks: [{ name: 'script', args: ['true'], interval: '1m' }] },
+  ])('removes no service or check, and adds the valid ones (%#)', async (after) => {
+    const { services } = await applied({ services: [web] }, after)
+    expect(services).toMatchObject([{ name: 'web', port: 80, checks: [{ ttlMs: 60_000 }] }, api])
   })
 })
 

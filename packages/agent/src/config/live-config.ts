@@ -7,6 +7,7 @@ import { withValidDefinitions } from '../services/read-settings.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
+import { withValidAcl } from './read-acl.ts'
 
 /** The settings that can change without a restart. */
 const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'acl', 'aclOpenLoopback', 'services', 'checks', 'nodeMeta']
@@ -57,7 +58,8 @@ export class LiveConfig {
     refuseNewPipes()
     const errors: unknown[] = []
     const before = this.#running
-    const settings = withValidDefinitions((await loadConfig(this.#sources)).settings, before, errors)
+    const loaded = await loadConfig(this.#sources)
+    const settings = withValidDefinitions(withValidAcl(loaded.settings, before, errors), before, errors)
     const changed = changedKeys(before, settings)
     const attempt = async (
       keys: string[],

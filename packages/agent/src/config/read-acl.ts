@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { errorMessage } from 'hearsay-common'
 import { ConfigError, readConfiguredFile, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
@@ -21,6 +22,59 @@ export function readAcl(settings: SettingsMap): AclOptions | undefined {
   }
   const openLoopback = settingValue<boolean>(settings, 'aclOpenLoopback')
   return openLoopback === undefined ? acl : { ...acl, openLoopback }
+}
+
+/**
+ * Returns the settings for a reload, in which a mistake in `acl` holds up no restriction. An invalid list keeps its value
+ * in `running`, and a token without a usable secret is left out. The problems are added to `errors`.
+ */
+export function withValidAcl(settings: SettingsMap, running: SettingsMap, errors: unknown[]): SettingsMap {
+  try {
+    readAcl(settings)
+    return settings
+  } catch (error) {
+    errors.push(error)
+  }
+  const toSetting = (acl: object) => ({ value: [{ json: JSON.stringify(acl), origin: 'acl' }], origin: 'acl' })
+  const compile = (acl: object) => orUndefined(() => new Acl(readAcl(new Map([['acl', toSetting(acl)]]))))
+  const old = merge(running)
+  const { tokens = {}, ...others } = orUndefined(() => merge(settings)) ?? old
+  const valid: Record<string, unknown> = {}
+  for (const [key, value] of Object.entries(others)) {
+    const chosen = compile({ [key]: value }) ? value : old[key as keyof AclOptions]
+    if (chosen !== undefined) valid[key] = chosen
+  }
+  const bySecret = new Map<string, [string, unknown]>()
+  for (const [name, wanted] of Object.entries(tokens)) {
+    const token = compile({ tokens: { wanted } }) ? wanted : { ...wanted, rules: old.tokens?.[name]?.rules }
+    const [hash] = compile({ tokens: { token } })?.secretHashes ?? []
+    if (hash === undefined || bySecret.has(hash)) errors.push(new ConfigError('acl', `the token "${name}" is disabled`))
+    else bySecret.set(hash, [name, token])
+  }
+  valid['tokens'] = Object.fromEntries(bySecret.values())
+  const acl = isDeepStrictEqual(valid, old) ? running.get('acl') : toSetting(valid)
+  const rest = new Map([...settings].filter(([key]) => key !== 'acl'))
+  return acl === undefined ? rest : rest.set('acl', acl)
+}
+
+/** Merges the `acl` documents. Throws for an unknown key, because a setting that is in use would seem to be removed. */
+function merge(settings: SettingsMap): AclOptions {
+  let acl: AclOptions = { tokens: {} }
+  for (const { json } of (settings.get('acl')?.value ?? []) as readonly { readonly json: string }[]) {
+    const next = parseObject(json)
+    const { tokens, anonymous: _anonymous, anonymousRemote: _remote, hosts: _hosts, ...others } = next
+    void new Acl(others)
+    acl = { ...acl, ...next, tokens: { ...acl.tokens, ...tokens } }
+  }
+  return acl
+}
+
+function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
 }
 
 function parseObject(json: string): AclOptions {

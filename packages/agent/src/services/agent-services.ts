@@ -35,6 +35,11 @@ export class AgentServices {
   }
 
   /** @internal */
+  stopChecks(): void {
+    this.#registry.stopChecks()
+  }
+
+  /** @internal */
   close(listedMs?: number): Promise<void> {
     this.#isClosed = true
     return this.#registry.close(listedMs)

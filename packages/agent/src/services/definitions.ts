@@ -221,12 +221,15 @@ export function toDefinitions(options: ServiceOptions): Definitions {
   const checks = [...defined.flatMap((entry) => entry.checks), ...(options.checks ?? []).map((check) => toCheck(check))]
   const serviceIds = uniqueIds(services, 'services')
   uniqueIds(checks, 'checks')
-  for (const { id, serviceId, type } of checks) {
-    if (serviceId && !serviceIds.has(serviceId)) reject(`check "${id}" belongs to the unknown service "${serviceId}"`)
-    if (type === 'script' && (options.scriptChecks ?? 'off') === 'off')
-      reject(`check "${id}" runs a program, but script checks are off: set scriptChecks to "local"`)
-  }
+  for (const check of checks) assertRunnable(check, serviceIds.has(check.serviceId), options.scriptChecks)
   return { services, checks }
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if a configured check lacks its service, or may not run its program. */
+export function assertRunnable({ id, serviceId, type }: Check, hasService: boolean, scriptChecks = 'off'): void {
+  if (serviceId && !hasService) reject(`check "${id}" belongs to the unknown service "${serviceId}"`)
+  if (type === 'script' && scriptChecks === 'off')
+    reject(`check "${id}" runs a program, but script checks are off: set scriptChecks to "local"`)
 }
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` if two items have the same id. */

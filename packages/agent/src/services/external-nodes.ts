@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
+import { copyFile, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
 import { catalogHooks, checkFolder } from 'hearsay/admin'
 import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
+import { findTokenDirectory } from '../access/token-files.ts'
 import { diskOf } from '../faults.ts'
-import type { AgentNode } from '../options.ts'
+import type { AgentNode, AgentOptions } from '../options.ts'
 import { invitationsOf } from '../store-invitations.ts'
 import type { LocalService } from './api.ts'
 
@@ -25,6 +29,7 @@ export interface ExternalParts {
 }
 
 const STORE = 'hearsay.external-nodes'
+const RECORDS_FILE = 'records.mdb'
 const SYNC_TIMEOUT_MS = 5000
 /** The interval between warnings while the agent is waiting for the external nodes to load. */
 const LOAD_TIMEOUT_MS = 10_000
@@ -38,17 +43,23 @@ const PEER_TIMEOUT_MS = 2000
 export class ExternalNodes {
   readonly #node: AgentNode
   readonly #folder: string | undefined
+  readonly #tokenDir: string | undefined
   readonly #warn: (warning: NodeWarning) => void
   readonly #stale = new Set<string>()
   #opening: Promise<ReplicatedStore<unknown>> | undefined
-  /** Why the store is only in memory, although the agent has a data directory. */
+  /** Why the store is not in the agent's data directory. */
   #diskError: unknown
+  /** Whether there are saved nodes that could not be read. */
+  #isUnread = false
 
-  constructor(node: AgentNode, folder: string | undefined, warn: (warning: NodeWarning) => void) {
+  constructor(node: AgentNode, { dataDir, tokenDir }: AgentOptions, warn: (warning: NodeWarning) => void) {
     this.#node = node
-    this.#folder = folder
+    this.#folder = dataDir && join(dataDir, '.external-nodes')
+    this.#tokenDir = tokenDir
     this.#warn = warn
-    catalogHooks(node.catalog).loadLocalNodes((isInUse) => (isInUse ? this.#load() : this.#opening))
+    catalogHooks(node.catalog).loadLocalNodes((isInUse) =>
+      isInUse ? this.#load() : this.#opening?.then(() => (this.#isUnread ? this.#load() : undefined)),
+    )
     invitationsOf(node).accept(STORE, () =>
       this.#open().catch((error: unknown) => {
         this.#report('open their store', error)
@@ -105,6 +116,7 @@ export class ExternalNodes {
     while (!this.#node.isClosed) {
       try {
         const store = await this.#open()
+        if (this.#isUnread && invitationsOf(this.#node).peers(STORE).length === 0) throw this.#diskError
         await store.ready({ timeoutMs: LOAD_TIMEOUT_MS })
         return this.#refreshAll(store) // the watch may not have delivered them yet
       } catch (error) {
@@ -130,22 +142,41 @@ export class ExternalNodes {
     return this.#opening
   }
 
-  /** While the disk fails, keeps the store in memory, because the catalog cannot answer without the external nodes. */
+  /** While the disk fails, keeps the store elsewhere, because the catalog cannot answer without the external nodes. */
   async #openStore(previous: ReplicatedStore<unknown> | undefined): Promise<ReplicatedStore<unknown>> {
     const folder = this.#folder
     if (previous !== undefined) await previous.close({ signal: AbortSignal.abort() })
     this.#diskError = undefined
+    this.#isUnread = false
     return this.#node.store(STORE, { codec: 'json', durable: folder }).catch(async (error: unknown) => {
       if (folder === undefined || !isDiskFailure(error)) throw error
-      const inMemory = await this.#node.store(STORE, { codec: 'json' })
+      const substitute = await this.#openCopy(join(folder, RECORDS_FILE))
       this.#diskError = error
       diskOf(this.#node).report('the external nodes', folder, error, async () => {
         await checkFolder(folder, 'replicated')
         this.#opening = undefined
-        await this.#open(inMemory)
+        await this.#open(substitute)
       })
-      return inMemory
+      return substitute
     })
+  }
+
+  /** Opens a temporary copy of the saved store. If there can be none, opens an empty store in memory. */
+  async #openCopy(file: string): Promise<ReplicatedStore<unknown>> {
+    for (const parent of existsSync(file) ? [await findTokenDirectory(this.#tokenDir), tmpdir()] : []) {
+      const durable = parent && (await mkdtemp(join(parent, 'hearsay-')).catch(() => undefined))
+      if (durable === undefined) continue
+      try {
+        await copyFile(file, join(durable, RECORDS_FILE))
+        return await this.#node.store(STORE, { codec: 'json', durable })
+      } catch (error) {
+        this.#report(`copy their store to ${parent}`, error)
+      } finally {
+        await rm(durable, { recursive: true }).catch(() => {}) // the open file stays usable
+      }
+    }
+    this.#isUnread = existsSync(file)
+    return this.#node.store(STORE, { codec: 'json' })
   }
 
   async #follow(store: ReplicatedStore<unknown>): Promise<void> {

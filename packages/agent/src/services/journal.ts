@@ -27,6 +27,8 @@ export class Journal {
   readonly #onFailure: (error: HearsayError) => void
   readonly #faults: Faults | undefined
   readonly #fallback: string | undefined
+  /** The file's version at startup, until the first write. A fallback copy must not supersede another agent's writes. */
+  #loadedVersion: Promise<string> | undefined
   #isCopied = false
   #changes = new Map<string, unknown>()
   /**
@@ -52,6 +54,7 @@ export class Journal {
     this.#records = records
     this.#onFailure = onFailure
     this.#fallback = fallback
+    this.#loadedVersion = versionOf(path)
     this.set(SUPERSEDES, undefined) // saves records that came from the fallback copy
   }
 
@@ -125,12 +128,13 @@ export class Journal {
 
   async #rewrite(): Promise<void> {
     this.#spareBytes = (await this.#writeAll(this.#path)) + SLACK_BYTES
+    this.#loadedVersion = undefined
     if (this.#fallback !== undefined) await rm(this.#fallback).catch(() => {}) // an outdated copy is ignored
   }
 
   async #copy(): Promise<void> {
     if (this.#fallback === undefined || this.#isCopied) return
-    await this.#writeAll(this.#fallback, [SUPERSEDES, await versionOf(this.#path)])
+    await this.#writeAll(this.#fallback, [SUPERSEDES, await (this.#loadedVersion ?? versionOf(this.#path))])
     this.#isCopied = true
   }
 
@@ -154,7 +158,8 @@ export class Journal {
   }
 }
 
-async function versionOf(path: string): Promise<string> {
+/** Returns a text that changes whenever the file does. */
+export async function versionOf(path: string): Promise<string> {
   const stats = await stat(path).catch(() => undefined)
   return [stats?.size, stats?.mtimeMs].join()
 }

@@ -1,8 +1,8 @@
 import { errorMessage } from 'hearsay-common'
-import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
+import { ConfigError, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import type { ServiceOptions } from './api.ts'
 import { readCheck, readService } from './consul-format.ts'
-import { toCheck, toService } from './definitions.ts'
+import { assertRunnable, type Check, reject, toCheck, toService } from './definitions.ts'
 
 /** Converts the `services` and `checks` settings, and validates each definition. @throws {ConfigError} */
 export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'services' | 'checks'> {
@@ -24,30 +24,67 @@ export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'se
   return { services: read('services', readService, toService), checks: read('checks', readCheck, toCheck) }
 }
 
+/** A service or a check in the configuration. */
+interface Entry {
+  readonly key: string
+  readonly document: { readonly json: string; readonly origin: string }
+  /** What the entry defines, as in `service "web"`: itself, and then the checks in it. */
+  readonly ids: readonly string[]
+  readonly checks: readonly Check[]
+}
+
+const KEYS = ['services', 'checks']
+
 /**
- * Returns the settings for a reload. A file with an invalid service or check keeps the definitions that it has in
- * `running`, and its error is added to `errors`.
+ * Returns the settings for a reload, and adds the errors of invalid services and checks to `errors`. While there are
+ * any, nothing in `running` is removed, because an invalid definition may be meant to replace it.
  */
 export function withValidDefinitions(settings: SettingsMap, running: SettingsMap, errors: unknown[]): SettingsMap {
-  const keys = ['services', 'checks']
-  const documentsOf = (map: SettingsMap, key: string) => (map.get(key)?.value ?? []) as readonly { origin: string }[]
-  const fileOf = ({ origin }: { origin: string }): string => origin.replace(/:\d+$/, '')
-  const invalid = new Set<string>()
-  for (const key of keys)
-    for (const document of documentsOf(settings, key))
-      try {
-        readDefinitions(new Map([[key, { value: [document], origin: document.origin }]]))
-      } catch (error) {
-        if (!invalid.has(fileOf(document))) errors.push(error)
-        invalid.add(fileOf(document))
-      }
-  const valid = new Map(settings)
-  for (const key of invalid.size === 0 ? [] : keys) {
-    const kept = documentsOf(running, key).filter((document) => invalid.has(fileOf(document)))
-    const value = [...kept, ...documentsOf(settings, key).filter((document) => !invalid.has(fileOf(document)))]
-    value.sort((a, b) => fileOf(a).localeCompare(fileOf(b)))
-    if (value.length === 0) valid.delete(key)
-    else valid.set(key, { value, origin: key })
+  const errorsBefore = errors.length
+  const scriptChecks = settingValue<string>(running, 'scriptChecks')
+  const wanted = readEntries(settings, errors)
+  const counts = new Map<string, number>()
+  for (const id of wanted.flatMap(({ ids }) => ids)) counts.set(id, (counts.get(id) ?? 0) + 1)
+  const valid = wanted.filter(({ ids, checks, document }) => {
+    try {
+      for (const id of ids) if (counts.get(id) !== 1) reject(`${id} is defined twice: give each its own ID`)
+      for (const check of checks) assertRunnable(check, counts.has(`service "${check.serviceId}"`), scriptChecks)
+      return true
+    } catch (error) {
+      errors.push(new ConfigError(document.origin, errorMessage(error)))
+      return false
+    }
+  })
+  if (errors.length === errorsBefore) return settings
+  const byId = new Map(readEntries(running, []).flatMap((entry) => entry.ids.map((id) => [id, entry] as const)))
+  for (const entry of valid) {
+    const { key, ids, checks } = entry
+    const removes = ids.some((id) => byId.get(id)?.ids.some((old) => !ids.includes(old)))
+    const isOrphan =
+      key === 'checks' && checks.some(({ serviceId }) => serviceId && !byId.has(`service "${serviceId}"`))
+    if (!removes && !isOrphan) for (const id of ids) byId.set(id, entry)
   }
-  return valid
+  const merged = new Map(settings)
+  for (const key of KEYS) {
+    const value = [...new Set(byId.values())].flatMap((entry) => (entry.key === key ? entry.document : []))
+    if (value.length === 0) merged.delete(key)
+    else merged.set(key, { value, origin: key })
+  }
+  return merged
+}
+
+function readEntries(settings: SettingsMap, errors: unknown[]): Entry[] {
+  const entries: Entry[] = []
+  for (const key of KEYS)
+    for (const document of (settings.get(key)?.value ?? []) as readonly Entry['document'][])
+      try {
+        const read = readDefinitions(new Map([[key, { value: [document], origin: document.origin }]]))
+        const [own] = (read.services ?? []).map(toService)
+        const checks = own?.checks ?? (read.checks ?? []).map((check) => toCheck(check))
+        const ids = [...(own ? [`service "${own.service.id}"`] : []), ...checks.map(({ id }) => `check "${id}"`)]
+        entries.push({ key, document, ids, checks })
+      } catch (error) {
+        errors.push(error)
+      }
+  return entries
 }

@@ -3,7 +3,9 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { NODE_FILES } from 'hearsay-common/node'
+import type { Plugin } from 'hearsay/plugin-api'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
@@ -172,6 +174,23 @@ describe('a healthy service', () => {
     await second.services.register({ name: 'written' })
     await second.leave({ restart: true })
     expect((await start()).services.list().map(({ id }) => id)).toEqual([...NAMES, 'unsaved', 'written'])
+  })
+
+  // regression: self-check-fails-during-leave
+  it('is not failed by a check of the readiness of its leaving agent', async () => {
+    const slowLeave: Plugin<object> = {
+      name: 'slow-leave',
+      setup(context) {
+        context.hook('leave', () => sleep(1000))
+        return {}
+      },
+    }
+    const { first } = await createHost({ plugins: [slowLeave] as never })
+    const http = `http://${first.httpAddress}/v1/hearsay/health/ready`
+    await first.services.registerCheck({ name: 'self', http, intervalMs: 100 })
+    await waitUntil('the check passes', () => first.services.check('self')?.status === 'passing')
+    await first.leave({ restart: true })
+    expect(first.services.check('self')?.status).toBe('passing')
   })
 
   it('is listed again after a reboot once its check has passed', async () => {

@@ -237,12 +237,17 @@ export class Registry {
     await this.#context.confirmed?.()
   }
 
+  /** Stops the checks, and discards the results of the probes in flight. */
+  stopChecks(): void {
+    for (const check of this.#checks.values()) check.stop()
+  }
+
   /**
    * @param listedMs - How long other members will keep listing this agent's services after it leaves. If the agent
    * restarts within that time, it can reuse the saved check statuses.
    */
   async close(listedMs?: number): Promise<void> {
-    for (const check of this.#checks.values()) check.stop()
+    this.stopChecks()
     if (listedMs !== undefined) for (const id of this.#checks.keys()) this.saveCheck(id, monotonicMs() + listedMs)
     clearTimeout(this.#batchTimer)
     await Promise.all([this.#journal?.close(), this.#host.scheduler.idle()])

@@ -59,7 +59,7 @@ export class ServiceFeature {
       faultSources: sourcesOf(node),
     }
     this.local = new AgentServices({ ...context, options, saved, log, warn, confirmed })
-    this.external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
+    this.external = new ExternalNodes(node, options, warn)
   }
 
   routes({ blocking, router }: Pick<ConsulApi, 'blocking' | 'router'>): ConsulRoute[] {

@@ -1,6 +1,6 @@
 import { readFileSync, type Stats, statSync } from 'node:fs'
 import { type FileHandle as NativeHandle, mkdir, open, rename, rm, stat, statfs } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { dirname, resolve, sep } from 'node:path'
 import { HearsayError } from '../error-classes.ts'
 import { type FileHandle, type FileStatus, type FileSystem, PRIVATE_FILE_MODE } from '../io/file-system.ts'
 import { errorCode } from './bind-error.ts'
@@ -9,16 +9,34 @@ import { plainView } from './plain-view.ts'
 /** The unit of `Stats.blocks`. */
 const BLOCK_BYTES = 512
 
+type WriteGuard = (path: string) => Promise<unknown> | undefined
+
+/**
+ * For each absolute folder path, a function that runs before a write below it, and rejects to prevent the write. The
+ * map is global, because each package bundles its own copy of this module.
+ */
+export const WRITE_GUARDS: Map<string, WriteGuard> = ((globalThis as Record<symbol, Map<string, WriteGuard>>)[
+  Symbol.for('hearsay.writeGuards')
+] ??= new Map())
+
+/** Rejects if one of the {@link WRITE_GUARDS} forbids a write to `path`. */
+export async function assertMayWrite(path: string): Promise<void> {
+  for (const [folder, guard] of WRITE_GUARDS) if (resolve(path).startsWith(folder + sep)) await guard(resolve(path))
+}
+
 /** The machine's file system. */
 export const NODE_FILES: FileSystem = {
-  open: async (path, flags) => toFileHandle(await open(path, flags, PRIVATE_FILE_MODE)),
+  async open(path, flags) {
+    if (flags !== 'r') await assertMayWrite(path)
+    return toFileHandle(await open(path, flags, PRIVATE_FILE_MODE))
+  },
   stat: (path) =>
     stat(path).then(toFileStatus, (error: unknown) => {
       if (errorCode(error) === 'ENOENT') return undefined
       throw error
     }),
-  rename,
-  remove: (path) => rm(path, { force: true }),
+  rename: (from, to) => assertMayWrite(to).then(() => rename(from, to)),
+  remove: (path) => assertMayWrite(path).then(() => rm(path, { force: true })),
   syncFolderOf: (path) => flushFolder(dirname(path)),
   freeBytes: (path) =>
     statfs(dirname(path)).then(
@@ -87,6 +105,7 @@ function toFileStatus(stats: Stats): FileStatus {
  * The parent is synced to disk, so that the new folder survives a power loss.
  */
 export async function createFolder(folder: string): Promise<void> {
+  await assertMayWrite(folder)
   await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
       throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {

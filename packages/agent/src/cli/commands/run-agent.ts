@@ -49,6 +49,7 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   await agent.closed
   logger.info({ member: node.name }, 'agent stopped')
   process.once('exit', skipStuckLookups)
+  if (agent.failure !== undefined) throw new CliError(EXIT.failed, agent.failure.message)
   if (signals.isLeaving && hasLostData(await agent.leave()))
     throw new CliError(EXIT.partial, 'the agent left with data that no peer confirmed: see the log')
   if (signals.errors > 0) throw new CliError(EXIT.failed, 'the agent had an uncaught exception: see the log')
