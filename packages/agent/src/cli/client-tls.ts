@@ -34,6 +34,7 @@ export async function tlsConnector(options: ClientTls): Promise<(target: NetConn
       host,
       port,
       ...files,
+      allowPartialTrustChain: true,
       ...identity,
       checkServerIdentity: (_, cert) => checkServerIdentity(name, cert),
     })

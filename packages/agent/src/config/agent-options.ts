@@ -34,6 +34,19 @@ import { readDns } from './read-dns.ts'
 
 const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
 
+/** Reads a password file, and returns a function that rereads it. */
+function passwordReader(file: string): () => string {
+  let text = readConfiguredFile(file)
+  return () => {
+    try {
+      text = readConfiguredFile(file)
+    } catch {
+      // The previous password may still be valid. A reload reports the unreadable file.
+    }
+    return text.replace(/\r?\n$/, '')
+  }
+}
+
 /** Reads the settings `strongStore` and `etcd`. @throws {ConfigError} */
 function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined {
   const store = settings.get('strongStore')
@@ -47,7 +60,7 @@ function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined 
   const { prefix, user, passwordFile, ...tls } = (coerceSettings(etcd, ETCD_SETTINGS) ?? {}) as Record<string, string>
   const options = { endpoints: target.split(','), prefix, user, tls: Object.keys(tls).length > 0 ? tls : undefined }
   try {
-    return { etcd: { ...options, password: passwordFile && readConfiguredFile(passwordFile).replace(/\r?\n$/, '') } }
+    return { etcd: { ...options, password: passwordFile && passwordReader(passwordFile) } }
   } catch (error) {
     throw new ConfigError(etcd?.origin ?? '', `the password file cannot be read: ${errorMessage(error)}`)
   }

@@ -1,6 +1,7 @@
-import { HearsayError } from 'hearsay'
+import { X509Certificate } from 'node:crypto'
+import { type EtcdOptions, HearsayError } from 'hearsay'
 import { checkConfiguration } from 'hearsay/admin'
-import { readCredentials } from 'hearsay-common/node'
+import { readAuthorities, readCredentials } from 'hearsay-common/node'
 import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
@@ -21,7 +22,7 @@ export interface CheckedConfig {
  * Validates settings as `createAgent()` would, without binding any ports.
  *
  * @param origin - The location to report if an error is not tied to one setting.
- * @throws {ConfigError} If an agent could not start with these settings, or could not use `httpsTls` or `checkTls`.
+ * @throws {ConfigError} If an agent could not start with these settings, or could not use its TLS files.
  * @example
  * const { settings } = await loadConfig({ flags: {}, environment: {}, file: 'hearsay.yaml' })
  * const { options } = checkConfig(settings, 'hearsay.yaml')
@@ -45,4 +46,16 @@ function checkAgent(options: AgentOptions): void {
   checkServiceOptions(options)
   if (options.httpsTls !== undefined) readHttpsFiles(options.httpsTls)
   if (options.checkTls !== undefined) readCredentials(options.checkTls)
+  if (options.strongStore !== undefined && 'etcd' in options.strongStore) checkEtcdFiles(options.strongStore.etcd)
+}
+
+function checkEtcdFiles({ user, tls: { ca, cert, key } = {} }: EtcdOptions): void {
+  if (ca !== undefined) readAuthorities(ca)
+  if (cert === undefined || key === undefined) return
+  const { subject } = new X509Certificate(readCredentials({ cert, key }).cert).toLegacyObject()
+  if (user !== undefined && subject?.CN)
+    throw new HearsayError(
+      'ERR_BAD_CERTIFICATE',
+      `with authentication on, etcd's JSON gateway rejects ${cert}: issue a certificate without a Common Name (CN)`,
+    )
 }

@@ -299,7 +299,8 @@ describe('the strong store', () => {
     const file = writeConfig(
       `strongStore: etcd:https://a:1,https://b:2\netcd: { user: app, ca: /ca.pem, passwordFile: ${passwordFile} }`,
     )
-    const etcd = { endpoints: ['https://a:1', 'https://b:2'], user: 'app', password: 'secret', tls: { ca: '/ca.pem' } }
+    const password = expect.toSatisfy((read: () => string) => read() === 'secret')
+    const etcd = { endpoints: ['https://a:1', 'https://b:2'], user: 'app', password, tls: { ca: '/ca.pem' } }
     expect(await load({ file })).toEqual({ strongStore: { etcd } })
   })
 

@@ -1,10 +1,17 @@
-import { constants, X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import type { IncomingMessage, Server, ServerOptions } from 'node:http'
 import type { Socket } from 'node:net'
-import { type SecureContextOptions, TLSSocket } from 'node:tls'
+import { TLSSocket } from 'node:tls'
 import { HearsayError, type Logger } from 'hearsay'
 import { checkOptions } from 'hearsay-common'
-import { type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay-common/node'
+import {
+  type Credentials,
+  readAuthorities,
+  readCredentials,
+  setServerCredentials,
+  WatchedFiles,
+  withCurrentAuthorities,
+} from 'hearsay-common/node'
 
 /**
  * The paths of the PEM files for HTTPS. The files are reloaded when they are replaced, and when `agent.reload()` is
@@ -42,16 +49,11 @@ export function checkHttps({
 }
 
 /** Reads and validates the files. @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
-export function readHttpsFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureContextOptions {
+export function readHttpsFiles({ cert, key, clientCa }: HttpsFiles): Credentials {
   const credentials = readCredentials({ cert, key })
   if (!(new X509Certificate(credentials.cert).keyUsage?.includes(SERVER_AUTH) ?? true))
     throw new HearsayError('ERR_BAD_CERTIFICATE', `${cert} is not for servers: issue one with the key usage serverAuth`)
-  return {
-    ...credentials,
-    ...(clientCa !== undefined && { ca: readAuthorities(clientCa) }),
-    // Node.js considers a resumed session authorized, even if its client never had a certificate.
-    secureOptions: constants.SSL_OP_NO_TICKET,
-  }
+  return { ...credentials, ...(clientCa !== undefined && { ca: readAuthorities(clientCa) }) }
 }
 
 /** The TLS side of the HTTPS port. The port refuses clients until the files are valid. */
@@ -68,9 +70,10 @@ export class Https {
       served = loaded.cert
       return loaded
     }
-    this.files = new WatchedFiles(
+    this.files = new WatchedFiles<Credentials | undefined>(
       Object.values(files),
       load,
+      (previous) => previous && withCurrentAuthorities(previous, files.clientCa),
       ({ message, ...fields }) => log.warn(fields, message),
       () => undefined,
     )
@@ -84,10 +87,10 @@ export class Https {
    * @param onPlainText - Gets the connections of clients that do not speak TLS.
    */
   createServer(options: ServerOptions, timeoutMs: number, onPlainText: (socket: Socket) => void): Server {
-    let loaded = this.files.current
+    let loaded: Credentials | undefined
     // A failed handshake would not show a client what is wrong with its certificate, so `refusal()` checks it.
     const tls = { requestCert: this.#needsCertificate, rejectUnauthorized: false, handshakeTimeout: timeoutMs }
-    const server = process.getBuiltinModule('node:https').createServer({ ...options, ...loaded, ...tls })
+    const server = process.getBuiltinModule('node:https').createServer({ ...options, ...tls })
     const [startTls] = server.listeners('connection') as [(socket: Socket) => void]
     return server.off('connection', startTls).on('connection', (socket: Socket) => {
       const destroy = (): void => void socket.destroy()
@@ -96,7 +99,7 @@ export class Https {
         if (bytes[0] !== TLS_HANDSHAKE) return onPlainText(socket)
         if (this.files.current === undefined) return destroy()
         socket.setTimeout(0).pause().unshift(bytes)
-        if (loaded !== this.files.current) server.setSecureContext((loaded = this.files.current))
+        if (loaded !== this.files.current) setServerCredentials(server, (loaded = this.files.current))
         startTls.call(server, socket)
       })
     })

@@ -1,6 +1,6 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import { createSecureContext, type SecureContext, type SecureContextOptions, type Server } from 'node:tls'
 import { HearsayError } from '../error-classes.ts'
 import { errorMessage, type NodeWarning } from '../errors.ts'
 import type { WatchedFiles } from './watched-files.ts'
@@ -42,7 +42,7 @@ export function readCredentials(
 ): Credentials {
   const [cert, key] = [readPem(files.cert), readPem(files.key)]
   const authorities = files.ca === undefined ? undefined : parseCertificates(readPem(files.ca), files.ca)
-  const ca = authorities?.map(toTrustAnchor).join('')
+  const ca = authorities?.join('')
   const [leaf, ...intermediates] = parseCertificates(cert, files.cert) as [X509Certificate, ...X509Certificate[]]
   const [from, until] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)]
   if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
@@ -53,7 +53,7 @@ export function readCredentials(
     throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
   const times = { expiresAt: until, overdueAt: until - Math.min((until - from) / 5, MAX_NOTICE_MS) }
   try {
-    return { cert, key, ca, context: createSecureContext({ cert, key, ca }), certFile: files.cert, ...times }
+    return { cert, key, ca, context: createTlsContext({ cert, key, ca }), certFile: files.cert, ...times }
   } catch (error) {
     throw badCertificate(files.cert, `cannot be used: ${errorMessage(error)}`, error)
   }
@@ -61,20 +61,34 @@ export function readCredentials(
 
 /** Reads a file of CA certificates. @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
 export function readAuthorities(file: string): string {
-  return parseCertificates(readPem(file), file).map(toTrustAnchor).join('')
+  return parseCertificates(readPem(file), file).join('')
 }
 
-/** What `openssl x509 -addtrust serverAuth -addtrust clientAuth` appends to a certificate. */
-const TRUST_SETTINGS = '3016301406082b0601050507030106082b06010505070302'
+/** Creates a TLS context that trusts the CAs in `ca`, including an intermediate CA without its root. */
+export function createTlsContext({ cert, key, ca }: Pick<SecureContextOptions, 'cert' | 'key' | 'ca'>): SecureContext {
+  return createSecureContext({ cert, key, ca, allowPartialTrustChain: true })
+}
+
+/** Applies credentials to a server's new connections, with the same trust as {@link createTlsContext}. */
+export function setServerCredentials(server: Server, { cert, key, ca }: Credentials): void {
+  // Node.js considers a resumed session authorized, even if its certificate has expired or was never presented.
+  server.setSecureContext({ cert, key, ca, secureOptions: constants.SSL_OP_NO_TICKET })
+  // Servers ignore `allowPartialTrustChain`. Should this private API go away, a CA without its root is rejected.
+  // Trust settings on the CA are no substitute: OpenSSL then skips its dates and its key usage.
+  Reflect.get(server, '_sharedCreds')?.context?.setAllowPartialTrustChain?.()
+}
 
 /**
- * Returns a CA certificate as PEM. OpenSSL trusts an intermediate CA without its root only if it has trust settings.
- * The option `allowPartialTrustChain` would do the same, but the TLS servers of Node.js ignore it.
+ * Returns earlier credentials with the CAs that are now in `file`, so that an invalid new certificate does not keep a
+ * removed CA trusted. Returns them unchanged if that file is unusable too.
  */
-function toTrustAnchor(authority: X509Certificate, _index: number, all: readonly X509Certificate[]): string {
-  if (!authority.ca || all.some((other) => authority.checkIssued(other))) return authority.toString()
-  const base64 = Buffer.concat([authority.raw, Buffer.from(TRUST_SETTINGS, 'hex')]).toString('base64')
-  return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END TRUSTED CERTIFICATE-----\n`
+export function withCurrentAuthorities<T extends Pick<Credentials, 'ca' | 'context'>>(previous: T, file?: string): T {
+  try {
+    const ca = file === undefined ? undefined : readAuthorities(file)
+    return ca === previous.ca ? previous : { ...previous, ca, context: createTlsContext({ ...previous, ca }) }
+  } catch {
+    return previous
+  }
 }
 
 /**

@@ -6,8 +6,8 @@ const POLL_INTERVAL_MS = 2000
 const RELOAD_DELAY_MS = 1000
 
 /**
- * A value loaded from TLS files, and reloaded when the files are replaced. If the new files are invalid, the previous
- * value stays in use.
+ * A value loaded from TLS files, and reloaded when the files are replaced. If the new files are invalid, a fallback
+ * is derived from the previous value.
  */
 export class WatchedFiles<T> {
   current: T
@@ -15,10 +15,12 @@ export class WatchedFiles<T> {
   problem: string | undefined
   readonly #paths: ReadonlySet<string>
   readonly #load: () => T
+  readonly #fallback: (previous: T) => T
   readonly #warn: (warning: NodeWarning) => void
   #timer: NodeJS.Timeout | undefined
 
   /**
+   * @param fallback - Returns the value to use after `load` has failed.
    * @param warn - Called once for each new problem.
    * @param initial - Returns the first value. Default: `load`.
    * @throws Any error that `initial` throws.
@@ -26,12 +28,14 @@ export class WatchedFiles<T> {
   constructor(
     paths: readonly (string | undefined)[],
     load: () => T,
+    fallback: (previous: T) => T,
     warn: (warning: NodeWarning) => void,
     initial: () => T = load,
   ) {
     this.current = initial()
     this.#paths = new Set(paths.filter((path) => path !== undefined))
     this.#load = load
+    this.#fallback = fallback
     this.#warn = warn
     for (const path of this.#paths) watchFile(path, { persistent: false, interval: POLL_INTERVAL_MS }, this.#schedule)
   }
@@ -42,6 +46,7 @@ export class WatchedFiles<T> {
       this.current = this.#load()
       this.problem = undefined
     } catch (error) {
+      this.current = this.#fallback(this.current)
       this.problem = errorMessage(error)
       this.#schedule() // a certificate that is not yet valid becomes valid without a change
       throw error

@@ -20,6 +20,9 @@ const FRAMING_HEADER = /^(?:connection|content-length|expect|transfer-encoding|u
 /** Lenient parsing is safe here, because a connection carries one response, which is not passed on. */
 const PARSER_OPTIONS = { insecureHTTPParser: true, maxHeaderSize: 65_536 }
 const MAX_STATUS_LINE_BYTES = 256
+/** Shorter query values, as in `?full=1`, are not treated as secrets. */
+const MIN_SECRET_LENGTH = 4
+const MAX_SEARCHED_QUERY_LENGTH = 4096
 
 /** One request in a chain of redirects. */
 interface Hop {
@@ -39,7 +42,10 @@ export async function probeHttp(check: Check, signal: AbortSignal, tls: CheckTls
     const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
     const text = await readBeginning(response)
     const output = url.search === '' ? text : text.replaceAll(url.search, '?***') // error pages repeat the URL
-    return { status, output: `${what}: ${code} ${statusMessage} Output: ${output}` }
+    const reply = mayRepeatQuery(`${statusMessage} ${output}`, url)
+      ? '(hidden: may repeat the query)'
+      : `${statusMessage} Output: ${output}`
+    return { status, output: `${what}: ${code} ${reply}` }
   } catch (error) {
     return failure(what, error, signal)
   }
@@ -54,6 +60,22 @@ function redactUrl(url: string): string {
     .replace(/#.*/s, '')
     .replace(/\?.*/s, '?***')
     .replace(/^(\w+:\/+)[^/]*@/, '$1***@')
+}
+
+/**
+ * Returns whether a text may contain a value of the URL's query. Escaping leaves letters and digits alone, so this looks
+ * for the beginning of each run of them. Short runs count only in a value that has no long one.
+ */
+function mayRepeatQuery(text: string, url: URL): boolean {
+  if (url.search.length > MAX_SEARCHED_QUERY_LENGTH) return true
+  const lowerCase = text.toLowerCase()
+  const appears = (run: string): boolean => lowerCase.includes(run.slice(0, MIN_SECRET_LENGTH + 1))
+  return [...url.searchParams].some(([name, value]) => {
+    const secret = /^=*$/.test(value) ? name : value
+    const runs = secret.toLowerCase().split(/[^a-z\d]+/)
+    const long = runs.filter((run) => run.length >= MIN_SECRET_LENGTH)
+    return long.length > 0 ? long.some(appears) : secret.length >= MIN_SECRET_LENGTH && runs.every(appears)
+  })
 }
 
 async function follow(check: Check, first: Hop, signal: AbortSignal, tls: CheckTls): Promise<IncomingMessage> {

@@ -56,6 +56,25 @@ describe.concurrent('an HTTP check', () => {
     expect(results[2]).toMatch(/^critical: HTTP GET http:\/\/\*\*\*@.*500/)
   })
 
+  // regression: escaped-query-in-check-output
+  it.each<[string, (url: string) => string]>([
+    ['as HTML', (url) => url.replaceAll('&', '&amp;')],
+    ['encoded', encodeURIComponent],
+    ['decoded', decodeURIComponent],
+    ['in lower case', (url) => url.toLowerCase()],
+    ['in part', (url) => url.slice(2, -1)],
+  ])('hides a query that is echoed %s', async (_, echo) => {
+    const http = await serve(({ url = '' }, response) => response.writeHead(200, echo(url)).end(echo(url)))
+    const hidden = '(hidden: may repeat the query)'
+    for (const query of ['a=1&key=SECRET%2Fx', 'a&SECRET%3D', 'a&key=S%2FE%2FC'])
+      expect(await run({ http: `${http}/?${query}` })).toBe(`passing: HTTP GET ${http}/?***: 200 ${hidden}`)
+  })
+
+  it('shows a response that does not repeat the query', async () => {
+    const http = await serve((_, response) => response.end('1 key'))
+    expect(await run({ http: `${http}/?a=1&key=SECRET` })).toMatch(/200 OK Output: 1 key$/)
+  })
+
   it('follows ten redirects, and keeps its headers from other origins', async () => {
     const other = await serve((request, response) => response.end(String(request.headers['x-token'])))
     const http = await serve(({ url }, response) =>

@@ -15,11 +15,13 @@ const MAX_MESSAGE_BYTES = 134_217_728
  * the request.
  */
 const REFUSALS: readonly unknown[] = [3, 7, 16]
+const COMMON_NAME_REFUSAL =
+  'with authentication on, its JSON gateway rejects this client certificate: issue one without a Common Name (CN)'
 
 /** The credentials for etcd's role-based access control. */
 export interface EtcdUser {
   readonly name: string
-  readonly password: string
+  readonly password: string | (() => string)
 }
 
 /** An error in an etcd response. In a streamed response, etcd 3.4 puts the code in `grpc_code`. */
@@ -59,6 +61,7 @@ export class Gateway {
     const response = await this.#send(path, JSON.stringify(body), token, signal)
     try {
       for await (const line of lines(response)) {
+        if (line.startsWith('CommonName of client')) throw this.error('ERR_UNAVAILABLE', COMMON_NAME_REFUSAL)
         if (!line.startsWith('{')) throw new Error(`HTTP status ${response.statusCode}: ${line.slice(0, 200)}`)
         const message = JSON.parse(line) as Failure & { readonly result?: T; readonly error?: Failure | string }
         if (typeof message.error === 'object') throw this.failure(message.error)
@@ -110,9 +113,10 @@ export class Gateway {
     }
   }
 
-  async #logIn(user: EtcdUser): Promise<string | undefined> {
+  async #logIn({ name, password }: EtcdUser): Promise<string | undefined> {
     this.#nextLoginAt = Number.POSITIVE_INFINITY
     try {
+      const user = { name, password: typeof password === 'string' ? password : password() }
       return (await this.call<{ token: string }>('auth/authenticate', user, AbortSignal.timeout(LOGIN_TIMEOUT_MS)))
         .token
     } catch (error) {
@@ -136,6 +140,7 @@ export class Gateway {
         keepAlive: true,
         timeout: 30_000,
         lookup: socketLookup,
+        ...(isSecure && { maxCachedSessions: 0 }), // a resumed session would skip the check of the certificate
       }),
       request,
     }))

@@ -1,11 +1,22 @@
 import type { SecureContext } from 'node:tls'
 import { badOption, checkOptions } from 'hearsay-common'
-import { NODE_CLOCK, readAuthorities, readCredentials } from 'hearsay-common/node'
+import {
+  createTlsContext,
+  type Credentials,
+  NODE_CLOCK,
+  readAuthorities,
+  readCredentials,
+  withCurrentAuthorities,
+} from 'hearsay-common/node'
 import { checkRange, StrongClient, type StrongStore } from '../../features/strong-store/index.ts'
 import { EtcdBackend } from './backend.ts'
 import { Gateway } from './gateway.ts'
 
 const TLS_REFRESH_MS = 2000
+const PASSWORD = {
+  expected: 'a string or a function',
+  test: (value: unknown) => typeof value === 'string' || typeof value === 'function',
+}
 
 /** Options for {@link etcdStore}. */
 export interface EtcdOptions {
@@ -20,7 +31,8 @@ export interface EtcdOptions {
    * `prefix`. Default: none.
    */
   readonly user?: string | undefined
-  readonly password?: string | undefined
+  /** The user's password, or a function that returns the current one. The function is called for each login. */
+  readonly password?: string | (() => string) | undefined
   /**
    * The paths of PEM files for `https` endpoints. Default: the system's certificate authorities, and no client
    * certificate. Replaced files apply to new connections. Without usable files, calls fail with `ERR_UNAVAILABLE`.
@@ -43,7 +55,7 @@ export interface EtcdOptions {
  * await store.close()
  */
 export function etcdStore(options: EtcdOptions): StrongStore {
-  checkOptions(options, { endpoints: 'array', prefix: 'string', user: 'string', password: 'string', tls: 'object' })
+  checkOptions(options, { endpoints: 'array', prefix: 'string', user: 'string', password: PASSWORD, tls: 'object' })
   const { endpoints = [], prefix = 'hearsay/', user, password, tls } = options as Partial<EtcdOptions>
   const urls = Array.from(endpoints, parseEndpoint)
   checkRange({ prefix })
@@ -70,16 +82,17 @@ function tlsReader(tls: NonNullable<EtcdOptions['tls']>): () => SecureContext {
   checkOptions(tls, { ca: 'string', cert: 'string', key: 'string' })
   if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
   const files = tls.cert === undefined ? undefined : { cert: tls.cert, key: tls.key as string }
-  let loaded: { readonly context: SecureContext; readonly expiresAt: number } | undefined
+  let loaded: Pick<Credentials, 'ca' | 'context' | 'expiresAt'> | undefined
   let refreshAt = 0
   return () => {
     if (loaded !== undefined && performance.now() < refreshAt) return loaded.context
     try {
       const { cert, key, expiresAt = Infinity } = (files && readCredentials(files)) ?? {}
-      const ca = tls.ca === undefined ? undefined : readAuthorities(tls.ca)
-      loaded = { context: process.getBuiltinModule('node:tls').createSecureContext({ ca, cert, key }), expiresAt }
+      const pem = { cert, key, ca: tls.ca === undefined ? undefined : readAuthorities(tls.ca) }
+      loaded = { ...pem, context: createTlsContext(pem), expiresAt }
     } catch (error) {
       if (loaded === undefined || Date.now() >= loaded.expiresAt) throw error
+      loaded = withCurrentAuthorities(loaded, tls.ca)
     }
     refreshAt = performance.now() + TLS_REFRESH_MS
     return loaded.context

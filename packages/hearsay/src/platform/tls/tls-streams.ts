@@ -1,11 +1,19 @@
 import { createServer as createTcpServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import type { NodeWarning } from 'hearsay-common'
-import { type Credentials, HandshakeGate, readCredentials, type TlsFiles, WatchedFiles } from 'hearsay-common/node'
+import {
+  type Credentials,
+  HandshakeGate,
+  readCredentials,
+  setServerCredentials,
+  type TlsFiles,
+  WatchedFiles,
+  withCurrentAuthorities,
+} from 'hearsay-common/node'
 
 /** Callbacks for TLS errors. */
 export interface TlsListener {
-  /** Called when the TLS files have changed and are now invalid. The previous credentials stay in use. */
+  /** Called when the TLS files have changed and are now invalid. The previous certificate stays in use. */
   readonly onBadFiles: (warning: NodeWarning) => void
   /** Called when an inbound handshake fails, for example because the peer has no valid certificate. */
   onRejected(code: string, reason: string, host: string): void
@@ -22,7 +30,12 @@ export class TlsStreams {
 
   /** @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
   constructor(files: TlsFiles, handshakeTimeoutMs: number, listener: TlsListener) {
-    this.files = new WatchedFiles([files.cert, files.key, files.ca], () => readCredentials(files), listener.onBadFiles)
+    this.files = new WatchedFiles(
+      [files.cert, files.key, files.ca],
+      () => readCredentials(files),
+      (previous) => withCurrentAuthorities(previous, files.ca),
+      listener.onBadFiles,
+    )
     this.#listener = listener
     this.#handshakeTimeoutMs = handshakeTimeoutMs
   }
@@ -36,9 +49,9 @@ export class TlsStreams {
 
   /** @param onConnection - Called for each accepted connection, after the peer is authenticated. */
   createServer(onConnection: (socket: Socket) => void): Server {
-    let loaded = this.files.current
+    let loaded: Credentials | undefined
     const clientAuth = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: this.#handshakeTimeoutMs }
-    const tls = createServer({ ...loaded, ...clientAuth })
+    const tls = createServer(clientAuth)
     const gate = new HandshakeGate((reason, host) =>
       this.#listener.onRejected('ERR_TOO_MANY_CONNECTIONS', reason, host),
     )
@@ -51,7 +64,7 @@ export class TlsStreams {
       socket.destroy()
     })
     return createTcpServer((socket) => {
-      if (loaded !== this.files.current) tls.setSecureContext((loaded = this.files.current))
+      if (loaded !== this.files.current) setServerCredentials(tls, (loaded = this.files.current))
       if (gate.admit(socket)) tls.emit('connection', socket)
     })
   }
