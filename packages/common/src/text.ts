@@ -34,6 +34,7 @@ export function nearest(name: string, known: readonly string[], maxDistance: num
   let best: string | undefined
   let bestDistance = maxDistance + 1
   for (const candidate of known) {
+    if (name.length - candidate.length >= bestDistance) continue // a peer can send a very long name
     const distance = editDistance(name, candidate)
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance]
   }

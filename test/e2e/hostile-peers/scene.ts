@@ -16,6 +16,7 @@ import { freePorts } from '../../support/free-ports.ts'
 import { builtScript, HEARSAY } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import { type Attack, PAGE } from './attacks.ts'
+import { type HostileCatalog, RAW_CATALOG } from './catalogs.ts'
 
 /** What the hostile peer is to the agent. A member also poses as a gateway, and serves the strong store. */
 export type Role = 'member' | 'strict member' | 'datacenter'
@@ -50,6 +51,8 @@ export class Scene {
   #isInvalidSessionGone = async (): Promise<boolean> => true
   #http = ''
   #dns = ''
+  #gossip = ''
+  readonly #operator = createKeyPair()
   #agent: TestProcess | undefined
   #peer: Pick<HearsayNode, 'request' | 'setTags'> | undefined
 
@@ -64,11 +67,12 @@ export class Scene {
 
   /** Starts the agent and the peer. Start one scene at a time. */
   async start(): Promise<void> {
-    const [http = '', dns = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+    const [http = '', dns = '', gossip = ''] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
     this.#http = http
     this.#dns = dns
+    this.#gossip = gossip
     const isWan = this.role === 'datacenter'
-    const args = ['--name', 'victim', '--datacenter', 'paris', '--bind', bind, '--http', http, '--dns', dns]
+    const args = ['--name', 'victim', '--datacenter', 'paris', '--bind', gossip, '--http', http, '--dns', dns]
     args.push(
       '--token-dir',
       this.#folder,
@@ -118,6 +122,44 @@ export class Scene {
     if (isSustained) await this.#until('the agent stops asking', () => performance.now() - (armed.hitAt ?? 0) > 300)
     this.#armed = undefined
     await this.http('hearsay/health/live')
+  }
+
+  /** Replaces the peer with a member that publishes a catalog, changes its node, restarts with other entries and leaves. */
+  async publish(hostile: HostileCatalog, failsFirst: boolean): Promise<void> {
+    await Promise.all(this.#nodes.splice(0).map((node) => node.close()))
+    const { name, entries, isOfNodes, isTooLarge } = hostile
+    const strict = this.role === 'strict member' && { strict: this.#identity(name) }
+    const options = { name, bind: `127.0.0.1:${(await freePorts(1))[0]}`, key: this.key, ...strict }
+    const isRefused = () => isTooLarge === true && this.#agent?.output.includes(`catalog entries of ${name}`) === true
+    const step = async (what: string, expected: string, act: () => unknown): Promise<void> => {
+      this.#step = `the catalog "${name}" ${what}`
+      await act()
+      await this.#until(this.#step, async () => {
+        const response = await fetch(`http://${this.#http}/v1/health/node/${name}-probe`, {
+          headers: { connection: 'close' },
+        })
+        return (await response.text()).includes(expected) || isRefused()
+      })
+      await this.http('catalog/services')
+    }
+    for (const run of isTooLarge ? [0] : [0, 1]) {
+      const node = await createNode({ ...options, plugins: [RAW_CATALOG] })
+      this.#nodes.push(node)
+      const describe = (address: string): void => {
+        node.write(`${name}\n`, { address })
+        node.write(`${name}-probe\n`, { address, checks: [{ id: address, status: 'passing' }] })
+      }
+      node.write('', [3_600_000, false])
+      describe(`first-${run}`)
+      for (let i = run * entries; i < (run + 1) * entries; i++)
+        node.write(isOfNodes ? `n${i}\n` : `${name}\n${i}`, hostile.value(i))
+      await step(run === 0 ? 'arrives' : 'restarts', `first-${run}`, () => node.join(this.#gossip))
+      if (isTooLarge || run === 1) return step('leaves', '', () => node.leave())
+      await step('changes', 'moved-9', async () => {
+        for (let i = 0; i < 10; i++) await sleep(60, describe(`moved-${i}`))
+      })
+      await step('fails', failsFirst ? 'critical' : '', () => node.close())
+    }
   }
 
   /** Sends a hostile request to the agent. */
@@ -172,6 +214,12 @@ export class Scene {
     rmSync(this.#folder, { recursive: true })
   }
 
+  #identity(name: string) {
+    const { publicKey, privateKey } = createKeyPair()
+    const certificate = issueCertificate({ name, publicKey, operatorKey: this.#operator.privateKey })
+    return { privateKey, certificate, operators: [this.#operator.publicKey] }
+  }
+
   /** Returns the flags that connect the agent to the peer. */
   async #startPeer(): Promise<string[]> {
     const pool = { bind, profile: 'wan', label: 'wan', key: this.key } as const
@@ -188,19 +236,13 @@ export class Scene {
     }
     if (this.role === 'datacenter') return ['--wan-bind', bind, '--wan-join', await this.#intercepted(startLondon)]
     const wan = await createNode({ ...pool, name: 'mallory.paris', join: await startLondon() })
-    const operator = createKeyPair()
-    const identity = (name: string) => {
-      const { publicKey, privateKey } = createKeyPair()
-      const certificate = issueCertificate({ name, publicKey, operatorKey: operator.privateKey })
-      return { privateKey, certificate, operators: [operator.publicKey] }
-    }
     const isStrict = this.role === 'strict member'
     const address = await this.#intercepted(async () => {
       const node = await createNode({
         name: 'mallory',
         bind,
         key: this.key,
-        ...(isStrict && { strict: identity('mallory') }),
+        ...(isStrict && { strict: this.#identity('mallory') }),
         plugins: [
           store(),
           catalog({ datacenter: 'paris' }),
@@ -227,11 +269,11 @@ export class Scene {
       await node.topic('t').publish('message')
       return node.address
     })
-    const { privateKey, certificate } = identity('victim')
+    const { privateKey, certificate } = this.#identity('victim')
     const strict = [
       `--strict-key-file=${this.#file('key', privateKey)}`,
       `--strict-certificate-file=${this.#file('certificate', certificate)}`,
-      `--strict-operator=${operator.publicKey}`,
+      `--strict-operator=${this.#operator.publicKey}`,
     ]
     return ['--join', address, '--strong-store', 'embedded:mallory', ...(isStrict ? strict : [])]
   }

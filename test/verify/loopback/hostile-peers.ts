@@ -1,4 +1,5 @@
 import { GENERIC, mutation, SILENCE } from '../../e2e/hostile-peers/attacks.ts'
+import { CATALOGS } from '../../e2e/hostile-peers/catalogs.ts'
 import { EXEMPT, KINDS, namesInSource } from '../../e2e/hostile-peers/kinds.ts'
 import { Scene } from '../../e2e/hostile-peers/scene.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -20,6 +21,15 @@ export const check: Check = {
       const run = (scene: Scene, index: number) =>
         attack(scene, index, size, report, signal).catch((error) => scene.problems.add(String(error)))
       await Promise.all(scenes.map(run))
+      const publish = async (scene: Scene, index: number): Promise<void> => {
+        // Both modes get the first two catalogs, and share the others.
+        for (const one of CATALOGS.filter((_, i) => i < 2 || (size === 'full' && i % 2 === index))) {
+          signal.throwIfAborted()
+          report.progress(`${scene.role}: the catalog "${one.name}"`)
+          await scene.publish(one, size === 'full').catch((error) => scene.problems.add(String(error)))
+        }
+      }
+      await Promise.all(scenes.filter(({ role }) => role !== 'datacenter').map(publish))
       for (const scene of scenes) judge(scene, report)
     } finally {
       await Promise.all(scenes.map((scene) => scene.close()))

@@ -1,6 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { encodeRecord, LIMITS, toNode, toService } from 'hearsay/admin'
+import { type catalogHooks, checkCatalogRoom, encodeRecord, LIMITS, toNode, toService, weightOf } from 'hearsay/admin'
 import type { HealthCheck } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
@@ -13,9 +13,13 @@ export interface Reservation {
    * and notes are not counted.
    */
   readonly bytes: number
+  /** The worst-case weight in the catalog. */
+  readonly weight: number
   readonly services: number
   readonly checks: number
 }
+
+type Published = ReturnType<ReturnType<typeof catalogHooks>['ownEntries']>
 
 const MAX_SERVICES = 10_000
 const MAX_CHECKS = 10_000
@@ -33,19 +37,21 @@ const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
  */
 export class CatalogBudget {
   readonly #reservations = new Map<string, Reservation>()
-  #total: Reservation = { bytes: 0, services: 0, checks: 0 }
+  #total: Reservation = { bytes: 0, weight: 0, services: 0, checks: 0 }
   readonly #texts = new Map<string, number>()
   #textBytes = 0
 
   /**
    * Atomically replaces or removes reservations. `onAccepted` can veto the change by throwing.
+   * @param published - The node's entries, which include those of others, such as a Kubernetes export.
    * @throws {HearsayError} `ERR_TOO_LARGE`
    */
-  reserve(changes: ReadonlyMap<string, Reservation | undefined>, onAccepted?: () => void): void {
-    let { bytes, services, checks } = this.#total
+  reserve(changes: ReadonlyMap<string, Reservation | undefined>, onAccepted?: () => void, published?: Published): void {
+    let { bytes, weight, services, checks } = this.#total
     const add = (id: string, each: Reservation | undefined, sign: number): void => {
       if (each === undefined) return
       bytes += sign * (each.bytes + KEY_BYTES + Buffer.byteLength(id))
+      weight += sign * each.weight
       services += sign * each.services
       checks += sign * each.checks
     }
@@ -59,8 +65,14 @@ export class CatalogBudget {
         `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
       )
     checkSize('the services of this agent', bytes, LIMITS.catalogBytes)
+    const [added, gained] = [services - this.#total.services, weight - this.#total.weight]
+    checkCatalogRoom(
+      'this agent',
+      added > 0 ? (published?.entries.size ?? 0) + added : 0,
+      gained > 0 ? Math.max(weight, (published?.weight ?? 0) + gained) : 0,
+    )
     onAccepted?.()
-    this.#total = { bytes, services, checks }
+    this.#total = { bytes, weight, services, checks }
     for (const [id, reservation] of changes)
       if (reservation === undefined) this.#reservations.delete(id)
       else this.#reservations.set(id, reservation)
@@ -114,7 +126,7 @@ export function measure(
   }
   const bytes = Buffer.byteLength(json) + (service ? 0 : NODE_BYTES)
   checkSize(what, bytes, LIMITS.catalogEntryBytes)
-  return { bytes, services: service ? 1 : 0, checks: own.length }
+  return { bytes, weight: weightOf(Buffer.from(json)), services: service ? 1 : 0, checks: own.length }
 }
 
 /**

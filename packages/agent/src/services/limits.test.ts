@@ -7,6 +7,7 @@ import { LiveConfig } from '../config/live-config.ts'
 import { loadConfig } from '../config/load-config.ts'
 import { type Agent, type AgentOptions, createAgent } from '../index.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
+import { checkServiceOptions } from './budget.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'hearsay-limits-'))
 afterAll(() => rmSync(root, { recursive: true }))
@@ -135,5 +136,34 @@ describe('a configuration', () => {
     writeFileSync(file, JSON.stringify(changes))
     await agent.reload()
     expect(await state()).toEqual(['new', 'passing', 200])
+  })
+})
+
+// regression: heavy-member-catalog
+describe('the weight of an agent’s services', () => {
+  const many = (length: number, tags: number) =>
+    Array.from({ length }, (_, i) => ({
+      name: `s${i}`,
+      address: '10.0.0.1',
+      port: 80,
+      tags: Array<string>(tags).fill('a'),
+    }))
+
+  it('allows 10,000 with a check and ten tags, but not any number of tags', () => {
+    checkServiceOptions({ services: many(10_000, 10).map((service) => ({ ...service, checks: [TTL] })) })
+    expect(() => checkServiceOptions({ services: many(300, 1000) })).toThrow('500000')
+  })
+
+  it.each([
+    [23_997, 0, '24000'],
+    [249, 1000, '500000'],
+  ])('leaves no trace of one that does not fit beside %i external services', async (count, tags, limit) => {
+    const { node, services } = await start({})
+    node.catalog.registerNode({ name: 'x', address: 'x', services: many(count, tags) })
+    const web = { name: 'web', tags: Array<string>(1000).fill('a') }
+    await expect(services.register(web)).rejects.toThrow(new RegExp(`this agent.*${limit}`))
+    expect(services.list()).toEqual([])
+    node.catalog.deregisterNode('x')
+    await services.register(web)
   })
 })

@@ -37,8 +37,15 @@ import type {
 import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPolicy } from './entries.ts'
 import type { Listing } from './listing.ts'
 import type { CatalogGossip } from './protocol/catalog-gossip.ts'
-import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
-import { type CatalogEvent, MAX_ENTRIES, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
+import { entryBytes, type OwnerState, weightOf } from './protocol/owner-state.ts'
+import {
+  type CatalogEvent,
+  MAX_ENTRIES,
+  MAX_ENTRY_BYTES,
+  MAX_LISTED,
+  MAX_STATE_BYTES,
+  MAX_WEIGHT,
+} from './protocol/protocol.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
 import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
@@ -272,12 +279,14 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
     const { own } = this.#layer
     const sizeOf = (key: string): number => own.entries.get(key)?.value?.length ?? 0
     let bytes = removed.reduce((sum, key) => sum - sizeOf(key), own.bytes)
+    let weight = removed.reduce((sum, key) => sum - weightOf(own.entries.get(key)?.value), own.weight)
     const changes = records.map(encodeRecord).flatMap(([key, json]) => {
       const [value, old] = [encodeUtf8(json), own.entries.get(key)]
       if (value.length > MAX_ENTRY_BYTES)
         throw tooLarge(`"${key.trim().replace('\n', '/')}"`, value.length, MAX_ENTRY_BYTES)
       if (old?.value !== undefined && sameBytes(old.value, value)) return []
       bytes += entryBytes({ key, value }) - (old === undefined ? 0 : entryBytes(old))
+      weight += weightOf(value) - weightOf(old?.value)
       return [{ key, value }]
     })
     // A new instance must leave room for the checks of the existing ones to change.
@@ -285,11 +294,9 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
     if (!this.isRoomReserved && bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES)
       throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
     const added = changes.filter(({ key }) => !own.entries.has(key)).length - removed.length
-    if (added > 0 && own.entries.size + added > MAX_ENTRIES)
-      throw new HearsayError(
-        'ERR_TOO_LARGE',
-        `one member can list ${MAX_ENTRIES} instances and nodes: register some on another member`,
-      )
+    const isHeavier = weight > own.weight && (isNew || weight > MAX_LISTED.weight)
+    if (!this.isRoomReserved)
+      checkCatalogRoom('this node', added > 0 ? own.entries.size + added : 0, isHeavier ? weight : 0)
     this.#delete(removed)
     this.#context.run(() => {
       for (const { key, value } of changes) this.#layer.write(key, value)
@@ -327,10 +334,10 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
 /** Hooks for a program that manages a node's catalog, as the agent does. */
 export interface CatalogHooks {
   /** Returns the entries that the node gossips, so that they can be copied to a strongly consistent store. */
-  ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries'>>
+  ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries' | 'weight'>>
   /**
-   * Runs `change` without enforcing the limit on the total size of a node's entries. The caller must keep the total
-   * within 1.5 times that limit.
+   * Runs `change` without enforcing the limits on the total of a node's entries. The caller must keep their bytes
+   * within 1.5 times the limit, and use {@link checkCatalogRoom} first.
    */
   withReservedRoom(change: () => void): void
   /**
@@ -370,6 +377,22 @@ export function catalogHooks(catalog: Catalog): CatalogHooks {
     loadLocalNodes: (load) => void (target.localNodeLoader = load),
     onReturn: (action) => void (target.onReturn = action),
   }
+}
+
+/**
+ * Checks the number and the total weight of one member's catalog entries.
+ *
+ * @throws {HearsayError} `ERR_TOO_LARGE`
+ * @example
+ * checkCatalogRoom('this node', 100, 2000)
+ */
+export function checkCatalogRoom(what: string, entries: number, weight: number): void {
+  if (entries <= MAX_ENTRIES && weight <= MAX_WEIGHT) return
+  const problem =
+    entries > MAX_ENTRIES
+      ? `${what} can list at most ${MAX_ENTRIES} instances and nodes`
+      : `the services, tags, checks and meta values of ${what} would weigh ${weight}, but the limit is ${MAX_WEIGHT}`
+  throw new HearsayError('ERR_TOO_LARGE', `${problem}: register some on another member`)
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

@@ -39,7 +39,8 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
       const { layer } = mounted
       const listing = new Listing(context, datacenter, (name) => (name === node.name ? layer.own : layer.stateOf(name)))
       mounted.on('state-changed', ({ member }) => listing.invalidate(member))
-      mounted.on('state-too-large', () => context.countDrop('ERR_TOO_LARGE'))
+      mounted.on('entries-received', ({ member, entries }) => listing.prepare(member, entries))
+      mounted.on('state-too-large', ({ member }) => listing.reportTooLarge(member))
       for (const type of ['join', 'leave', 'fail', 'update', 'reap'] as const)
         membership.serf.on(type, ({ member }) => listing.invalidate(member.node))
       if (trust !== undefined) {

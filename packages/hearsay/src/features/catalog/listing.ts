@@ -2,8 +2,8 @@ import { decodeUtf8, isVisitor } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import type { HealthCheck, NodeDescription, Service } from './api.ts'
 import { type CatalogRecord, decodeRecord, keyOf, type RestartPolicy } from './entries.ts'
-import type { OwnerState } from './protocol/owner-state.ts'
-import type { Entry } from './protocol/protocol.ts'
+import { entryBytes, isListable, type OwnerState, weightOf } from './protocol/owner-state.ts'
+import type { Entry, MAX_LISTED } from './protocol/protocol.ts'
 import { worstStatus } from './records.ts'
 import { CatalogTable } from './table.ts'
 
@@ -23,23 +23,32 @@ const NOT_REGISTERED: HealthCheck = Object.freeze({
   output: 'The node was critical before it restarted, and has not registered this instance again',
 })
 
+/** Changes to a listing above this weight wait for a timer, so that a burst of messages causes one rebuild. */
+const HEAVY = { weight: 50_000, delayMs: 50 }
+/** Errors are slow. After this many invalid entries in one message, the member's other entries in it are ignored. */
+const MAX_INVALID = 500
+
+type SizedRecord = CatalogRecord & typeof MAX_LISTED
+
 /**
  * The last known catalog entries of a member. They are kept after the gossip protocol has dropped the member's state.
  */
 interface Owner {
   readonly instance: number
   version: number
-  readonly records: Map<string, CatalogRecord>
+  readonly records: Map<string, SizedRecord>
   /** The records that the member wrote before its restart and has not rewritten since. */
   readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
+  /** The weight of the inherited records when the state was last read. */
+  readonly inheritedWeight: number
   isFailed: boolean
   /** When the entries expire. Set only while the catalog waits for a departed member to restart. */
   expiresAt: number | undefined
 }
 
 interface Inherited {
-  readonly record: CatalogRecord
+  readonly record: SizedRecord
   readonly expiresAt: number
   /** Whether the member failed after it wrote the record. */
   readonly isFailed: boolean
@@ -69,7 +78,8 @@ export class Listing {
   /** The claims, by node name and then by owner. */
   readonly #claims = new Map<string, Map<string, Claim>>()
   readonly #claimedBy = new Map<string, readonly string[]>()
-  readonly #decoded = new WeakMap<Entry, CatalogRecord | null>()
+  readonly #decoded = new WeakMap<Entry, SizedRecord | null>()
+  readonly #invalidCounts = new Map<string, number>()
   readonly #changedOwners = new Set<string>()
   /** The names that external nodes must not use. The names are stored in lowercase, because DNS ignores case. */
   readonly #reserved = new Set<string>()
@@ -101,8 +111,25 @@ export class Listing {
    * one update.
    */
   invalidate(member: string): void {
-    if (this.#changedOwners.size === 0) this.#context.host.afterCallback(() => this.#flush())
+    if (this.#changedOwners.size === 0) {
+      const { host, node } = this.#context
+      const weight = (this.#stateOf(member)?.weight ?? 0) + (this.#owners.get(member)?.inheritedWeight ?? 0)
+      if (weight > HEAVY.weight && member !== node.name) host.schedule(HEAVY.delayMs, () => this.#flush())
+      else host.afterCallback(() => this.#flush())
+    }
     this.#changedOwners.add(member)
+  }
+
+  /** Decodes entries as they arrive, so that a large state is not decoded in one step. */
+  prepare(member: string, entries: readonly Entry[]): void {
+    for (const entry of entries) this.#decode(member, entry)
+  }
+
+  /** Counts and reports entries that were ignored because of a limit. */
+  reportTooLarge(member: string | undefined): void {
+    const message = `ignored catalog entries of ${member ?? 'an unknown member'}, which exceed the limits: register fewer services, tags and checks there`
+    this.#context.countDrop('ERR_TOO_LARGE')
+    this.#context.warn({ code: 'ERR_TOO_LARGE', message, peer: member, subject: 'catalog' })
   }
 
   /**
@@ -144,6 +171,7 @@ export class Listing {
     if (state === undefined || state.owner !== owner?.instance || state.version <= owner.version) return false
     if (owner.isFailed || owner.expiresAt !== undefined || state.floor > owner.version) return false
     if (this.#context.node.member(member) === undefined) return false
+    if (!isListable({ bytes: state.bytes, weight: state.weight + owner.inheritedWeight })) return false
     const changes: Entry[] = []
     for (const entry of state.entries.values()) if (entry.version > owner.version) changes.push(entry)
     if (changes.some(({ key }) => !/^[^\n]+\n[^\n]+$/.test(key))) return false
@@ -185,7 +213,11 @@ export class Listing {
     return (owner.expiresAt ?? Number.POSITIVE_INFINITY) > this.#context.host.now() ? owner : undefined
   }
 
-  #read(name: string, { owner: instance, version, entries }: OwnerState, previous: Owner | undefined): Owner {
+  #read(
+    name: string,
+    { owner: instance, version, entries, weight, bytes }: OwnerState,
+    previous: Owner | undefined,
+  ): Owner {
     const inherited: Owner['inherited'] = previous?.inherited ?? new Map()
     if (previous !== undefined && previous.instance !== instance) {
       const expiresAt = previous.expiresAt ?? this.#deadline(name, previous)
@@ -195,7 +227,7 @@ export class Listing {
       }
       if (previous.isFailed) for (const [key, old] of inherited) inherited.set(key, { ...old, isFailed: true })
     }
-    const records = new Map<string, CatalogRecord>()
+    const records = new Map<string, SizedRecord>()
     let restart: RestartPolicy = { graceMs: 0, isAnnounced: false }
     for (const entry of entries.values()) {
       inherited.delete(entry.key)
@@ -206,7 +238,16 @@ export class Listing {
     if (restart.graceMs === 0) inherited.clear()
     if (restart.bootId !== undefined && restart.bootId !== (previous?.restart.bootId ?? restart.bootId))
       for (const key of inherited.keys()) if (key.startsWith(keyOf(name))) inherited.delete(key)
-    return { instance, version, records, inherited, restart, isFailed: false, expiresAt: undefined }
+    // Repeated restarts must not add up to more than the limits.
+    const total = { weight, bytes }
+    for (const [key, { record }] of inherited) {
+      total.weight += record.weight
+      total.bytes += record.bytes
+      if (!isListable(total)) inherited.delete(key)
+    }
+    if (!isListable(total)) this.reportTooLarge(name)
+    const inheritedWeight = total.weight - weight
+    return { instance, version, records, inherited, inheritedWeight, restart, isFailed: false, expiresAt: undefined }
   }
 
   #deadline(name: string, { restart: { graceMs } }: Owner): number {
@@ -221,15 +262,23 @@ export class Listing {
     return deadline
   }
 
-  #decode(member: string, entry: Entry): CatalogRecord | null {
+  #decode(member: string, entry: Entry): SizedRecord | null {
     let record = this.#decoded.get(entry)
     if (record !== undefined) return record
+    const invalid = this.#invalidCounts.get(member) ?? 0
+    const { key, value } = entry
+    record = null
     try {
-      record = entry.value === undefined ? null : decodeRecord(entry.key, decodeUtf8(entry.value))
+      if (value !== undefined && invalid < MAX_INVALID)
+        record = Object.assign(decodeRecord(key, decodeUtf8(value)), {
+          weight: weightOf(value),
+          bytes: entryBytes(entry),
+        })
     } catch (cause) {
+      if (invalid === 0) this.#context.host.afterCallback(() => this.#invalidCounts.delete(member))
+      this.#invalidCounts.set(member, invalid + 1)
       const message = `ignored an invalid catalog entry of ${member}: check that it runs a compatible version`
       this.#context.warn({ code: 'ERR_UNDECODABLE', message, peer: member, subject: 'catalog', cause })
-      record = null
     }
     this.#decoded.set(entry, record)
     return record

@@ -14,14 +14,19 @@ interface NodeRow {
 
 interface ServiceRow {
   readonly instances: Set<ServiceInstance>
-  /**
-   * The number of instances for each combination of service name (case-sensitive) and tags. The key is `[name,
-   * ...tags]` as JSON.
-   */
-  readonly variants: Map<string, number>
+  /** One variant for each capitalization of the service's name. */
+  readonly variants: Map<string, Variant>
   sorted?: readonly ServiceInstance[] | undefined
-  /** One `[name, tags]` pair for each capitalization of the service's name. */
-  tags: readonly (readonly [string, readonly string[]])[]
+}
+
+/** Counts that reach 0 stay until the batch ends, so that removing and adding a tag is not a change. */
+interface Variant {
+  instances: number
+  /** How often each tag occurs. */
+  readonly tags: Map<string, number>
+  /** The tags whose count has reached 0 in this batch. */
+  readonly unused: string[]
+  sorted: readonly string[] | undefined
 }
 
 /**
@@ -82,7 +87,12 @@ export class CatalogTable implements CatalogView {
 
   services(): ReadonlyMap<string, readonly string[]> {
     this.#beforeRead()
-    this.#tags ??= new Map([...this.#services.values()].flatMap(({ tags }) => tags).sort(([a], [b]) => compare(a, b)))
+    this.#tags ??= new Map(
+      [...this.#services.values()]
+        .flatMap(({ variants }) => [...variants])
+        .sort((a, b) => compare(a[0], b[0]))
+        .map(([name, variant]) => [name, (variant.sorted ??= Object.freeze([...variant.tags.keys()].sort()))]),
+    )
     return this.#tags
   }
 
@@ -209,19 +219,27 @@ export class CatalogTable implements CatalogView {
 
   #replaceInstance(before: ServiceInstance | undefined, after: ServiceInstance | undefined): void {
     const changed = this.#batch?.changed as Set<CatalogResource>
-    if (before !== undefined) this.#count(before, -1, changed).delete(before)
-    if (after !== undefined) this.#count(after, 1, changed).add(after)
-    if (!isEqual(describeChecks(before), describeChecks(after))) changed.add('checks')
+    const isRetagged = before?.name !== after?.name || !isEqual(before?.tags, after?.tags)
+    if (after !== undefined) this.#count(after.name, isRetagged ? after.tags : NONE, 1, changed).add(after)
+    if (before !== undefined) this.#count(before.name, isRetagged ? before.tags : NONE, -1, changed).delete(before)
+    if (!changed.has('checks') && !isEqual(describeChecks(before), describeChecks(after))) changed.add('checks')
   }
 
   /** Updates a service's counts when an instance is added or removed. Returns the service's set of instances. */
-  #count({ name, tags }: Service, change: 1 | -1, changed: Set<CatalogResource>): Set<ServiceInstance> {
+  #count(name: string, tags: readonly string[], change: 1 | -1, changed: Set<CatalogResource>): Set<ServiceInstance> {
     const key = name.toLowerCase()
-    const row = this.#services.get(key) ?? { instances: new Set(), variants: new Map<string, number>(), tags: NONE }
-    const variant = JSON.stringify([name, ...tags])
-    const count = (row.variants.get(variant) ?? 0) + change
-    if (count === 0) row.variants.delete(variant)
-    else row.variants.set(variant, count)
+    const row: ServiceRow = this.#services.get(key) ?? { instances: new Set(), variants: new Map() }
+    const known = row.variants.get(name)
+    const variant: Variant = known ?? { instances: 0, tags: new Map(), unused: [], sorted: undefined }
+    const knownTags = known?.tags.size
+    variant.instances += change
+    for (const tag of tags) {
+      const count = (variant.tags.get(tag) ?? 0) + change
+      variant.tags.set(tag, count)
+      if (count === 0) variant.unused.push(tag)
+    }
+    if (variant.tags.size !== knownTags) this.#retag(variant, changed)
+    row.variants.set(name, variant)
     this.#services.set(key, row)
     row.sorted = undefined
     changed.add(`service:${key}`)
@@ -232,7 +250,7 @@ export class CatalogTable implements CatalogView {
     this.#index = index
     for (const resource of changed) {
       const name = resource.slice(resource.indexOf(':') + 1)
-      if (resource.startsWith('service:') && this.#updateTags(name)) changed.add('services')
+      if (resource.startsWith('service:')) this.#prune(name, changed)
       const rows = resource.startsWith('service:') ? this.#services : resource.startsWith('node:') && this.#nodes
       if (rows === false || rows.has(name)) this.#indexes.set(resource, index)
       else {
@@ -243,23 +261,21 @@ export class CatalogTable implements CatalogView {
     for (const listener of Array.from(this.#listeners)) safely(() => listener(changed))
   }
 
-  /** Recomputes a service's tags, and returns whether the result of `services()` has changed. */
-  #updateTags(key: string): boolean {
-    const row = this.#services.get(key) as ServiceRow
-    if (row.instances.size === 0) this.#services.delete(key)
-    const unions = new Map<string, Set<string>>()
-    for (const variant of row.variants.keys()) {
-      const [name, ...tags] = JSON.parse(variant) as [string, ...string[]]
-      const union = unions.get(name) ?? new Set()
-      unions.set(name, union)
-      for (const tag of tags) union.add(tag)
+  /** Removes the tags and variants of a service that no instance has any more. */
+  #prune(key: string, changed: Set<CatalogResource>): void {
+    const { instances, variants } = this.#services.get(key) as ServiceRow
+    if (instances.size === 0) this.#services.delete(key)
+    for (const [name, variant] of variants) {
+      const { size } = variant.tags
+      if (variant.instances === 0) variants.delete(name)
+      else for (const tag of variant.unused.splice(0)) if (variant.tags.get(tag) === 0) variant.tags.delete(tag)
+      if (variant.instances === 0 || variant.tags.size < size) this.#retag(variant, changed)
     }
-    const tags = [...unions].map(([name, union]) => [name, Object.freeze([...union].sort())] as const)
-    tags.sort(([a], [b]) => compare(a, b))
-    if (isEqual(row.tags, tags)) return false
-    row.tags = tags
-    this.#tags = undefined
-    return true
+  }
+
+  #retag(variant: Variant, changed: Set<CatalogResource>): void {
+    this.#tags = variant.sorted = undefined
+    changed.add('services')
   }
 }
 
@@ -269,7 +285,11 @@ function describeChecks(instance: ServiceInstance | undefined): unknown {
 }
 
 function isEqual(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b)
+  if (a === b) return true
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((item, i) => isEqual(item, b[i]))
+  const keys = Object.keys(a) as (keyof object)[]
+  return keys.length === Object.keys(b).length && keys.every((key) => Object.hasOwn(b, key) && isEqual(a[key], b[key]))
 }
 
 function sortInstances(instances: ServiceInstance[]): readonly ServiceInstance[] {

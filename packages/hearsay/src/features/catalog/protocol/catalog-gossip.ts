@@ -5,7 +5,7 @@ import type { Layer } from '../../../core/layer.ts'
 import { backedOff, reducedFanout } from '../../../core/overload.ts'
 import type { MemberGoneEvent, MemberJoinedEvent, Peers } from '../../../core/ports.ts'
 import type { Signatures, Verification } from '../../../core/signatures.ts'
-import { entryBytes, OwnerState } from './owner-state.ts'
+import { entryBytes, isListable, OwnerState, weightOf } from './owner-state.ts'
 import {
   BUCKETS,
   CATALOG_TAGS,
@@ -16,8 +16,8 @@ import {
   type Delta,
   MAX_ENTRIES,
   MAX_ENTRY_BYTES,
+  MAX_LISTED,
   MAX_OWNERS,
-  MAX_STATE_BYTES,
 } from './protocol.ts'
 import { announcement, deltaBytes, retain, signDelta, verifyDelta } from './signed-deltas.ts'
 
@@ -32,11 +32,8 @@ const PULL_TIMEOUT_MS = 250
  * that has already synced.
  */
 const FULL_SYNC_MS = 2000
-/**
- * The size limit of a replica, in bytes. It is well above `MAX_STATE_BYTES`, because a replica holds both old and new
- * entries during a transfer. Also, the state's owner can exceed `MAX_STATE_BYTES` by 50%.
- */
-const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
+/** A replica holds both old and new entries during a transfer. */
+const MAX_REPLICA = { bytes: 2 * MAX_LISTED.bytes, weight: 2 * MAX_LISTED.weight }
 /** Leaves room for tombstones, and for one chunk that overwrites entries. */
 const MAX_REPLICA_ENTRIES = MAX_ENTRIES + 8000
 /** An upper bound on an entry's size in bytes, not counting its value. */
@@ -118,10 +115,10 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return this.#isReady
   }
 
-  /** Returns a live member's state. Returns undefined if the state is incomplete. */
+  /** Returns a live member's state. Returns undefined if the state is incomplete, or too large to list. */
   stateOf(member: string): OwnerState | undefined {
     const state = this.#byName.get(member)?.state
-    return state?.isComplete === true ? state : undefined
+    return state?.isComplete === true && isListable(state) ? state : undefined
   }
 
   /** Sets or deletes one of this node's keys. */
@@ -327,14 +324,17 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   #apply(from: PeerId, replica: Replica, delta: Delta): boolean {
     const { state, member } = replica
     if (this.#signatures !== undefined && !this.#isAuthentic(this.#signatures, from, replica, delta)) return false
+    const kept = state.isResetBy(delta) ? new OwnerState(state.owner) : state
     const isOverLimit =
-      state.entries.size + delta.entries.length > MAX_REPLICA_ENTRIES ||
-      state.bytes + deltaBytes(delta) > (member === undefined ? CHUNK_BYTES : MAX_REPLICA_BYTES)
+      kept.entries.size + delta.entries.length > MAX_REPLICA_ENTRIES ||
+      kept.bytes + deltaBytes(delta) > (member === undefined ? CHUNK_BYTES : MAX_REPLICA.bytes) ||
+      delta.entries.reduce((sum, { value }) => sum + weightOf(value), kept.weight) > MAX_REPLICA.weight
     if (isOverLimit || delta.entries.some((entry) => entryBytes(entry) > MAX_KEY_BYTES + MAX_ENTRY_BYTES)) {
-      this.#env.emit({ type: 'state-too-large' })
+      this.#env.emit({ type: 'state-too-large', member: member?.name })
       return false
     }
     if (!this.#versions.admits(delta.latest) || !state.apply(delta)) return false
+    if (member !== undefined) this.#env.emit({ type: 'entries-received', member: member.name, entries: delta.entries })
     this.#sums = undefined
     if (this.#signatures !== undefined) replica.retained = retain(replica.retained ?? [], delta)
     replica.pulledAt = Number.NEGATIVE_INFINITY
@@ -347,7 +347,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     if (replica.pushFrom !== undefined) this.#queuePush(replica.state, replica.pushFrom)
     replica.pushFrom = undefined
     this.#incomplete.delete(replica)
-    if (replica.member !== undefined) this.#env.emit({ type: 'state-changed', member: replica.member.name })
+    const type = isListable(replica.state) ? 'state-changed' : 'state-too-large'
+    if (replica.member !== undefined) this.#env.emit({ type, member: replica.member.name })
     this.#checkReady()
   }
 

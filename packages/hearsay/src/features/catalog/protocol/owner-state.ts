@@ -1,10 +1,37 @@
-import { utf8Length } from 'hearsay-common'
-import type { Cursor, Delta, Entry } from './protocol.ts'
+import { encodeUtf8, utf8Length } from 'hearsay-common'
+import { type Cursor, type Delta, type Entry, MAX_LISTED } from './protocol.ts'
 
 /** If there are more tombstones than this, the older half is discarded. */
 const MAX_TOMBSTONES = 512
 /** The maximum number of bytes that an encoded entry uses for its version and its length prefixes. */
 const ENTRY_OVERHEAD_BYTES = 16
+const MIN_WEIGHT = 20
+const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE, COLON] = encodeUtf8('"\\,[{:')
+
+/**
+ * Estimates the work of listing a catalog entry, without parsing its JSON. An array element, such as a tag or a check,
+ * weighs 2, and a field weighs 1. An entry weighs at least 20, and a deleted one nothing.
+ *
+ * @example
+ * weightOf(new TextEncoder().encode('{"name":"web"}')) // 20
+ */
+export function weightOf(json: Uint8Array | undefined): number {
+  if (json === undefined) return 0
+  let [weight, isInString] = [0, false]
+  for (let at = 0; at < json.length; at++) {
+    const byte = json[at]
+    if (byte === QUOTE) isInString = !isInString
+    else if (isInString) at += Number(byte === BACKSLASH)
+    else if (byte === COMMA || byte === BRACKET || byte === BRACE) weight += 2
+    else if (byte === COLON) weight--
+  }
+  return Math.max(weight, MIN_WEIGHT)
+}
+
+/** Returns whether entries of this total size can be listed for one member. */
+export function isListable({ weight, bytes }: typeof MAX_LISTED): boolean {
+  return weight <= MAX_LISTED.weight && bytes <= MAX_LISTED.bytes
+}
 
 /** Returns an upper bound for the encoded size of an entry. */
 export function entryBytes({ key, value }: Pick<Entry, 'key' | 'value'>): number {
@@ -23,6 +50,7 @@ export class OwnerState implements Cursor {
   floor = 0
   latest = 0
   bytes = 0
+  weight = 0
   #tombstones = 0
 
   constructor(owner: number) {
@@ -70,15 +98,20 @@ export class OwnerState implements Cursor {
     return { owner: this.owner, since, version, floor: this.floor, latest: this.version, entries }
   }
 
+  /** Returns whether a delta replaces all entries of this replica. */
+  isResetBy({ since, floor }: Pick<Delta, 'since' | 'floor'>): boolean {
+    return since === 0 && (this.version === 0 || Math.max(this.version, this.floor) < floor)
+  }
+
   /** Applies a delta to a replica. Returns false if the delta is not new or cannot be applied. */
   apply({ since, version, floor, latest, entries }: Delta): boolean {
     // A sender that is behind the source of the earlier chunks could restore entries that have since been deleted.
     if (latest < this.latest || since > this.version || Math.max(version, floor) > latest) return false
-    const isReset = since === 0 && (this.version === 0 || Math.max(this.version, this.floor) < floor)
+    const isReset = this.isResetBy({ since, floor })
     if (!isReset && version <= this.version) return false
     if (isReset) {
       this.entries.clear()
-      this.version = this.bytes = this.#tombstones = 0
+      this.version = this.bytes = this.weight = this.#tombstones = 0
       this.floor = version === latest ? floor : latest
     }
     for (const entry of entries) {
@@ -96,6 +129,7 @@ export class OwnerState implements Cursor {
     this.#remove(entry.key)
     this.entries.set(entry.key, entry)
     this.bytes += entryBytes(entry)
+    this.weight += weightOf(entry.value)
     if (entry.value === undefined) this.#tombstones++
   }
 
@@ -104,6 +138,7 @@ export class OwnerState implements Cursor {
     if (entry === undefined) return
     this.entries.delete(key)
     this.bytes -= entryBytes(entry)
+    this.weight -= weightOf(entry.value)
     if (entry.value === undefined) this.#tombstones--
   }
 

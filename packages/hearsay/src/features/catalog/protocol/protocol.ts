@@ -7,6 +7,13 @@ export const MAX_ENTRY_BYTES = 65_536
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
 /** The maximum number of entries that one member may publish. Other members list them all in one step. */
 export const MAX_ENTRIES = 24_000
+/** The maximum weight that one member may publish. See `weightOf`. */
+export const MAX_WEIGHT = 500_000
+/** The most that is listed for one member. The margin lets the checks of existing entries change. */
+export const MAX_LISTED: { readonly weight: number; readonly bytes: number } = {
+  weight: 1.25 * MAX_WEIGHT,
+  bytes: 2 * MAX_STATE_BYTES,
+}
 /** The target size of a response, in bytes. The last entry can take a response over this size. */
 export const CHUNK_BYTES = 131_072
 /** The maximum number of owners in one message. */
@@ -72,8 +79,10 @@ export type CatalogMessage =
 export type CatalogEvent =
   /** This node has received a complete update of a live member's state. */
   | { readonly type: 'state-changed'; readonly member: string }
-  /** A delta exceeded a size limit, and was dropped. */
-  | { readonly type: 'state-too-large' }
+  /** A delta was applied to a live member's state, which may still be incomplete. */
+  | { readonly type: 'entries-received'; readonly member: string; readonly entries: readonly Entry[] }
+  /** A delta or a state exceeded a size limit, and is ignored. */
+  | { readonly type: 'state-too-large'; readonly member: string | undefined }
   | { readonly type: 'ready' }
 
 const CURSOR = { owner: UINT, version: UINT, floor: UINT, latest: UINT }
