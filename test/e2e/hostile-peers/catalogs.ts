@@ -22,13 +22,13 @@ const checks = (index: number, length: number): object[] =>
 /** The small size uses the first two. */
 export const CATALOGS: readonly HostileCatalog[] = [
   { name: 'too-many-tags', entries: 250, isTooLarge: true, value: (i) => ({ name: 'a', tags: words(i, 6000) }) },
-  { name: 'tags', entries: 52, value: (i) => ({ name: 'a', tags: words(i, 6000) }) },
-  { name: 'services', entries: 31_000, value: (i) => ({ name: `s${i}`, tags: words(i, 6), checks: checks(i, 1) }) },
-  { name: 'nodes', entries: 31_000, isOfNodes: true, value: (i) => ({ address: 'a', checks: checks(i, 4) }) },
-  { name: 'checks', entries: 103, value: (i) => ({ name: 'a', checks: checks(i, 1500) }) },
+  { name: 'tags', entries: 33, value: (i) => ({ name: 'a', tags: words(i, 6000) }) },
+  { name: 'services', entries: 15_900, value: (i) => ({ name: `s${i}`, tags: words(i, 10), checks: checks(i, 1) }) },
+  { name: 'nodes', entries: 15_900, isOfNodes: true, value: (i) => ({ address: 'a', checks: checks(i, 8) }) },
+  { name: 'checks', entries: 88, value: (i) => ({ name: 'a', checks: checks(i, 1500) }) },
   {
     name: 'meta',
-    entries: 9400,
+    entries: 12_000,
     value: (i) => ({ name: 'a', meta: Object.fromEntries(words(i, 64).map((key) => [key, key])) }),
   },
   {
@@ -36,6 +36,7 @@ export const CATALOGS: readonly HostileCatalog[] = [
     entries: 500,
     value: (i) => ({ name: 'a', tags: words(i, 160).map((tag) => tag.padStart(400)) }),
   },
+  { name: 'invalid', entries: 15_900, value: () => ({ unknown: 0 }) },
   { name: 'long-fields', entries: 50, value: () => ({ ['x'.repeat(65_000)]: 0 }) },
 ]
 

@@ -70,8 +70,8 @@ describe('a catalog in strict mode', () => {
       await net.advance(100)
     }
     expect(reader.stats().dropped['ERR_TOO_LARGE']).toBe(1)
-    const services = Array.from({ length: 24_000 }, (_, i) => ({ name: `s${i}` }))
-    expect(() => owner.catalog.registerNode({ name: 'x', address: '10.6.6.6', services })).toThrow('24000')
+    const services = Array.from({ length: 15_000 }, (_, i) => ({ name: `s${i}` }))
+    expect(() => owner.catalog.registerNode({ name: 'x', address: '10.6.6.6', services })).toThrow('750000')
   })
 
   it('ignores replayed changes, also those of an earlier instance', async () => {

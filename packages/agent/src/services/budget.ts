@@ -1,6 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { type catalogHooks, checkCatalogRoom, encodeRecord, LIMITS, toNode, toService, weightOf } from 'hearsay/admin'
+import { checkWeight, encodeRecord, LIMITS, toNode, toService, weightOf } from 'hearsay/admin'
 import type { HealthCheck } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
@@ -18,8 +18,6 @@ export interface Reservation {
   readonly services: number
   readonly checks: number
 }
-
-type Published = ReturnType<ReturnType<typeof catalogHooks>['ownEntries']>
 
 const MAX_SERVICES = 10_000
 const MAX_CHECKS = 10_000
@@ -43,10 +41,10 @@ export class CatalogBudget {
 
   /**
    * Atomically replaces or removes reservations. `onAccepted` can veto the change by throwing.
-   * @param published - The node's entries, which include those of others, such as a Kubernetes export.
+   * @param published - The weight of the node's entries, which include those of others, such as a Kubernetes export.
    * @throws {HearsayError} `ERR_TOO_LARGE`
    */
-  reserve(changes: ReadonlyMap<string, Reservation | undefined>, onAccepted?: () => void, published?: Published): void {
+  reserve(changes: ReadonlyMap<string, Reservation | undefined>, onAccepted?: () => void, published = 0): void {
     let { bytes, weight, services, checks } = this.#total
     const add = (id: string, each: Reservation | undefined, sign: number): void => {
       if (each === undefined) return
@@ -65,12 +63,8 @@ export class CatalogBudget {
         `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
       )
     checkSize('the services of this agent', bytes, LIMITS.catalogBytes)
-    const [added, gained] = [services - this.#total.services, weight - this.#total.weight]
-    checkCatalogRoom(
-      'this agent',
-      added > 0 ? (published?.entries.size ?? 0) + added : 0,
-      gained > 0 ? Math.max(weight, (published?.weight ?? 0) + gained) : 0,
-    )
+    const gained = weight - this.#total.weight
+    if (gained > 0) checkWeight('this agent', Math.max(weight, published + gained))
     onAccepted?.()
     this.#total = { bytes, weight, services, checks }
     for (const [id, reservation] of changes)

@@ -151,17 +151,17 @@ describe('the weight of an agent’s services', () => {
 
   it('allows 10,000 with a check and ten tags, but not any number of tags', () => {
     checkServiceOptions({ services: many(10_000, 10).map((service) => ({ ...service, checks: [TTL] })) })
-    expect(() => checkServiceOptions({ services: many(300, 1000) })).toThrow('500000')
+    expect(() => checkServiceOptions({ services: many(300, 1000) })).toThrow('750000')
   })
 
   it.each([
-    [23_997, 0, '24000'],
-    [249, 1000, '500000'],
-  ])('leaves no trace of one that does not fit beside %i external services', async (count, tags, limit) => {
+    [14_997, 0],
+    [187, 1000],
+  ])('leaves no trace of one that does not fit beside %i external services', async (count, tags) => {
     const { node, services } = await start({})
     node.catalog.registerNode({ name: 'x', address: 'x', services: many(count, tags) })
     const web = { name: 'web', tags: Array<string>(1000).fill('a') }
-    await expect(services.register(web)).rejects.toThrow(new RegExp(`this agent.*${limit}`))
+    await expect(services.register(web)).rejects.toThrow(/this agent.*750000/)
     expect(services.list()).toEqual([])
     node.catalog.deregisterNode('x')
     await services.register(web)

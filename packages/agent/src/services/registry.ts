@@ -250,7 +250,7 @@ export class Registry {
     ])
     try {
       const reservations = [...touched].map((id) => [id, this.#measure(id, nodeMeta)] as const)
-      this.#budget.reserve(new Map(reservations), onAccepted, catalogHooks(this.#context.catalog).ownEntries())
+      this.#budget.reserve(new Map(reservations), onAccepted, catalogHooks(this.#context.catalog).ownEntries().weight)
       this.#nodeMeta = nodeMeta ?? this.#nodeMeta
       for (const id of touched) this.#publish(id, nodeMeta) // fails only when the node is leaving
     } catch (error) {

@@ -477,13 +477,13 @@ describe('a faulty member', () => {
 // regression: heavy-member-catalog
 it('limits the weight of a member’s entries, including those from before its restarts', async () => {
   const { net, a, b } = await cluster(2, { restartGraceMs: 600_000 })
-  const tags = Array<string>(10_000).fill('')
+  const tags = Array<string>(7500).fill('')
   for (let i = 0; i < 24; i++) b.catalog.register({ name: 'old', id: `old${i}`, tags })
   await net.until(() => a.catalog.view.instances('old').length === 24)
   const next = await net.restart(b, { join: 'n0' })
   for (let i = 0; i < 24; i++) next.catalog.register({ name: 'new', id: `new${i}`, tags })
   await net.until(() => a.catalog.view.instances('new').length === 24)
-  expect.soft(a.catalog.view.instances('old').length).toBe(7)
-  expect(() => next.catalog.register({ name: 'more', tags })).toThrow('limit is 500000')
+  expect(a.catalog.view.instances('old').length).toBe(2)
+  expect(() => next.catalog.register({ name: 'more', tags })).toThrow('limit is 750000')
   next.catalog.register({ name: 'text', tags: Array<string>(10).fill('",[{'.repeat(1000)) })
 })

@@ -38,14 +38,7 @@ import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPoli
 import type { Listing } from './listing.ts'
 import type { CatalogGossip } from './protocol/catalog-gossip.ts'
 import { entryBytes, type OwnerState, weightOf } from './protocol/owner-state.ts'
-import {
-  type CatalogEvent,
-  MAX_ENTRIES,
-  MAX_ENTRY_BYTES,
-  MAX_LISTED,
-  MAX_STATE_BYTES,
-  MAX_WEIGHT,
-} from './protocol/protocol.ts'
+import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_LISTED, MAX_STATE_BYTES, MAX_WEIGHT } from './protocol/protocol.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
 import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
@@ -293,10 +286,8 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
     const isNew = changes.some(({ key }) => sizeOf(key) === 0)
     if (!this.isRoomReserved && bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES)
       throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
-    const added = changes.filter(({ key }) => !own.entries.has(key)).length - removed.length
-    const isHeavier = weight > own.weight && (isNew || weight > MAX_LISTED.weight)
-    if (!this.isRoomReserved)
-      checkCatalogRoom('this node', added > 0 ? own.entries.size + added : 0, isHeavier ? weight : 0)
+    if (!this.isRoomReserved && weight > own.weight && (isNew || weight > MAX_LISTED.weight))
+      checkWeight('this node', weight)
     this.#delete(removed)
     this.#context.run(() => {
       for (const { key, value } of changes) this.#layer.write(key, value)
@@ -337,7 +328,7 @@ export interface CatalogHooks {
   ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries' | 'weight'>>
   /**
    * Runs `change` without enforcing the limits on the total of a node's entries. The caller must keep their bytes
-   * within 1.5 times the limit, and use {@link checkCatalogRoom} first.
+   * within 1.5 times the limit, and use {@link checkWeight} first.
    */
   withReservedRoom(change: () => void): void
   /**
@@ -380,19 +371,16 @@ export function catalogHooks(catalog: Catalog): CatalogHooks {
 }
 
 /**
- * Checks the number and the total weight of one member's catalog entries.
+ * Checks the total weight of one member's catalog entries.
  *
  * @throws {HearsayError} `ERR_TOO_LARGE`
  * @example
- * checkCatalogRoom('this node', 100, 2000)
+ * checkWeight('this node', 2000)
  */
-export function checkCatalogRoom(what: string, entries: number, weight: number): void {
-  if (entries <= MAX_ENTRIES && weight <= MAX_WEIGHT) return
-  const problem =
-    entries > MAX_ENTRIES
-      ? `${what} can list at most ${MAX_ENTRIES} instances and nodes`
-      : `the services, tags, checks and meta values of ${what} would weigh ${weight}, but the limit is ${MAX_WEIGHT}`
-  throw new HearsayError('ERR_TOO_LARGE', `${problem}: register some on another member`)
+export function checkWeight(what: string, weight: number): void {
+  if (weight <= MAX_WEIGHT) return
+  const message = `the services, tags, checks and meta values of ${what} would weigh ${weight}, but the limit is ${MAX_WEIGHT}: register some on another member`
+  throw new HearsayError('ERR_TOO_LARGE', message)
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

@@ -14,7 +14,6 @@ import {
   CHUNK_BYTES,
   type Cursor,
   type Delta,
-  MAX_ENTRIES,
   MAX_ENTRY_BYTES,
   MAX_LISTED,
   MAX_OWNERS,
@@ -34,8 +33,8 @@ const PULL_TIMEOUT_MS = 250
 const FULL_SYNC_MS = 2000
 /** A replica holds both old and new entries during a transfer. */
 const MAX_REPLICA = { bytes: 2 * MAX_LISTED.bytes, weight: 2 * MAX_LISTED.weight }
-/** Leaves room for tombstones, and for one chunk that overwrites entries. */
-const MAX_REPLICA_ENTRIES = MAX_ENTRIES + 8000
+/** Bounds the tombstones, which have no weight. */
+const MAX_REPLICA_ENTRIES = 32_000
 /** An upper bound on an entry's size in bytes, not counting its value. */
 const MAX_KEY_BYTES = 1024
 /** The maximum number of replicas kept for owners that are not in the member list yet. */

@@ -5,15 +5,15 @@ import { type Cursor, type Delta, type Entry, MAX_LISTED } from './protocol.ts'
 const MAX_TOMBSTONES = 512
 /** The maximum number of bytes that an encoded entry uses for its version and its length prefixes. */
 const ENTRY_OVERHEAD_BYTES = 16
-const MIN_WEIGHT = 20
+const MIN_WEIGHT = 50
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE, COLON] = encodeUtf8('"\\,[{:')
 
 /**
  * Estimates the work of listing a catalog entry, without parsing its JSON. An array element, such as a tag or a check,
- * weighs 2, and a field weighs 1. An entry weighs at least 20, and a deleted one nothing.
+ * weighs 4, and a field weighs 1. An entry weighs at least 50, and a deleted one nothing.
  *
  * @example
- * weightOf(new TextEncoder().encode('{"name":"web"}')) // 20
+ * weightOf(new TextEncoder().encode('{"name":"web"}')) // 50
  */
 export function weightOf(json: Uint8Array | undefined): number {
   if (json === undefined) return 0
@@ -22,8 +22,8 @@ export function weightOf(json: Uint8Array | undefined): number {
     const byte = json[at]
     if (byte === QUOTE) isInString = !isInString
     else if (isInString) at += Number(byte === BACKSLASH)
-    else if (byte === COMMA || byte === BRACKET || byte === BRACE) weight += 2
-    else if (byte === COLON) weight--
+    else if (byte === COMMA || byte === BRACKET || byte === BRACE) weight += 4
+    else if (byte === COLON) weight -= 3
   }
   return Math.max(weight, MIN_WEIGHT)
 }

@@ -5,13 +5,11 @@ import type { Protocol } from '../../../core/protocol.ts'
 export const MAX_ENTRY_BYTES = 65_536
 /** The maximum number of bytes that one member may publish. */
 export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
-/** The maximum number of entries that one member may publish. Other members list them all in one step. */
-export const MAX_ENTRIES = 24_000
-/** The maximum weight that one member may publish. See `weightOf`. */
-export const MAX_WEIGHT = 500_000
+/** The maximum weight that one member may publish. Others list its entries in one step. See `weightOf`. */
+export const MAX_WEIGHT = 750_000
 /** The most that is listed for one member. The margin lets the checks of existing entries change. */
 export const MAX_LISTED: { readonly weight: number; readonly bytes: number } = {
-  weight: 1.25 * MAX_WEIGHT,
+  weight: 800_000,
   bytes: 2 * MAX_STATE_BYTES,
 }
 /** The target size of a response, in bytes. The last entry can take a response over this size. */
