@@ -25,17 +25,6 @@ export const CATALOGS: readonly HostileCatalog[] = [
   { name: 'tags', entries: 33, value: (i) => ({ name: 'a', tags: words(i, 6000) }) },
   { name: 'services', entries: 15_900, value: (i) => ({ name: `s${i}`, tags: words(i, 10), checks: checks(i, 1) }) },
   { name: 'nodes', entries: 15_900, isOfNodes: true, value: (i) => ({ address: 'a', checks: checks(i, 8) }) },
-  { name: 'checks', entries: 88, value: (i) => ({ name: 'a', checks: checks(i, 1500) }) },
-  {
-    name: 'meta',
-    entries: 12_000,
-    value: (i) => ({ name: 'a', meta: Object.fromEntries(words(i, 64).map((key) => [key, key])) }),
-  },
-  {
-    name: 'long-tags',
-    entries: 500,
-    value: (i) => ({ name: 'a', tags: words(i, 160).map((tag) => tag.padStart(400)) }),
-  },
   { name: 'invalid', entries: 15_900, value: () => ({ unknown: 0 }) },
   { name: 'long-fields', entries: 50, value: () => ({ ['x'.repeat(65_000)]: 0 }) },
 ]

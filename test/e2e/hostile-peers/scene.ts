@@ -138,7 +138,7 @@ export class Scene {
         const response = await fetch(`http://${this.#http}/v1/health/node/${name}-probe`, {
           headers: { connection: 'close' },
         })
-        return (await response.text()).includes(expected) || isRefused()
+        return new RegExp(expected).test(await response.text()) || isRefused()
       })
       await this.http('catalog/services')
     }
@@ -154,7 +154,7 @@ export class Scene {
       for (let i = run * entries; i < (run + 1) * entries; i++)
         node.write(isOfNodes ? `n${i}\n` : `${name}\n${i}`, hostile.value(i))
       await step(run === 0 ? 'arrives' : 'restarts', `first-${run}`, () => node.join(this.#gossip))
-      if (isTooLarge || run === 1) return step('leaves', '', () => node.leave())
+      if (isTooLarge || run === 1) return step('leaves', '^\\[\\]', () => node.leave())
       await step('changes', 'moved-9', async () => {
         for (let i = 0; i < 10; i++) await sleep(60, describe(`moved-${i}`))
       })
