@@ -16,11 +16,13 @@ export const check: Check = {
     for (const name of names) report.expect(listed.includes(name), `${name} is not covered: add it to kinds.ts`)
     for (const name of listed) report.expect(names.has(name), `${name} is no longer found in the source`)
     const scenes = [new Scene('member'), new Scene('strict member'), new Scene('datacenter')]
+    // The catalogs need agents of their own, because the other attacks rotate the key.
+    const readers = [new Scene('member'), new Scene('strict member')]
+    const all = [...scenes, ...readers]
     try {
-      for (const scene of scenes) await scene.start()
+      for (const scene of all) await scene.start()
       const run = (scene: Scene, index: number) =>
         attack(scene, index, size, report, signal).catch((error) => scene.problems.add(String(error)))
-      await Promise.all(scenes.map(run))
       const publish = async (scene: Scene, index: number): Promise<void> => {
         // Both modes get the first two catalogs, and share the others.
         for (const one of CATALOGS.filter((_, i) => i < 2 || (size === 'full' && i % 2 === index))) {
@@ -29,10 +31,11 @@ export const check: Check = {
           await scene.publish(one, size === 'full').catch((error) => scene.problems.add(String(error)))
         }
       }
-      await Promise.all(scenes.filter(({ role }) => role !== 'datacenter').map(publish))
-      for (const scene of scenes) judge(scene, report)
+      await Promise.all([...scenes.map(run), ...readers.map(publish)])
+      for (const scene of scenes) report.figure(`${scene.role}: hostile responses`, scene.responses)
+      for (const scene of all) judge(scene, readers.includes(scene) ? `${scene.role}'s catalog` : scene.role, report)
     } finally {
-      await Promise.all(scenes.map((scene) => scene.close()))
+      await Promise.all(all.map((scene) => scene.close()))
     }
   },
 }
@@ -65,13 +68,12 @@ async function attack(
   await scene.recovered()
 }
 
-function judge({ role, received, problems, responses, longestStallMs }: Scene, report: Report): void {
+function judge({ role, received, problems, longestStallMs }: Scene, label: string, report: Report): void {
   for (const name of received) {
     const isCovered = KINDS[name]?.roles.includes(role) ?? EXEMPT.unread.includes(name)
     report.expect(isCovered, `${role}: the agent sent ${name}, which is not attacked in this role`)
   }
   for (const problem of problems) report.expect(false, `${role}: ${problem}`)
-  report.expect(longestStallMs >= 0, `${role}: the event loop was not monitored`)
-  report.figure(`${role}: hostile responses`, responses)
-  report.figure(`${role}: longest stall`, longestStallMs, 'ms')
+  report.expect(longestStallMs >= 0, `${label}: the event loop was not monitored`)
+  report.figure(`${label}: longest stall`, longestStallMs, 'ms')
 }
