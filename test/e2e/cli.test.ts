@@ -238,8 +238,8 @@ describe('hearsay up', () => {
   })
 
   // regression: local-secrets
-  it('keeps the key of --encrypt off the command lines of its agents', async () => {
-    const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--nodes', '1', '--encrypt', '--json'])
+  it('keeps the key off the command lines of its agents', async () => {
+    const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--nodes', '1', '--json'])
     try {
       const started = (): string[] => /"agent-started".*?"pid":(\d+).*?"http":"(.*?)"/.exec(up.output) ?? []
       await waitUntil('the agent runs', () => started().length > 0, { seen: () => up.output.slice(-500) })

@@ -20,7 +20,6 @@ interface UpOptions {
   readonly nodes: number
   readonly seconds?: number
   readonly profile: string
-  readonly encrypt?: boolean
   readonly strict?: boolean
   readonly drill: boolean
   readonly json?: boolean
@@ -44,12 +43,11 @@ export function upCommand(): Command {
     .option('--nodes <N>', 'number of agents', countUpTo(MAX_NODES), 5)
     .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .addOption(new Option('--profile <NAME>', 'timing profile').choices(PROFILE_NAMES).default('lan'))
-    .option('--encrypt', 'encrypt traffic with a random key')
-    .option('--strict', 'run in strict mode, with temporary keys and certificates; implies --encrypt')
+    .option('--strict', 'run in strict mode, with temporary keys and certificates')
     .option('--no-drill', 'without a terminal, skip the demonstration that kills and restarts an agent')
     .option('--json', 'print one JSON object per line')
     .action(run)
-  return examples(command, ['hearsay up', 'hearsay up --nodes 9 --encrypt', 'hearsay up --seconds 20 --json'])
+  return examples(command, ['hearsay up', 'hearsay up --nodes 9', 'hearsay up --seconds 20 --json'])
 }
 
 async function run(options: UpOptions): Promise<void> {
@@ -58,7 +56,7 @@ async function run(options: UpOptions): Promise<void> {
   const stopListening = onTerminationSignals(stop)
   const timeout = options.seconds === undefined ? undefined : setTimeout(stop, timerMs(options.seconds))
   const isLive = options.json !== true && process.stdout.isTTY && process.stdin.isTTY
-  const key = options.encrypt === true || options.strict === true ? randomBytes(32).toString('base64') : undefined
+  const key = randomBytes(32).toString('base64')
   const argsOf = options.strict === true ? (await import('../up/strict-identities.ts')).strictIdentities() : undefined
   const args = ['--profile', options.profile, '--partition', `expected=${options.nodes}`, '--demo-workload']
   const cluster = new LocalCluster({ nodes: options.nodes, args, argsOf, key })
