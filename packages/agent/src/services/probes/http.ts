@@ -74,7 +74,7 @@ function mayRepeatQuery(text: string, url: URL): boolean {
     const secret = /^=*$/.test(value) ? name : value
     const runs = secret.toLowerCase().split(/[^a-z\d]+/)
     const long = runs.filter((run) => run.length >= MIN_SECRET_LENGTH)
-    return long.length > 0 ? long.some(appears) : secret.length >= MIN_SECRET_LENGTH && runs.every(appears)
+    return long.length > 0 ? long.some(appears) : secret.length >= MIN_SECRET_LENGTH && runs.some(appears)
   })
 }
 
