@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
 import { checkConfig, loadConfig } from 'hearsay-agent'
 import { describe, expect, it } from 'vitest'
 import { parseSweep } from '../../packages/lab/src/sweep/plan/sweep-file.ts'
@@ -121,7 +122,12 @@ async function validateConfig(yaml: string): Promise<void> {
   try {
     const [file, key] = [join(folder, 'hearsay.yaml'), join(folder, 'key')]
     writeFileSync(key, Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
-    writeFileSync(file, yaml.replaceAll(/(?<=: )\/etc\/\S+/g, key))
+    const ca = join(folder, 'ca.pem')
+    writeFileSync(ca, rootCertificates[0] as string)
+    writeFileSync(
+      file,
+      yaml.replaceAll(/(?<=: )\/etc\/\S+/g, (path) => (path.endsWith('ca.pem') ? ca : key)),
+    )
     checkConfig((await loadConfig({ flags: {}, environment: {}, file })).settings, file)
   } finally {
     rmSync(folder, { recursive: true })

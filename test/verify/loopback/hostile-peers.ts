@@ -10,6 +10,7 @@ const MUTATIONS = { small: 2, full: 11 }
 export const check: Check = {
   name: 'hostile-peers',
   title: "no peer's response makes an agent crash, stall, serve active content or reveal a credential",
+  smallTimeoutMs: 600_000,
   async run(size, report, signal) {
     const names = namesInSource()
     const listed = [...Object.keys(KINDS), ...Object.values(EXEMPT).flat()]

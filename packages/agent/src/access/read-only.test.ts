@@ -44,7 +44,7 @@ function nativeRoutes(): string[] {
 }
 
 const ALLOWED_READS = `health/live health/ready identity feed members probes why matrix topology trace doctor/latest
-  stats quarantine evidence services service dns topics rings ring ring/owners stores store/keys store/value kv kv/keys
+  stats quarantine evidence services service dns topics rings ring ring/owners stores cluster-stores store/keys store/value kv kv/keys
   kv/sessions`.split(/\s+/)
 
 const CONSUL_READS = `agent/checks agent/health/service/id/ agent/health/service/name/ agent/members agent/self

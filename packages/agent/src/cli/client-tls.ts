@@ -34,7 +34,7 @@ export async function tlsConnector(options: ClientTls): Promise<(target: NetConn
       host,
       port,
       ...files,
-      allowPartialTrustChain: true,
+      allowPartialTrustChain: Boolean(options.caFile || options.caPath),
       ...identity,
       checkServerIdentity: (_, cert) => checkServerIdentity(name, cert),
     })

@@ -21,8 +21,8 @@ const GROUPS = {
     'evidence',
   ],
   'Discover services:': ['services', 'service', 'checks', 'watch'],
-  'Send and receive messages:': ['publish', 'subscribe', 'event', 'query', 'monitor'],
-  'Read and write shared state:': ['store', 'kv', 'lock', 'alertmanager'],
+  'Send and receive messages:': ['topics', 'publish', 'subscribe', 'event', 'query', 'monitor'],
+  'Read and write shared state:': ['stores', 'store', 'kv', 'lock', 'alertmanager'],
   'Inspect and diagnose:': 'ui status info doctor why diff-views ping reach rtt ring dns trace top debug'.split(' '),
   'Other commands:': ['completion', 'help'],
 }

@@ -52,7 +52,8 @@ it('the error for a client certificate with a Common Name has the remedy', async
   const tls = await authority.issue('etcd')
   const flags = [`--cert-file=${tls.cert}`, `--key-file=${tls.key}`, `--trusted-ca-file=${tls.ca}`]
   await using cluster = await EtcdCluster.start(requirePeer('etcd', context), 1, [...flags, '--client-cert-auth'])
-  await using store = etcdStore({ endpoints: cluster.endpoints, tls })
+  const store = etcdStore({ endpoints: cluster.endpoints, tls })
+  context.onTestFinished(() => store.close())
   await store.read({ key: 'key' }, { timeoutMs: 30_000 })
   const { cert, key, ca } = readCredentials(tls)
   const body = JSON.stringify({ name: 'root', password: 'root', user: 'root', role: 'root' })

@@ -1,6 +1,5 @@
 import { Command } from 'commander'
 import { escapeForTerminal } from 'hearsay-common'
-import { SCHEMA } from '../../http/responses.ts'
 import type { CoordinatesResponse } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -45,7 +44,7 @@ async function printAll(output: Output, known: CoordinatesResponse['coordinates'
     const pairs = known.flatMap((a, i) =>
       known.slice(i + 1).map((b) => ({ a: a.name, b: b.name, rttMs: 1000 * distance(a, b) })),
     )
-    return output.mode === 'json' ? output.json({ schema: SCHEMA, pairs }) : printPairs(output, pairs)
+    return output.mode === 'json' ? output.json({ schema: 1, pairs }) : printPairs(output, pairs)
   }
   const rows = known.map((a) => [a.name, ...known.map((b) => (a === b ? '' : (1000 * distance(a, b)).toFixed(1)))])
   output.rows(['MS', ...known.map(({ name }) => escapeForTerminal(name))], rows)
