@@ -108,13 +108,14 @@ describe('a reload of a renamed file with a mistake', () => {
   }
 
   // regression: reload-skips-acl-restrictions
-  const [a, b] = [...'ab'].map((digit) => ({ secretSha256: digit.repeat(64), rules: ['kv::write'] }))
+  const [a, b] = ['a', 'b'].map((digit) => ({ secretSha256: digit.repeat(64), rules: ['kv::write'] }))
   it.for([
     [{ tokens: { b, c: { secretFile: join(folder, 'missing'), rules: [] } } }, { b }],
     [{ tokens: { b: { ...b, rules: ['nonsense'] } } }, { b }],
     [{ tokens: { b, copy: b } }, { b }],
     [{ tokens: { b }, anonymous: ['nonsense'] }, { b }],
     [{ tokns: { a, b } }, { a, b }],
+    [{ tokens: { b }, tokenz: 1 }, { b }],
   ])('applies the restrictions of the ACL (%#)', async ([acl, tokens]) => {
     const before = { aclOpenLoopback: true, acl: { anonymous: [], tokens: { a, b } } }
     const after = { aclOpenLoopback: false, acl: { anonymous: [], ...acl } }

@@ -58,7 +58,10 @@ export class LiveConfig {
     refuseNewPipes()
     const errors: unknown[] = []
     const before = this.#running
-    const loaded = await loadConfig(this.#sources)
+    const loaded = await loadConfig(this.#sources).catch((error: Error) => {
+      if (before.has('acl')) error.message += '; nothing was applied, so removed tokens are still valid'
+      throw error
+    })
     const settings = withValidDefinitions(withValidAcl(loaded.settings, before, errors), before, errors)
     const changed = changedKeys(before, settings)
     const attempt = async (

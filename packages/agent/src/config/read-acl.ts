@@ -38,7 +38,7 @@ export function withValidAcl(settings: SettingsMap, running: SettingsMap, errors
   const toSetting = (acl: object) => ({ value: [{ json: JSON.stringify(acl), origin: 'acl' }], origin: 'acl' })
   const compile = (acl: object) => orUndefined(() => new Acl(readAcl(new Map([['acl', toSetting(acl)]]))))
   const old = merge(running)
-  const { tokens = {}, ...others } = orUndefined(() => merge(settings)) ?? old
+  const { tokens = {}, ...others } = orUndefined(() => merge(settings)) ?? withoutRemovedTokens(old, settings)
   const valid: Record<string, unknown> = {}
   for (const [key, value] of Object.entries(others)) {
     const chosen = compile({ [key]: value }) ? value : old[key as keyof AclOptions]
@@ -67,6 +67,14 @@ function merge(settings: SettingsMap): AclOptions {
     acl = { ...acl, ...next, tokens: { ...acl.tokens, ...tokens } }
   }
   return acl
+}
+
+/** A misspelled key hides which tokens are meant, but a token that is named nowhere has been removed. */
+function withoutRemovedTokens(acl: AclOptions, settings: SettingsMap): AclOptions {
+  const documents = (settings.get('acl')?.value ?? []) as readonly { readonly json: string }[]
+  const isNamed = ([name]: [string, unknown]): boolean =>
+    documents.some(({ json }) => json.includes(`${JSON.stringify(name)}:`))
+  return { ...acl, tokens: Object.fromEntries(Object.entries(acl.tokens ?? {}).filter(isNamed)) }
 }
 
 function orUndefined<T>(read: () => T): T | undefined {

@@ -100,7 +100,7 @@ describe.concurrent.for(Object.entries(VERIFIERS))('%s', { timeout: 60_000 }, ([
     const signed = await root.issueBetween('issuer', Date.now() - 60_000, Date.now() + lifetimeMs)
     replaceFiles({ cert: issuer.path('ca.pem'), key: issuer.path('ca.key'), ca: '' }, signed)
     const ca = ours.path('both.pem')
-    writeFileSync(ca, `${readFileSync(own.ca)}${readFileSync(signed.cert)}`)
+    writeFileSync(ca, readFileSync(own.ca, 'utf8') + readFileSync(signed.cert, 'utf8'))
     return { own, ca, accepts: await start({ ...own, ca }, await issuer.issue('peer'), context) }
   }
 
@@ -124,4 +124,20 @@ describe.concurrent.for(Object.entries(VERIFIERS))('%s', { timeout: 60_000 }, ([
     copyFileSync(own.ca, ca)
     await context.expect.poll(accepts, POLLING).toBe(false)
   })
+})
+
+it('the HTTPS server closes its connections when a client CA is removed', async (context) => {
+  using removed = await CertificateAuthority.create(requirePeer('openssl', context))
+  using next = await CertificateAuthority.create(requirePeer('openssl', context))
+  const files = await removed.issue('both')
+  const httpsTls = { cert: files.cert, key: files.key, clientCa: files.ca }
+  await using agent = await createAgent({ ...LOCAL, name: 'a', http: false, https: '127.0.0.1:0', httpsTls })
+  const request = get(`https://${agent.httpsAddress}/v1/hearsay/events`, {
+    ...identity(files),
+    headers: { authorization: `Bearer ${agent.token}` },
+  })
+  const [response] = await once(request, 'response')
+  context.expect(response.on('error', () => {}).resume().statusCode).toBe(200)
+  copyFileSync(next.path('ca.pem'), files.ca)
+  await context.expect.poll(() => response.destroyed, POLLING).toBe(true)
 })

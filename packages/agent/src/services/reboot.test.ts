@@ -178,7 +178,7 @@ describe('a healthy service', () => {
 
   // regression: self-check-fails-during-leave
   it('is not failed by a check of the readiness of its leaving agent', async () => {
-    const slowLeave: Plugin<object> = {
+    const slowLeave: Plugin = {
       name: 'slow-leave',
       setup(context) {
         context.hook('leave', () => sleep(1000))

@@ -48,7 +48,8 @@ export function isToken(text: string): boolean {
  * browser never sends to a server.
  */
 async function signInFromAddress(): Promise<void> {
-  const [, path = '', search = ''] = /^#(\/[^?]*)?(?:\?(.*))?$/.exec(location.hash) ?? []
+  const [start = '', path = ''] = /^#(\/[^?]*)?\??/.exec(location.hash) ?? []
+  const search = location.hash.slice(start.length)
   const value = new URLSearchParams(search.replaceAll('+', '%2B')).get('token')
   if (value === null) return
   const rest = search.split('&').filter((field) => !field.startsWith('token='))

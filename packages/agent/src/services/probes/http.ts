@@ -1,6 +1,7 @@
 import { IncomingMessage, request } from 'node:http'
 import { request as requestTls } from 'node:https'
 import type { Socket } from 'node:net'
+import { unescape } from 'node:querystring'
 import type { Check } from '../definitions.ts'
 import type { CheckTls } from './check-tls.ts'
 import { CHECK_HEADER, type CheckResult, failure, MAX_OUTPUT_BYTES, socketOptions } from './probe.ts'
@@ -42,8 +43,8 @@ export async function probeHttp(check: Check, signal: AbortSignal, tls: CheckTls
     const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
     const text = await readBeginning(response)
     const output = url.search === '' ? text : text.replaceAll(url.search, '?***') // error pages repeat the URL
-    const reply = mayRepeatQuery(`${statusMessage} ${output}`, url)
-      ? '(hidden: may repeat the query)'
+    const reply = mayRepeatSecret(`${statusMessage} ${output}`, url)
+      ? '(hidden: may repeat a secret)'
       : `${statusMessage} Output: ${output}`
     return { status, output: `${what}: ${code} ${reply}` }
   } catch (error) {
@@ -63,14 +64,17 @@ function redactUrl(url: string): string {
 }
 
 /**
- * Returns whether a text may contain a value of the URL's query. Escaping leaves letters and digits alone, so this looks
+ * Returns whether a text may contain the URL's password or a value of its query. Escaping leaves letters and digits alone, so this looks
  * for the beginning of each run of them. Short runs count only in a value that has no long one.
  */
-function mayRepeatQuery(text: string, url: URL): boolean {
+function mayRepeatSecret(text: string, url: URL): boolean {
   if (url.search.length > MAX_SEARCHED_QUERY_LENGTH) return true
   const lowerCase = text.toLowerCase()
   const appears = (run: string): boolean => lowerCase.includes(run.slice(0, MIN_SECRET_LENGTH + 1))
-  return [...url.searchParams].some(([name, value]) => {
+  const [user = '', password = ''] = [url.username, url.password].map((part) => unescape(part))
+  const credentials =
+    user + password === '' ? [] : [password || user, Buffer.from(`${user}:${password}`).toString('base64')]
+  return [...url.searchParams, ...credentials.map((value) => ['', value] as const)].some(([name, value]) => {
     const secret = /^=*$/.test(value) ? name : value
     const runs = secret.toLowerCase().split(/[^a-z\d]+/)
     const long = runs.filter((run) => run.length >= MIN_SECRET_LENGTH)

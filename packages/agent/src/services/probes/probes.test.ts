@@ -56,6 +56,14 @@ describe.concurrent('an HTTP check', () => {
     expect(results[2]).toMatch(/^critical: HTTP GET http:\/\/\*\*\*@.*500/)
   })
 
+  it("hides the URL's credentials if the target echoes them", async () => {
+    const http = await serve(({ url, headers: { authorization = '' } }, response) =>
+      response.end(url === '/' ? authorization : atob(authorization.slice('Basic '.length))),
+    )
+    for (const path of ['/', '/decoded'])
+      expect(await run({ http: http.replace('//', '//u:SECRET@') + path })).toContain('200 (hidden')
+  })
+
   // regression: escaped-query-in-check-output
   it.each<[string, (url: string) => string]>([
     ['as HTML', (url) => url.replaceAll('&', '&amp;')],
@@ -65,7 +73,7 @@ describe.concurrent('an HTTP check', () => {
     ['in part', (url) => url.slice(2, -1)],
   ])('hides a query that is echoed %s', async (_, echo) => {
     const http = await serve(({ url = '' }, response) => response.writeHead(200, echo(url)).end(echo(url)))
-    const hidden = '(hidden: may repeat the query)'
+    const hidden = '(hidden: may repeat a secret)'
     for (const query of ['a=1&key=SECRET%2Fx', 'a&SECRET%3D', 'a&key=S%2FE%2FC'])
       expect(await run({ http: `${http}/?${query}` })).toBe(`passing: HTTP GET ${http}/?***: 200 ${hidden}`)
   })
