@@ -30,7 +30,7 @@ export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
 }
 
 const MAX_NOTICE_MS = 14 * 86_400_000
-const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+const PEM = /(?<!#[ \t]{0,8})-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
  * Reads the TLS files and checks that peers would accept the certificate. Without `ca`, any issuer is accepted.

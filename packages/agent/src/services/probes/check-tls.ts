@@ -14,7 +14,7 @@ const BUNDLES = [
   '/etc/ssl/cert.pem',
 ]
 const FOLDERS = ['/etc/ssl/certs', '/etc/pki/tls/certs']
-const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+const PEM = /(?<!#[ \t]{0,8})-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 const MAX_FILE_BYTES = 4 << 20
 const REFRESH_INTERVAL_MS = 2000
 

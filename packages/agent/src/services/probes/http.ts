@@ -23,6 +23,7 @@ const PARSER_OPTIONS = { insecureHTTPParser: true, maxHeaderSize: 65_536 }
 const MAX_STATUS_LINE_BYTES = 256
 /** Shorter query values, as in `?full=1`, are not treated as secrets. */
 const MIN_SECRET_LENGTH = 4
+const HIDDEN = '(hidden: may repeat a secret)'
 const MAX_SEARCHED_QUERY_LENGTH = 4096
 
 /** One request in a chain of redirects. */
@@ -43,12 +44,12 @@ export async function probeHttp(check: Check, signal: AbortSignal, tls: CheckTls
     const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
     const text = await readBeginning(response)
     const output = url.search === '' ? text : text.replaceAll(url.search, '?***') // error pages repeat the URL
-    const reply = mayRepeatSecret(`${statusMessage} ${output}`, url)
-      ? '(hidden: may repeat a secret)'
-      : `${statusMessage} Output: ${output}`
+    const reply = mayRepeatSecret(`${statusMessage} ${output}`, url) ? HIDDEN : `${statusMessage} Output: ${output}`
     return { status, output: `${what}: ${code} ${reply}` }
   } catch (error) {
-    return failure(what, error, signal)
+    const result = failure(what, error, signal)
+    if (!URL.canParse(http) || !mayRepeatSecret(result.output.slice(what.length), new URL(http))) return result
+    return { ...result, output: `${what}: ${(error as NodeJS.ErrnoException).code ?? 'failed'} ${HIDDEN}` }
   }
 }
 

@@ -64,6 +64,11 @@ describe.concurrent('an HTTP check', () => {
       expect(await run({ http: http.replace('//', '//u:SECRET@') + path })).toContain('200 (hidden')
   })
 
+  it('hides a secret that a redirect has put into an error', async () => {
+    const http = await serve((_, response) => response.writeHead(302, { location: 'http://127.0.0.1:1' }).end())
+    expect(await run({ http: `${http}/?key=127.0.0.1:1` })).toMatch(/\*: ECONNREFUSED \(hidden/)
+  })
+
   // regression: escaped-query-in-check-output
   it.each<[string, (url: string) => string]>([
     ['as HTML', (url) => url.replaceAll('&', '&amp;')],
