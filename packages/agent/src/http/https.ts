@@ -86,7 +86,7 @@ export class Https {
 
   /** A client is verified only in its handshake, so all clients must reconnect when a CA is removed. */
   #trust(credentials: Credentials): Credentials {
-    const authorities = String(credentials.ca ?? '').split(/(?=-----BEGIN)/)
+    const authorities = (credentials.ca ?? '').split(/(?=-----BEGIN)/)
     if (this.#authorities.some((old) => !authorities.includes(old)))
       for (const socket of this.#sockets) socket.destroy()
     this.#authorities = authorities
