@@ -22,7 +22,7 @@ export const aggregation: Experiment = {
   title: 'Decentralized averages and counts: push-sum, push-pull averaging, COUNT',
   source:
     'Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003; Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005',
-  seconds: 40,
+  seconds: 14,
   parameters: {
     'push-sum': `${PUSH_SUM_NODES} nodes whose values are squares of uniform numbers, synchronous rounds, 500 runs`,
     averaging: `${AVERAGING_NODES} nodes with uniformly distributed values, ${AVERAGING_CYCLES} cycles, 10 runs`,

@@ -29,7 +29,7 @@ export const erlay: Experiment = {
   id: 'bitcoin-erlay',
   title: 'Erlay: announcements by reconciliation',
   source: 'Naumenko et al., "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019; BIP330; txrelaysim',
-  seconds: 120,
+  seconds: 50,
   parameters: {
     nodes: `${NODES}, with ${OUTBOUND[0]} outbound connections each, then ${OUTBOUND[1]}`,
     messages: `${MESSAGES_PER_SECOND} per second for ${SECONDS} s`,

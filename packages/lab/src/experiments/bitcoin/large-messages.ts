@@ -22,7 +22,7 @@ export const largeMessages: Experiment = {
   id: 'large-messages',
   title: 'Small messages are latency-bound, large messages are bandwidth-bound',
   source: 'Decker, Wattenhofer, "Information Propagation in the Bitcoin Network", P2P 2013, section 4 (figure 3)',
-  seconds: 35,
+  seconds: 6,
   parameters: {
     nodes: `${NODES}, with ${OUTBOUND} outbound connections each; announcements are sent immediately`,
     messages: `${SMALL} and ${LARGE} bytes`,

@@ -97,7 +97,7 @@ export const consistentHashing: Experiment = {
   title: 'Consistent hashing: the balance of rings, rendezvous hashing and Maglev, and the keys that a change moves',
   source:
     'Lamping, Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014; Eisenbud et al., "Maglev", NSDI 2016, section 5.3',
-  seconds: 60,
+  seconds: 20,
   parameters: {
     balance: `${NODES} nodes`,
     movement: `an 11th node joins; ${KEYS} keys`,

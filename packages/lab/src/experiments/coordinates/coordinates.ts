@@ -128,7 +128,7 @@ export const coordinates: Experiment = {
   title: 'Network coordinates: estimating round-trip times without measuring them',
   source:
     'Dabek, Cox, Kaashoek, Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004; figures from the tests of HashiCorp Serf, coordinate/performance_test.go',
-  seconds: 50,
+  seconds: 20,
   parameters: { cycles: 1000, seeds: SEEDS, measurements: 'one random peer per cycle, without jitter' },
   claims: [...TRIALS.flatMap(errorClaims), ...heightClaims(), ...TRIALS.flatMap(seedsClaims)],
   run: measure,

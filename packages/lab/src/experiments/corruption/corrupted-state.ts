@@ -49,7 +49,7 @@ export const corruptedState: Experiment = {
   id: 'corrupted-state',
   title: 'One flipped bit in gossiped state spreads to every member unless there are checksums',
   source: 'Amazon S3 Availability Event: July 20, 2008 (the operator’s own report)',
-  seconds: 180,
+  seconds: 12,
   parameters: {
     members: `${NODES}, running the production SWIM layer; one member updates its metadata`,
     flip: 'one bit of the first datagram that carries the update',

@@ -12,7 +12,7 @@ export const deathCertificates: Experiment = {
   title: 'Death certificates: deleted keys stay deleted when a node that still has them rejoins',
   source:
     'Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart, Terry, "Epidemic algorithms for replicated database maintenance", PODC 1987, section 2',
-  seconds: 4,
+  seconds: 2,
   parameters: {
     nodes: `${NODES}, of which two are partitioned together and miss the deletion`,
     keys: KEYS,

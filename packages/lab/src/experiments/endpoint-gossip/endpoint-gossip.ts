@@ -25,7 +25,7 @@ export const endpointGossip: Experiment = {
   title: 'Cassandra’s gossip: message rate, dissemination and conviction',
   source:
     'Apache Cassandra, Gossiper.java and FailureDetector.java; Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009, section 5',
-  seconds: 25,
+  seconds: 14,
   parameters: {
     rounds: 'one per second, each node at its own phase; latency 1 ms',
     seeds: SEEDS,

@@ -11,7 +11,7 @@ export const flapping: Experiment = {
   id: 'flapping',
   title: 'One overloaded member causes healthy members to be declared dead',
   source: 'HashiCorp Consul, issues 5567 and 5928; Lifeguard (DSN-W 2018), section V, with one anomaly',
-  seconds: 30,
+  seconds: 12,
   parameters: {
     members: MEMBERS,
     'overloaded members': 1,

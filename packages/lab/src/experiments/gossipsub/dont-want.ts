@@ -28,7 +28,7 @@ export const gossipSubDontWant: Experiment = {
   id: 'gossipsub-dont-want',
   title: 'GossipSub: IDONTWANT suppresses duplicates of large messages',
   source: 'libp2p/specs, pubsub/gossipsub v1.2; Lighthouse and mainnet figures of 2025 for the direction',
-  seconds: 10,
+  seconds: 13,
   parameters: {
     nodes: SETUP.nodes,
     'link latency': '45 to 130 ms',

@@ -52,7 +52,7 @@ export const gossipSubParameters: Experiment = {
   id: 'gossipsub-parameters',
   title: 'GossipSub: parameters of the specification and of Ethereum, and the probability that gossip reaches a peer',
   source: 'libp2p/specs, pubsub/gossipsub v1.0 and v1.1; ethereum/consensus-specs, phase0 p2p-interface',
-  seconds: 3,
+  seconds: 1,
   parameters: { 'peers outside of the mesh': 40, rounds: 3 },
   claims: [
     {

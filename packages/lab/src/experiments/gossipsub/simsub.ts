@@ -10,7 +10,7 @@ export const simsub: Experiment = {
   id: 'gossipsub-simsub',
   title: 'GossipSub: messages, gossip and latency in vyzo’s simulation, and one copy per node with lazy links',
   source: 'Vyzovitis, gerbil-simsub, GitHub 2018 to 2022, and its published runs of v1.0 and v1.1',
-  seconds: 60,
+  seconds: 120,
   parameters: {
     nodes: '250 and 1000',
     'outbound connections per node': SIMSUB.dials,

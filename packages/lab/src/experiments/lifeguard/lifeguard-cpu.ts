@@ -22,7 +22,7 @@ export const lifeguardCpu: Experiment = {
   title: 'Lifeguard: false positives caused by CPU starvation',
   source:
     'Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", DSN-W 2018, section V',
-  seconds: 120,
+  seconds: 60,
   parameters: {
     members: MEMBERS,
     stressed: [...FEW, MANY].join(', '),

@@ -79,7 +79,7 @@ export const maelstrom: Experiment = {
   title: 'Maelstrom broadcast: messages per operation and stable latencies',
   source:
     'Kingsbury, Maelstrom, doc/03-broadcast; Fly.io, Gossip Glomers, challenges 3c to 3e. Run in our simulator, not under Maelstrom',
-  seconds: 30,
+  seconds: 8,
   parameters: {
     nodes: NODES,
     'one-way latency': `${LATENCY_MS} ms`,

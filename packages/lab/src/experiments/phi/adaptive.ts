@@ -17,7 +17,7 @@ export const phiAdaptive: Experiment = {
   id: 'phi-adaptive',
   title: 'An adaptive φ threshold raises fewer false alarms on a lossy network, and detects a crash later',
   source: 'hearsay’s own: the option accrual.adaptive',
-  seconds: 10,
+  seconds: 2,
   parameters: {
     members: MEMBERS,
     'loss, %': 100 * LOSS,

@@ -16,7 +16,7 @@ export const phiDefinition: Experiment = {
   id: 'phi-definition',
   title: 'φ is calibrated: with normally distributed arrivals, one heartbeat in 10^Φ arrives after φ reaches Φ',
   source: 'Hayashibara, Défago, Yared, Katayama, "The φ accrual failure detector", SRDS 2004: the definition of φ',
-  seconds: 10,
+  seconds: 4,
   parameters: {
     heartbeats: HEARTBEATS,
     intervals: `independent, normal, ${MEAN_MS} ± ${DEVIATION_MS} ms`,

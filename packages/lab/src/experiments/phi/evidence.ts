@@ -39,7 +39,7 @@ export const phiEvidence: Experiment = {
   title: 'Heartbeats alongside probes: time to suspect a dead host, and the effect of packet loss',
   source:
     'hearsay’s own: packages/hearsay/src/membership/detection/phi/evidence with packages/hearsay/src/membership/swim',
-  seconds: 120,
+  seconds: 45,
   parameters: {
     members: MEMBERS,
     crashes: CRASHES,

@@ -48,7 +48,7 @@ export const phiWanTrace: Experiment = {
   title: 'On a WAN link with bursty loss, a higher Φ gives fewer mistakes and slower detection',
   source:
     'Hayashibara, Défago, Yared, Katayama, "The φ accrual failure detector", SRDS 2004: its experiments, mistake rate and detection time against Φ',
-  seconds: 8,
+  seconds: 4,
   parameters: {
     heartbeats: SENT,
     interval: '103.5 ± 0.189 ms',

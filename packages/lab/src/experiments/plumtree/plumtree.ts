@@ -19,7 +19,7 @@ export const plumtree: Experiment = {
   id: 'plumtree',
   title: 'Plumtree: one payload per node, over a tree that repairs itself',
   source: 'Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007, section 4, table 1 and figures 2 to 6',
-  seconds: 300,
+  seconds: 240,
   parameters: {
     nodes: NODES,
     overlay: 'HyParView, active view 5, 50 cycles of settling',

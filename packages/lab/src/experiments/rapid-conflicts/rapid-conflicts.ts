@@ -56,7 +56,7 @@ export const rapidConflicts: Experiment = {
   title: 'Rapid: how often cut detection proposes an incomplete cut',
   source:
     'Suresh, Malkhi, Gopalan, Porto Carreiro, Lokhandwala, "Stable and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 8, figure 11',
-  seconds: 30,
+  seconds: 4,
   parameters: { 'alerts per failure (K)': OBSERVERS, 'orders per cell': ORDERS, failures: FAILURES.join(', ') },
   claims: [
     ...TABLE.map(cellClaim),

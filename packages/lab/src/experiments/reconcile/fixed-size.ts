@@ -24,7 +24,7 @@ export const fixedSize: Experiment = {
   title: 'Fixed-size IBLTs: the size at which they decode, and the overhead of small tables',
   source:
     'Goodrich, Mitzenmacher, "Invertible Bloom Lookup Tables", Allerton 2011; Eppstein, Goodrich, Uyeda, Varghese, "What’s the Difference?", SIGCOMM 2011',
-  seconds: 12,
+  seconds: 5,
   parameters: {
     'at the threshold': `${DIFFERENCE} symbols, 100 tables each`,
     'small tables': `${SMALL_DIFFERENCE} symbols, three hashes; the smallest size at which ${SUCCESS_RATE * 100} % decode, 4000 tables per size`,

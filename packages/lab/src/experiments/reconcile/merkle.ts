@@ -26,7 +26,7 @@ export const merkle: Experiment = {
   id: 'reconcile-merkle',
   title: 'Merkle trees: over-streaming in leaf-level repair, compared with descending to individual keys',
   source: 'Apache Cassandra, MerkleTree.java and its repair; DataStax, "Manual repair: anti-entropy repair"',
-  seconds: 30,
+  seconds: 14,
   parameters: {
     partitions: PARTITIONS,
     tree: `depth ${DEPTH}, ${2 ** DEPTH} leaves`,

@@ -16,7 +16,7 @@ export const ranges: Experiment = {
   id: 'reconcile-ranges',
   title: 'Range-based reconciliation: few messages, and bytes that grow with the difference',
   source: 'Meyer, "Range-Based Set Reconciliation", 2022; hoytech/negentropy, protocol version 1',
-  seconds: 20,
+  seconds: 2,
   parameters: {
     items: `2^5 to 2^${MAX_LOG}, 32 bytes each`,
     difference: `one key with a different value; with 2^${MAX_LOG} items also ${DIFFERENCES.slice(1).join(', ')} keys`,

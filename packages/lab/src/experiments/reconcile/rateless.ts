@@ -44,7 +44,7 @@ export const rateless: Experiment = {
   id: 'reconcile-rateless',
   title: 'Rateless IBLTs: coded symbols per differing item, and bytes compared with a Merkle trie',
   source: 'Yang, Gilad, Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024, sections 5 to 7',
-  seconds: 45,
+  seconds: 11,
   parameters: {
     overhead: `coded symbols needed per differing item, for differences of ${OVERHEADS.map(({ difference }) => difference).join(', ')}`,
     items: '32 bytes',

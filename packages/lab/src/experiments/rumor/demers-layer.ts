@@ -55,7 +55,7 @@ export const demersLayer: Experiment = {
   id: 'rumor-layer-demers',
   title: 'Rumor mongering with the production layer: residue and traffic',
   source: DEMERS_SOURCE,
-  seconds: 420,
+  seconds: 90,
   parameters: {
     sites: DEMERS_NODES,
     layer: 'packages/extras/src/rumor/protocol, options evaluateAt "cycle-start", phase "in-step", bodies "at-once"',

@@ -21,7 +21,7 @@ export const fewestTransmissions: Experiment = {
   title: 'Reaching every node with fewer transmissions: push-pull with feedback and a counter',
   source:
     'Karp, Schindelhauer, Shenker, Vöcking: Randomized rumor spreading, FOCS 2000 (the baseline); Demers et al., PODC 1987, section 1.4 (feedback, counter)',
-  seconds: 180,
+  seconds: 60,
   parameters: {
     nodes: NODES,
     layer: 'packages/extras/src/rumor/protocol, push-pull, feedback-counter, payloads on request',

@@ -34,7 +34,7 @@ export const infectAndDieLayer: Experiment = {
   id: 'rumor-layer-infect-and-die',
   title: 'Infect-and-die with the production layer, and Murmur with Poisson-distributed fan-outs',
   source: `${INFECT_AND_DIE_SOURCE}; Guerraoui, Kuznetsov, Monti, Pavlovič, Seredinschi: Scalable Byzantine reliable broadcast, DISC 2019, section 3 (Murmur)`,
-  seconds: 300,
+  seconds: 110,
   parameters: {
     nodes: INFECT_NODES,
     layer: 'packages/extras/src/rumor/protocol, stop "infect-and-die"; Murmur: fanoutDistribution "poisson"',

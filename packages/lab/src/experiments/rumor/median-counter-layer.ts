@@ -39,7 +39,7 @@ export const medianCounterLayer: Experiment = {
   id: 'rumor-layer-median-counter',
   title: 'The median counter with the production layer',
   source: KARP_SOURCE,
-  seconds: 360,
+  seconds: 110,
   parameters: {
     nodes: '2^10 and 2^12, complete graph',
     layer:

@@ -16,7 +16,7 @@ export const roundsLayer: Experiment = {
   id: 'rumor-layer-rounds',
   title: 'Rounds to inform every node, with the production layer',
   source: ROUNDS_SOURCE,
-  seconds: 180,
+  seconds: 80,
   parameters: {
     nodes: SIZES.join(', '),
     layer: 'packages/extras/src/rumor/protocol, stop "no-end", evaluateAt "cycle-start", phase "in-step"',

@@ -47,7 +47,7 @@ export const spatialLayer: Experiment = {
   id: 'rumor-layer-spatial',
   title: 'Spatial distributions with the production layer: traffic on the long-distance link',
   source: DEMERS_SOURCE.replace('section 1.4, tables 1-3', 'section 3, tables 4-5'),
-  seconds: 420,
+  seconds: 240,
   parameters: {
     map: `${MAP.first} and ${SECOND} sites on two continents joined by one link; the paper's topology is not published, so only trends are compared`,
     layer: 'packages/extras/src/rumor/protocol, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',

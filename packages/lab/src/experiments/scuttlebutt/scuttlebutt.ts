@@ -34,7 +34,7 @@ export const scuttlebutt: Experiment = {
   title: 'Scuttlebutt: no gaps, staleness under overload, flow control, depth and breadth',
   source:
     'van Renesse, Dumitriu, Gough, Thomas, "Efficient Reconciliation and Flow Control for Anti-Entropy Protocols", LADIS 2008, sections 3 and 4',
-  seconds: 180,
+  seconds: 60,
   parameters: {
     participants: PARTICIPANTS,
     keys: KEYS,

@@ -16,7 +16,7 @@ export const infectAndDie: Experiment = {
   id: 'infect-and-die',
   title: 'Infect-and-die: coverage by fan-out',
   source: INFECT_AND_DIE_SOURCE,
-  seconds: 12,
+  seconds: 4,
   parameters: {
     nodes: INFECT_NODES,
     calls: 'f, sent once on first receipt, to peers sampled independently',

@@ -30,7 +30,7 @@ export const medianCounter: Experiment = {
   id: 'karp-median-counter',
   title: 'The median counter: self-terminating push-pull',
   source: KARP_SOURCE,
-  seconds: 120,
+  seconds: 60,
   parameters: {
     nodes: '2^10 to 2^18, complete graph',
     calls: 'one per node per round, to a uniformly random peer, in both directions',

@@ -25,7 +25,7 @@ export const pullSurvival: Experiment = {
   id: 'pull-survival',
   title: 'Pull squares the uninformed share in each cycle; push divides it by e',
   source: 'Demers et al., Epidemic algorithms for replicated database maintenance, PODC 1987, section 1.3',
-  seconds: 3,
+  seconds: 2,
   parameters: {
     sites: N,
     'runs of each kind': RUNS,

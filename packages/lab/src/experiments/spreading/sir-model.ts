@@ -18,7 +18,7 @@ export const sirModel: Experiment = {
   id: 'sir-model',
   title: 'The SIR equations predict how a rumor spreads by random calls, and how many nodes it misses',
   source: 'Kermack and McKendrick, A contribution to the mathematical theory of epidemics, 1927',
-  seconds: 3,
+  seconds: 1,
   parameters: {
     equations: 'ds/dt = −βsi, di/dt = βsi − γi, dr/dt = γi',
     'β/γ': RATIOS.join(', '),

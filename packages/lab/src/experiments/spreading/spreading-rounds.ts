@@ -12,7 +12,7 @@ export const spreadingRounds: Experiment = {
   id: 'spreading-rounds',
   title: 'Rounds to inform every node: push, pull and push-pull',
   source: ROUNDS_SOURCE,
-  seconds: 20,
+  seconds: 9,
   parameters: {
     nodes: SIZES.join(', '),
     calls: 'one per node per round (two or three for the fan-out claims), to uniformly random peers, complete graph',

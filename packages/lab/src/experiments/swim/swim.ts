@@ -15,7 +15,7 @@ export const swim: Experiment = {
   title: 'SWIM: detection time, load, suspicion, false positives',
   source:
     'Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol", DSN 2002, sections 3 to 5',
-  seconds: 420,
+  seconds: 35,
   parameters: {
     'members, detection': GROUPS.join(', '),
     'crashes, detection': CRASHES,

@@ -17,7 +17,7 @@ export const study: Study<Parameter> = {
   title: 'SWIM settings for a large cluster',
   question:
     'What detection time, false positives and bandwidth do the notes’ settings give, and what does plan recommend?',
-  seconds: 25,
+  seconds: 12,
   parameters: {
     nodes: { default: 16, min: 4, max: 500, integer: true, description: 'Whole nodes that run the failure log' },
     layerNodes: { default: 600, min: 30, max: 50_000, integer: true, description: 'Nodes that run only SWIM' },
