@@ -13,7 +13,7 @@ const shard = (concurrency: number, names: string): Shard => ({ concurrency, che
 
 /** The shards, by name. Their total should be at most 150 minutes on two cores, and is about 280. */
 export const SHARDS: Readonly<Record<string, Shard>> = {
-  'random-faults': shard(2, 'whole-node sharded-map deployments'),
+  'random-faults': shard(2, 'whole-node sharded-map deployments'), // the last one uses one core
   attacks: shard(1, 'byzantine hostile-peers'),
   'large-clusters': shard(2, 'pause-tolerance member-churn catalog cache datacenters session-store constant-traffic'),
   protocols: shard(
