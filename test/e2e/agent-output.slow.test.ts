@@ -100,6 +100,16 @@ async function start({ onTestFinished }: TestContext, kind: string) {
   return { ...output, call, flood, stop: () => process.kill(pid, 'SIGTERM') && exited }
 }
 
+/** Waits for the last line of an agent that has exited, and parses the log. */
+async function readToEnd(read: () => string): Promise<{ msg: string; lines?: number }[]> {
+  const tail = (): string => read().slice(-100)
+  await waitUntil('the last line has arrived', () => /agent stopped.*\s+$/.test(tail()), { seen: tail })
+  return read()
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+}
+
 // regression: stalled-log-freezes-agent
 describe.concurrent.each(Object.keys(OUTPUTS))('an agent whose log goes to a stalled %s', (kind) => {
   it('keeps answering, drops and counts the oldest lines, and writes the last ones at its exit', async (context) => {
@@ -110,11 +120,7 @@ describe.concurrent.each(Object.keys(OUTPUTS))('an agent whose log goes to a sta
     expect(dropped).toBeGreaterThan(0)
     await waitUntil('the gap is reported', () => read().includes('dropped log lines'))
     expect(await stop()).toEqual([0, null])
-    await waitUntil('the last line has arrived', () => /agent stopped.*\s+$/.test(read().slice(-100)))
-    const lines = read()
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as { msg: string; lines?: number })
+    const lines = await readToEnd(read)
     expect(lines.flatMap((line) => line.lines ?? [])).toEqual([dropped])
     expect(lines.filter(({ msg }) => msg === 'check changed status')).toHaveLength(1000 - dropped)
     expect(read()).not.toContain('\x7f')
@@ -126,6 +132,17 @@ describe.concurrent.each(Object.keys(OUTPUTS))('an agent whose log goes to a sta
     await flood(300)
     expect(await stop()).toEqual([0, null])
   })
+})
+
+it('writes the last lines to a slow reader at its exit, and counts those that it skips', async (context) => {
+  const { child, stall, read, flood, stop } = await start(context, 'socket')
+  stall()
+  await flood(1000)
+  const reading = setInterval(() => child.stderr?.read(8192), 50) // the waiting lines would take over 6 s
+  expect(await stop().finally(() => clearInterval(reading))).toEqual([0, null])
+  const lines = await readToEnd(read)
+  const dropped = lines.reduce((sum, line) => sum + (line.lines ?? 0), 0)
+  expect(lines.filter(({ msg }) => msg === 'check changed status')).toHaveLength(1000 - dropped)
 })
 
 it('keeps answering when the reader of its log has gone', async (context) => {

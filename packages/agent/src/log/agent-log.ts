@@ -15,8 +15,8 @@ export interface LogOptions {
 
 /**
  * Creates a pino logger that writes to standard error without blocking. While the output is stalled, up to 1 MiB of
- * lines are buffered; beyond that, the oldest lines are dropped and counted. At exit, the logger waits up to a second
- * to flush.
+ * lines are buffered; beyond that, the oldest lines are dropped and counted. At exit, the logger waits up to 5 s for
+ * a slow reader, and drops older lines to get the last ones through.
  *
  * @example
  * const agent = await createAgent({ logger: openLog({ level: 'info', format: 'json' }) })

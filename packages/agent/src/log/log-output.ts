@@ -4,7 +4,13 @@ const STDERR = 2
 /** The maximum number of buffered characters. Beyond it, the oldest lines are dropped. */
 const MAX_WAITING = 1 << 20
 const RETRY_MS = 50
-const EXIT_TIMEOUT_MS = 1000
+/** Lines cannot be dropped once they are in the write buffer, so it takes few of them for a reader that may be slow. */
+const MAX_BATCH_LINES = 8
+/**
+ * At exit, the reader has `backlogMs` for all waiting lines. It then has `tailMs` for the last `tailLength` characters,
+ * which say why the process stopped. The wait ends early if the reader takes nothing for `idleMs`.
+ */
+const EXIT_LIMITS = { backlogMs: 3000, tailMs: 2000, tailLength: 8192, idleMs: 2000 }
 
 /**
  * Writes lines to standard error. It never blocks, even if the reader has stalled or exited, or the disk is full.
@@ -32,8 +38,12 @@ export class LogOutput {
   write(line: string): void {
     this.#waiting.push(line)
     this.#waitingLength += line.length
-    for (; this.#waitingLength > MAX_WAITING; this.dropped++) this.#waitingLength -= this.#waiting.shift()?.length ?? 0
+    this.#dropOldest(MAX_WAITING)
     if (!this.#isBusy) this.#flush()
+  }
+
+  #dropOldest(maxLength: number): void {
+    for (; this.#waitingLength > maxLength; this.dropped++) this.#waitingLength -= this.#waiting.shift()?.length ?? 0
   }
 
   #flush(): void {
@@ -57,9 +67,10 @@ export class LogOutput {
   #fill(): boolean {
     if (this.#unwritten.length > 0) return true
     const gap = this.dropped > this.#reported ? this.#describeGap(this.dropped - this.#reported) : ''
-    this.#unwritten = Buffer.from(gap + this.#waiting.splice(0).join(''))
+    const batch = this.#waiting.splice(0, this.#isFile ? Infinity : MAX_BATCH_LINES).join('')
+    this.#unwritten = Buffer.from(gap + batch)
     this.#reported = this.dropped
-    this.#waitingLength = 0
+    this.#waitingLength -= batch.length
     return this.#unwritten.length > 0
   }
 
@@ -77,8 +88,16 @@ export class LogOutput {
   }
 
   #flushAtExit(): void {
-    const deadline = performance.now() + EXIT_TIMEOUT_MS
+    const { backlogMs, tailMs, tailLength, idleMs } = EXIT_LIMITS
     const neverSet = new Int32Array(new SharedArrayBuffer(4))
-    while (this.#writeNow() === 'EAGAIN' && performance.now() < deadline) Atomics.wait(neverSet, 0, 0, 5)
+    const startedAt = performance.now()
+    let writtenAt = startedAt
+    for (let before = this.#unwritten; this.#writeNow() === 'EAGAIN'; before = this.#unwritten) {
+      const now = performance.now()
+      if (this.#unwritten !== before) writtenAt = now
+      if (now - writtenAt > idleMs || now - startedAt > backlogMs + tailMs) return
+      if (now - startedAt > backlogMs) this.#dropOldest(tailLength)
+      Atomics.wait(neverSet, 0, 0, 1) // briefly, because a terminal takes only a few kilobytes at a time
+    }
   }
 }
