@@ -13,6 +13,8 @@ import { waitUntil } from '../support/wait-until.ts'
 const root = mkdtempSync(join(tmpdir(), 'hearsay-output-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
+const THROW_ON_SIGUSR2 = '--import=data:text/javascript,process.on("SIGUSR2",()=>{throw Error()})'
+
 /** A process whose standard error can be stalled. `read()` resumes the output, and returns all of it so far. */
 interface Output {
   readonly child: ChildProcess
@@ -77,11 +79,11 @@ const OUTPUTS: Record<string, (command: string[], path: string) => Output> = {
   },
 }
 
-async function start({ onTestFinished }: TestContext, kind: string) {
+async function start({ onTestFinished }: TestContext, kind: string, runtime: string[] = [process.execPath]) {
   const http = `127.0.0.1:${(await freePorts(1))[0]}`
   const folder = mkdtempSync(join(root, 'agent-'))
   const args = ['--bind', '127.0.0.1:0', '--http', http, '--dns', 'off', '--insecure-http', '--log-format', 'json']
-  const output = OUTPUTS[kind]?.([process.execPath, HEARSAY, 'agent', ...args], join(folder, 'log')) as Output
+  const output = OUTPUTS[kind]?.([...runtime, HEARSAY, 'agent', ...args], join(folder, 'log')) as Output
   const exited = once(tracked(output.child), 'exit')
   await waitUntil('the agent has started', () => output.read().includes('agent started'), { seen: output.read })
   const call = async (path: string, body?: object): Promise<string> => {
@@ -97,7 +99,7 @@ async function start({ onTestFinished }: TestContext, kind: string) {
     for (let i = 0; i < lines; i++)
       await call(`v1/agent/check/update/${id}`, { Status: i % 2 ? 'passing' : 'warning', Output: '\x7f'.repeat(250) })
   }
-  return { ...output, call, flood, stop: () => process.kill(pid, 'SIGTERM') && exited }
+  return { ...output, pid, call, flood, stop: (signal = 'SIGTERM') => process.kill(pid, signal) && exited }
 }
 
 /** Waits for the last line of an agent that has exited, and parses the log. */
@@ -126,6 +128,18 @@ describe.concurrent.each(Object.keys(OUTPUTS))('an agent whose log goes to a sta
     expect(read()).not.toContain('\x7f')
   })
 
+  it('ends with the reason for a failure', async (context) => {
+    const { stall, read, flood, stop } = await start(context, kind, [process.execPath, THROW_ON_SIGUSR2])
+    stall()
+    await flood(300)
+    read()
+    expect(await stop('SIGUSR2')).toEqual([1, null])
+    await waitUntil('the last lines have arrived', () => /agent stopped/.test(read()) && /see the log/.test(read()))
+    expect(read().slice(-200)).toMatch(
+      /agent stopped"}\s+hearsay: the agent had an uncaught exception: see the log\s*$/,
+    )
+  })
+
   it('exits', async (context) => {
     const { stall, flood, stop } = await start(context, kind)
     stall()
@@ -150,4 +164,22 @@ it('keeps answering when the reader of its log has gone', async (context) => {
   child.stderr?.destroy()
   await flood(10)
   expect(await stop()).toEqual([0, null])
+})
+
+it('leaves a terminal in blocking mode, which other programs on it expect', async (context) => {
+  const { pid } = await start(context, 'terminal')
+  const flags = (): string => /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/fdinfo/2`, 'utf8'))?.[1] as string
+  await waitUntil('the terminal blocks', () => (BigInt(`0o${flags()}`) & BigInt(constants.O_NONBLOCK)) === 0n)
+})
+
+it('exits with 0 after its terminal has hung up', async (context) => {
+  const path = join(root, 'status')
+  const shell = ['sh', '-c', 'trap "" HUP; "$@"; echo $? > "$0"', path, process.execPath]
+  const { child, flood, stop } = await start(context, 'terminal', shell)
+  child.kill('SIGKILL')
+  await once(child, 'exit')
+  await flood(2).finally(stop)
+  const status = (): string => readFileSync(path, { encoding: 'utf8', flag: 'a+' })
+  await waitUntil('the agent has exited', () => status() !== '')
+  expect(status()).toBe('0\n')
 })

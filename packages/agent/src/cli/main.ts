@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { LogOutput } from '../log/log-output.ts'
 import { guardSignals } from './termination-signals.ts'
 
 const args = process.argv.slice(2)
@@ -9,5 +10,8 @@ await main(args)
 if (args[0] === 'agent') {
   // Neither a stalled reader nor a child process may keep an agent that has stopped from exiting.
   setTimeout(() => process.exit(), 1000)
-  process.stderr.write('', () => process.stdout.write('', () => process.exit()))
+  setInterval(() => {
+    const isWriting = LogOutput.current?.isWriting || process.stdout.writableLength + process.stderr.writableLength > 0
+    if (!isWriting) process.exit()
+  }, 1)
 }

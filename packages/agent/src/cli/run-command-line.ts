@@ -1,4 +1,8 @@
+import { closeSync, openSync } from 'node:fs'
+import { devNull } from 'node:os'
+import { isatty } from 'node:tty'
 import { type Command, CommanderError } from 'commander'
+import { LogOutput } from '../log/log-output.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
 /**
@@ -20,10 +24,18 @@ export async function runCommandLine(
   }
 }
 
-/** Makes the process exit quietly if its output pipe is closed, as in `hearsay members | head -1`. */
+/** Makes the process exit quietly if its terminal or output pipe is closed, as in `hearsay members | head -1`. */
 export function exitOnClosedOutput(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.failed)
+  })
+  const terminals = [0, 1, 2].filter(isatty)
+  process.on('exit', () => {
+    // Node.js crashes when it restores the settings of a terminal that has hung up.
+    for (const fd of terminals.filter((terminal) => !isatty(terminal))) {
+      closeSync(fd)
+      openSync(devNull, 'r+') // takes the descriptor's number
+    }
   })
 }
 
@@ -48,10 +60,11 @@ function withoutValue(message: string): string {
 function reportError(programName: string, error: unknown): number {
   // Commander has already printed its own errors.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage
+  const output = LogOutput.current ?? process.stderr
   if (error instanceof CliError) {
-    process.stderr.write(`${programName}: ${error.message}\n`)
+    output.write(`${programName}: ${error.message}\n`)
     return error.exitCode
   }
-  process.stderr.write(`${programName}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`)
+  output.write(`${programName}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`)
   return EXIT.failed
 }

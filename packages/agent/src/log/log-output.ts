@@ -4,19 +4,19 @@ const STDERR = 2
 /** The maximum number of buffered characters. Beyond it, the oldest lines are dropped. */
 const MAX_WAITING = 1 << 20
 const RETRY_MS = 50
-/** Lines cannot be dropped once they are in the write buffer, so it takes few of them for a reader that may be slow. */
-const MAX_BATCH_LINES = 8
 /**
  * At exit, the reader has `backlogMs` for all waiting lines. It then has `tailMs` for the last `tailLength` characters,
  * which say why the process stopped. The wait ends early if the reader takes nothing for `idleMs`.
  */
-const EXIT_LIMITS = { backlogMs: 3000, tailMs: 2000, tailLength: 8192, idleMs: 2000 }
+const EXIT_LIMITS = { backlogMs: 3000, tailMs: 2000, tailLength: 3072, idleMs: 2000 }
 
 /**
  * Writes lines to standard error. It never blocks, even if the reader has stalled or exited, or the disk is full.
  * Node.js streams are avoided because they can block, buffer without limit, and stop working after an error.
  */
 export class LogOutput {
+  /** The output of this process's log, if one is open. Other text for standard error must queue behind its lines. */
+  static current: LogOutput | undefined
   /** The number of lines that were dropped. */
   dropped = 0
   readonly #describeGap: (lines: number) => string
@@ -32,7 +32,13 @@ export class LogOutput {
   constructor(describeGap: (lines: number) => string) {
     this.#describeGap = describeGap
     process.stderr.on('error', () => {})
-    process.on('exit', () => this.#flushAtExit())
+    process.prependListener('exit', () => this.#flushAtExit())
+    LogOutput.current = this
+  }
+
+  /** Whether the thread pool is writing to the file. If the process exited now, later lines could overtake that write. */
+  get isWriting(): boolean {
+    return this.#isBusy && this.#unwritten.length === 0
   }
 
   write(line: string): void {
@@ -43,7 +49,8 @@ export class LogOutput {
   }
 
   #dropOldest(maxLength: number): void {
-    for (; this.#waitingLength > maxLength; this.dropped++) this.#waitingLength -= this.#waiting.shift()?.length ?? 0
+    for (; this.#waitingLength > maxLength && this.#waiting.length > 1; this.dropped++)
+      this.#waitingLength -= this.#waiting.shift()?.length ?? 0
   }
 
   #flush(): void {
@@ -67,7 +74,8 @@ export class LogOutput {
   #fill(): boolean {
     if (this.#unwritten.length > 0) return true
     const gap = this.dropped > this.#reported ? this.#describeGap(this.dropped - this.#reported) : ''
-    const batch = this.#waiting.splice(0, this.#isFile ? Infinity : MAX_BATCH_LINES).join('')
+    // Lines in the write buffer can no longer be dropped, so a reader, which may be slow, gets one at a time.
+    const batch = this.#waiting.splice(0, this.#isFile ? Infinity : 1).join('')
     this.#unwritten = Buffer.from(gap + batch)
     this.#reported = this.dropped
     this.#waitingLength -= batch.length
@@ -81,6 +89,7 @@ export class LogOutput {
       const handle = Reflect.get(process.stderr, '_handle') as { setBlocking?(isBlocking: boolean): void } | undefined
       handle?.setBlocking?.(false)
       while (this.#fill()) this.#unwritten = this.#unwritten.subarray(writeSync(STDERR, this.#unwritten))
+      if (process.stderr.isTTY) handle?.setBlocking?.(true) // or other programs on the terminal fail with EAGAIN
       return undefined
     } catch (error) {
       return (error as NodeJS.ErrnoException).code ?? ''
