@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { Socket } from 'node:net'
@@ -166,10 +166,10 @@ it('keeps answering when the reader of its log has gone', async (context) => {
   expect(await stop()).toEqual([0, null])
 })
 
-it('leaves a terminal in blocking mode, which other programs on it expect', async (context) => {
+it('keeps a terminal non-blocking, because another agent may be writing to it', async (context) => {
   const { pid } = await start(context, 'terminal')
-  const flags = (): string => /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/fdinfo/2`, 'utf8'))?.[1] as string
-  await waitUntil('the terminal blocks', () => (BigInt(`0o${flags()}`) & BigInt(constants.O_NONBLOCK)) === 0n)
+  const flags = /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/fdinfo/2`, 'utf8'))?.[1] as string
+  expect(Number(`0o${flags}`) & constants.O_NONBLOCK).not.toBe(0)
 })
 
 it('exits with 0 after its terminal has hung up', async (context) => {
@@ -182,4 +182,22 @@ it('exits with 0 after its terminal has hung up', async (context) => {
   const status = (): string => readFileSync(path, { encoding: 'utf8', flag: 'a+' })
   await waitUntil('the agent has exited', () => status() !== '')
   expect(status()).toBe('0\n')
+})
+
+it('exits with its own code if its terminal hangs up while it starts', async () => {
+  const path = join(root, 'early-status')
+  const wait = '--import=data:text/javascript,import{isatty}from"node:tty";console.log("waiting");while(isatty(1));'
+  const shell = ['sh', '-c', 'trap "" HUP; "$@"; echo $? > "$0"', path, 'setsid', process.execPath, wait]
+  const output = OUTPUTS['terminal']?.([...shell, HEARSAY, 'agent', '--unknown'], '') as Output
+  await waitUntil('Node.js has started', () => output.read().includes('waiting')).finally(() =>
+    output.child.kill('SIGKILL'),
+  )
+  const status = (): string => readFileSync(path, { encoding: 'utf8', flag: 'a+' })
+  await waitUntil('the agent has exited', () => status() !== '')
+  expect(status()).toBe('2\n')
+})
+
+it('keeps the exit code of an error that it cannot print', () => {
+  const command = [process.execPath, HEARSAY, 'agent', '--unknown']
+  expect(spawnSync('sh', ['-c', 'exec "$0" "$@" 2> /dev/full', ...command]).status).toBe(2)
 })

@@ -9,7 +9,7 @@ exitOnClosedOutput()
 await main(args)
 if (args[0] === 'agent') {
   // Neither a stalled reader nor a child process may keep an agent that has stopped from exiting.
-  setTimeout(() => process.exit(), 1000)
+  setTimeout(() => process.exit(), 5000)
   setInterval(() => {
     const isWriting = LogOutput.current?.isWriting || process.stdout.writableLength + process.stderr.writableLength > 0
     if (!isWriting) process.exit()

@@ -1,4 +1,4 @@
-import { closeSync, openSync } from 'node:fs'
+import { closeSync, fstatSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { isatty } from 'node:tty'
 import { type Command, CommanderError } from 'commander'
@@ -29,10 +29,11 @@ export function exitOnClosedOutput(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.failed)
   })
-  const terminals = [0, 1, 2].filter(isatty)
+  process.stderr.on('error', () => {}) // the exit code still tells what happened
+  const devices = [0, 1, 2].filter((fd) => fstatSync(fd).isCharacterDevice())
   process.on('exit', () => {
     // Node.js crashes when it restores the settings of a terminal that has hung up.
-    for (const fd of terminals.filter((terminal) => !isatty(terminal))) {
+    for (const fd of devices.filter((device) => !isatty(device))) {
       closeSync(fd)
       openSync(devNull, 'r+') // takes the descriptor's number
     }

@@ -85,11 +85,11 @@ export class LogOutput {
   /** Writes as many bytes as standard error accepts. Returns the error code if a write fails. */
   #writeNow(): string | undefined {
     try {
-      // Each time, because other processes that share the pipe or terminal can change the mode.
+      // Each time, because other processes that share the pipe or terminal can change the mode. It is never changed
+      // back, which could block another agent in the middle of its write.
       const handle = Reflect.get(process.stderr, '_handle') as { setBlocking?(isBlocking: boolean): void } | undefined
       handle?.setBlocking?.(false)
       while (this.#fill()) this.#unwritten = this.#unwritten.subarray(writeSync(STDERR, this.#unwritten))
-      if (process.stderr.isTTY) handle?.setBlocking?.(true) // or other programs on the terminal fail with EAGAIN
       return undefined
     } catch (error) {
       return (error as NodeJS.ErrnoException).code ?? ''
