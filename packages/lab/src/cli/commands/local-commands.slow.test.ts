@@ -2,7 +2,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { HEARSAY } from '../../../../../test/support/project.ts'
 import { runCli, runLab } from '../../../../../test/support/run-cli.ts'
+import { runProgram } from '../../../../../test/support/run-program.ts'
 import { tasks } from '../../sweep/index.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-commands-'))
@@ -189,7 +191,7 @@ describe('hearsay agent', () => {
       [['--key', 'abc'], 2, /16, 24 or 32/],
     ]
     for (const [args, code, message] of cases) {
-      const end = await runCli(['agent', ...args])
+      const end = await runProgram(process.execPath, [HEARSAY, 'agent', ...args])
       expect([args, end.code, end.stdout, end.stderr]).toEqual([args, code, '', expect.stringMatching(message)])
     }
   })
