@@ -99,6 +99,7 @@ async function buildPackages(sources) {
   guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
   guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
   guardPeer(esm, cjs, { entry: 'express-session', peer: 'express-session', name: 'SessionStore' })
+  guardPeer(esm, cjs, { entry: 'rate-limiter-flexible', peer: 'rate-limiter-flexible', name: 'RateLimiterHearsay' })
   await buildLibrary('extras', 'hearsay-extras', [PROTOBUF_WIRE], sources)
   await buildProgram('agent', 'hearsay-agent', sources)
   await buildProgram('lab', 'hearsay-lab', sources)

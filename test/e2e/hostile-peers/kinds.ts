@@ -92,7 +92,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
       fixed('a long string as a ring', () => STRUCTURED.encode(['x'.repeat(4_000_000)] as never)),
     ],
   },
-  'hearsay.ring.request': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
+  'hearsay.map.key': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
   'hearsay.agent.kv': { roles: LAN, trigger: async (scene) => scene.changeTags() },
   'hearsay.strong-store': {
     roles: LAN,

@@ -50,16 +50,21 @@ export async function instrumented<R>(seed: number, run: () => Promise<R>): Prom
       const availability = availabilityOf(id)
       return note(availability, `owner: ${availability}`)
     }),
-    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit) =>
-      write(shard, change, (isDone) => note(onCommit(isDone), isDone ? 'write: committed' : 'write: aborted')),
+    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit, isLazy) =>
+      write(
+        shard,
+        change,
+        (isDone) => note(onCommit?.(isDone), isDone ? 'write: committed' : 'write: aborted'),
+        isLazy,
+      ),
     ),
     wrap(Link.prototype, 'onHeader', (_, onHeader, header) =>
-      note(onHeader(header), `link: ${['plain', 'probe', 'resend'][header.kind]}`),
+      note(onHeader(header), `link: ${['plain', 'probe', 'resend', 'lazy'][header.kind]}`),
     ),
     wrap(
       Replication.prototype,
       'isReadable',
-      (_, isReadable, id) => isReadable(id) && note(true, 'backup: serves a read'),
+      (_, isReadable, ...args) => isReadable(...args) && note(true, 'backup: serves a read'),
     ),
     wrap(Replication.prototype, 'flush', (self, flush) => {
       const last = changes.get(self) ?? self.change

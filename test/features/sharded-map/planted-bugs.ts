@@ -3,7 +3,7 @@ import { Backups } from '../../../packages/hearsay/src/features/ring/backups.ts'
 import { Outages } from '../../../packages/hearsay/src/features/ring/protocol/replication/history.ts'
 import { Link } from '../../../packages/hearsay/src/features/ring/protocol/replication/link.ts'
 import { Replication } from '../../../packages/hearsay/src/features/ring/protocol/replication/replication.ts'
-import { ShardTable } from '../../../packages/hearsay/src/features/ring/protocol/replication/shard-table.ts'
+import { Shard, ShardTable } from '../../../packages/hearsay/src/features/ring/protocol/replication/shard-table.ts'
 import { wrap } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
 import { runKills } from './run.ts'
@@ -24,8 +24,7 @@ export interface PlantedBug {
 /** The first four break primary-backup replication, and the others one safety rule each. */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "a response before the backup's acknowledgment": {
-    plant: () =>
-      wrap(Backups.prototype, 'write', (_, write, ...args) => Promise.race([write(...args), Promise.resolve(true)])),
+    plant: () => wrap(Shard.prototype, 'afterPending', (_, __, callback) => void callback(true)),
   },
   'a takeover from an older copy': {
     plant: () =>

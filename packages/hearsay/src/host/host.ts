@@ -41,6 +41,8 @@ export interface Host {
    * virtual time does not advance until `work` settles.
    */
   track<T>(work: Promise<T>): Promise<T>
+  /** The memory that the process can keep on its JavaScript heap, in bytes. */
+  readonly maxHeapBytes: number
   readonly crypto: HostCrypto
   readonly files: FileSystem
   /**

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8'
 import { Rng } from 'hearsay-common'
 import { detached, type FileSystem } from 'hearsay-common/io'
 import {
@@ -31,6 +32,7 @@ export class SocketHost implements NodeHost {
   readonly isAddressNew: boolean
   readonly crypto: HostCrypto = new NodeCrypto()
   readonly files: FileSystem = NODE_FILES
+  readonly maxHeapBytes: number = oldSpaceBytes()
   readonly #sockets: SocketNetwork
   readonly #driver: TimerDriver
   readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
@@ -156,4 +158,10 @@ export class SocketHost implements NodeHost {
   readonly #runAfterCallback = (): void => {
     for (const action of this.#afterCallback.splice(0)) this.#driver.handleInput(action)
   }
+}
+
+/** V8 reports one limit for old and young objects. The young ones get up to 192 MiB, depending on the version. */
+function oldSpaceBytes(): number {
+  const { heap_size_limit: limit } = getHeapStatistics()
+  return Math.max(limit - 192 * 2 ** 20, limit / 8)
 }

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, hasLoneSurrogate, HearsayError, isUint8Array } from 'hearsay-common'
 import { isPlainObject } from '../codec/plain-value.ts'
+import { hasCollisions } from './hash-collisions.ts'
 
 const MAX_NESTING = 64
 /** The maximum number of digits in a bigint. Parsing a longer one would block the event loop. */
@@ -9,6 +10,8 @@ const MAX_BIGINT_DIGITS = 1024
  * short strings.
  */
 const NATIVE_TEXT_LENGTH = 128
+
+const COLLISIONS = 'too many numbers in a Set or a Map have the same hash'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -132,6 +135,8 @@ function isBuiltIn<T extends object>(value: object, name: string, prototype: T, 
 
 function writeItems(type: number, items: readonly unknown[], into: ByteWriter, nesting: number): void {
   const { length } = items
+  if (type !== TYPES.array && hasCollisions(items, type === TYPES.map ? 2 : 1))
+    throw new HearsayError('ERR_NOT_PLAIN', `${COLLISIONS}, which makes it very slow: use strings as its keys`)
   into.byte(type)
   into.integer(length)
   for (let i = 0; i < length; i++) {
@@ -188,12 +193,15 @@ function readObject(type: number, from: ByteReader, nesting: number, usage: Usag
     case TYPES.map: {
       const items = readItems(from, nesting, usage)
       if (items.length % 2 === 1) from.fail('a key of a Map has no value')
+      if (hasCollisions(items, 2)) from.fail(COLLISIONS)
       const map = new Map<unknown, unknown>()
       for (let i = 0; i < items.length; i += 2) map.set(items[i], items[i + 1])
       return map
     }
-    case TYPES.set:
-      return new Set(readItems(from, nesting, usage))
+    case TYPES.set: {
+      const items = readItems(from, nesting, usage)
+      return hasCollisions(items, 1) ? from.fail(COLLISIONS) : new Set(items)
+    }
     default:
       return from.fail('unknown value type')
   }

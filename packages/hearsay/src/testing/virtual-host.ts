@@ -89,6 +89,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #peakLagMs = 0
   #lastNow = 0
   #isInCallback = false
+  readonly maxHeapBytes: number = 4 * 2 ** 30
   readonly #afterCallback = new Fifo<() => void>()
 
   constructor(world: VirtualWorld, machine: VirtualMachine, env: Env, hasDatagrams: boolean, isAddressNew: boolean) {

@@ -28,10 +28,10 @@ it('counts across members for one window, and never below zero', async () => {
   await net.settle(steps())
 })
 
-it('refuses a map that another limiter counts in', async () => {
+it('refuses a prefix that another limiter counts under', async () => {
   const map = (await virtualNetwork({ plugins: [shardedMap()] }).createNode()).shardedMap('limits')
-  expect(new RateLimitStore(map).prefix).toBe('limits:')
-  expect(() => new RateLimitStore(map)).toThrow(/open a map with another name/)
+  expect(new RateLimitStore(map).prefix).toBe('limits:|')
+  expect(() => new RateLimitStore(map)).toThrow(/give each its own/)
 })
 
 it('counts keys that are too long for a map, such as tokens', async () => {
@@ -44,13 +44,13 @@ it('counts keys that are too long for a map, such as tokens', async () => {
   expect(await net.settle(store.get(key))).toBeUndefined()
 })
 
-it('refuses a map that a limiter of the other build counts in', async () => {
+it('refuses a prefix that a limiter of the other build counts under', async () => {
   const map = (await virtualNetwork({ plugins: [shardedMap()] }).createNode()).shardedMap('limits')
   const other = createRequire(import.meta.url)('hearsay/express-rate-limit') as {
     RateLimitStore: typeof RateLimitStore
   }
-  expect(new other.RateLimitStore(map).prefix).toBe('limits:')
-  expect(() => new RateLimitStore(map)).toThrow(/open a map with another name/)
+  expect(new other.RateLimitStore(map).prefix).toBe('limits:|')
+  expect(() => new RateLimitStore(map)).toThrow(/give each its own/)
 })
 
 it('refuses a second limiter with another window, and keeps the longer one', async () => {
@@ -58,7 +58,7 @@ it('refuses a second limiter with another window, and keeps the longer one', asy
   const store = new RateLimitStore((await net.createNode()).shardedMap('limits'))
   store.init({ windowMs: 900_000 })
   store.init({ windowMs: 900_000 })
-  expect(() => store.init({ windowMs: 1000 })).toThrow(/its own store and map/)
+  expect(() => store.init({ windowMs: 1000 })).toThrow(/its own store and prefix/)
   await net.settle(store.increment('ip'))
   await net.advance(5000)
   expect((await net.settle(store.increment('ip'))).totalHits).toBe(2)

@@ -1,11 +1,11 @@
 /** hearsay/express-rate-limit: a store for express-rate-limit and express-slow-down, without Redis. */
-import { createHash } from 'node:crypto'
-import { badOption, hasLoneSurrogate } from 'hearsay-common'
-import type { ShardedMap } from '../../features/sharded-map/index.ts'
-import { reserveShardedMap } from '../../plugin-api/check-node.ts'
+import { badOption } from 'hearsay-common'
+import { Limiter, type LimiterOptions, type ShardedMap, type Sum } from '../../features/sharded-map/index.ts'
 
-/** Up to this many UTF-16 code units always fit in a map's key. */
-const MAX_KEY_LENGTH = 341
+export type { LimiterOptions } from '../../features/sharded-map/index.ts'
+
+/** Holds the prefixes that are in use on a map. The CommonJS and the ESM build share this symbol. */
+const PREFIXES = Symbol.for('hearsay.rateLimitPrefixes')
 
 /** A client's requests in its current window. */
 export interface RateLimitInfo {
@@ -14,24 +14,38 @@ export interface RateLimitInfo {
 }
 
 /**
- * Counts each client's requests across all members. A client's window starts with its first request.
+ * Counts each client's requests across all members. A client's window starts with its first request. A crash forgets at
+ * most the last 100 ms of counts, and while a key's owner is slow, each process counts by itself.
  *
  * @example
  * import { rateLimit } from 'express-rate-limit'
  * const node = await createNode({ plugins: [shardedMap()] })
- * const middleware = rateLimit({ store: new RateLimitStore(node.shardedMap('limits')), windowMs: 60_000, limit: 100 })
+ * const limits = node.shardedMap('limits')
+ * const everything = rateLimit({ store: new RateLimitStore(limits), windowMs: 60_000, limit: 100 })
+ * const logins = rateLimit({ store: new RateLimitStore(limits, { prefix: 'login' }), windowMs: 900_000, limit: 5 })
  */
 export class RateLimitStore {
-  /** Tells express-rate-limit that two stores with different maps count separately. */
+  /** Tells express-rate-limit that two stores with different maps or prefixes count separately. */
   readonly prefix: string
-  readonly #map: ShardedMap
+  readonly #limiter: Limiter
   #windowMs: number | undefined
 
-  /** @param map - A map for this limiter only. @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMap) {
-    reserveShardedMap(map, 'rate limiter')
-    this.#map = map
-    this.prefix = `${map.name}:`
+  /**
+   * @param map - A map for rate limiters only.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, also if another store on the map has the same prefix.
+   */
+  constructor(map: ShardedMap, options: LimiterOptions = {}) {
+    this.#limiter = new Limiter(map, options)
+    const { prefix } = this.#limiter
+    if (!(PREFIXES in map)) Object.defineProperty(map, PREFIXES, { value: new Set() })
+    const taken = Reflect.get(map, PREFIXES) as Set<string>
+    if (taken.has(prefix))
+      throw badOption(
+        `another rate limiter has the prefix "${prefix}" on map "${map.name}": give each its own`,
+        'prefix',
+      )
+    taken.add(prefix)
+    this.prefix = `${map.name}:${prefix}|`
   }
 
   /** Called by express-rate-limit. @throws {HearsayError} `ERR_BAD_OPTION` for a second limiter with another window. */
@@ -40,45 +54,34 @@ export class RateLimitStore {
     const earlierMs = this.#windowMs ?? windowMs
     this.#windowMs = Math.max(earlierMs, windowMs) // the error below may only be logged, so neither limit must weaken
     if (!Object.is(earlierMs, windowMs))
-      throw badOption('rate limiters with different windows share a store: give each limiter its own store and map')
+      throw badOption('rate limiters with different windows share a store: give each limiter its own store and prefix')
   }
 
   async get(key: string | number): Promise<RateLimitInfo | undefined> {
-    const entry = await this.#map.getEntry(keyOf(key))
-    return entry && infoOf(entry)
+    const sum = await this.#limiter.get(key)
+    return sum && infoOf(sum)
   }
 
-  async increment(key: string | number): Promise<RateLimitInfo> {
-    const { value, ttlMs } = await this.#add(key, 1)
-    return infoOf({ value: Math.max(1, value), ttlMs }) // a `decrement()` may not have corrected itself yet
+  increment(key: string | number): Promise<RateLimitInfo> {
+    return this.#limiter.add(key, 1, this.#windowMs ?? 60_000).then(infoOf)
   }
 
   /** Takes one request back. The count stays at 0 if its window has ended meanwhile. */
   async decrement(key: string | number): Promise<void> {
-    const count = (await this.get(key))?.totalHits ?? 0
-    if (count > 0 && (await this.#add(key, -1)).value < 0) await this.#add(key, 1)
+    // express-rate-limit calls this when a response ends, where a rejection would stop the process.
+    await this.#limiter.refund(key).catch((error: Error) => process.emitWarning(error))
   }
 
   async resetKey(key: string | number): Promise<void> {
-    await this.#map.delete(keyOf(key))
+    await this.#limiter.reset(key)
   }
 
+  /** Deletes the counts with this store's prefix. */
   resetAll(): Promise<void> {
-    return this.#map.clear()
-  }
-
-  #add(key: string | number, amount: number): Promise<{ readonly value: number; readonly ttlMs: number }> {
-    return this.#map.increment(keyOf(key), amount, { ttlMs: this.#windowMs ?? 60_000 })
+    return this.#limiter.resetAll()
   }
 }
 
-/** A `keyGenerator` may return a user's number, or any string that a client has sent. */
-function keyOf(key: string | number): string {
-  const text = String(key)
-  if (text.length <= MAX_KEY_LENGTH && !hasLoneSurrogate(text)) return text
-  return `sha256:${createHash('sha256').update(text, 'utf16le').digest('base64url')}`
-}
-
-function infoOf({ value, ttlMs }: { readonly value: unknown; readonly ttlMs: number }): RateLimitInfo {
-  return { totalHits: value as number, resetTime: new Date(Date.now() + ttlMs) }
+function infoOf({ value, ttlMs }: Sum): RateLimitInfo {
+  return { totalHits: value, resetTime: new Date(Math.min(Date.now() + ttlMs, 8.64e15)) }
 }

@@ -1,15 +1,31 @@
 /** hearsay/express-session: a session store for express-session and `@fastify/session`, without Redis. */
-import { performance } from 'hearsay-common/node'
-import { callbackify } from 'node:util'
+import { nextTick } from 'hearsay-common/node'
 import { type Session, type SessionData, Store } from 'express-session'
-import { checkOptions, numbers } from 'hearsay-common'
-import { DESTROYED_SESSION, type OpenShardedMap, type ShardedMap } from '../../features/sharded-map/index.ts'
-import { reserveShardedMap } from '../../plugin-api/check-node.ts'
+import { BoundedMap, checkOptions, errorMessage, numbers } from 'hearsay-common'
+import {
+  type CallOptions,
+  CONDITIONS,
+  fitKey,
+  forEachKey,
+  GENERATION_MARK,
+  HASHED,
+  MAX_TIMEOUT_MS,
+  MAX_TTL_MS,
+  OPERATIONS,
+  type OpenShardedMap,
+  reserveMap,
+  type ShardedMap,
+  STORE_TIMEOUT,
+} from '../../features/sharded-map/index.ts'
 
 /** Options for {@link SessionStore}. */
 export interface SessionStoreOptions {
   /** How long an unused session lasts if its cookie has no `maxAge` or `expires`, in milliseconds. Default: one day. */
   readonly ttlMs?: number | undefined
+  /** Whether a session ends `maxAge` after it was last saved, however often it is used. Default: `false`. */
+  readonly disableTouch?: boolean | undefined
+  /** How long an operation may take, in milliseconds. After a crash, a change can wait for 6 seconds. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
 }
 
 /** Receives the error or the result of a call to the session store. */
@@ -18,26 +34,44 @@ export type SessionCallback<T = void> = (error: unknown, result?: T) => void
 /** A session in the result of {@link SessionStore.all}. */
 export type ListedSession = SessionData & { id: string }
 
+/** What the map had when a session was loaded or saved. */
 interface Stored {
-  readonly version?: number
-  /** The earliest time at which it expires, by `performance.now()`. */
+  readonly key: string
+  readonly text: string
+  /** The cookie's `expires` in that text. */
+  readonly expires: unknown
+  /** The earliest time at which the key expires, on the map's clock. */
   readonly expiresAt: number
   /** The cookie's `expires` when it was loaded, by `Date.now()`. */
   readonly cookieExpiry?: number | undefined
 }
 
+/** The parts of the frameworks' sessions that the store uses. */
+interface AnySession extends Partial<SessionData> {
+  /** Only in express-session. */
+  readonly req?: { readonly res?: { readonly headersSent?: boolean } }
+  /** Only in `@fastify/session`, whose version 11.2 regenerates a session under the same id, with a new generation. */
+  isModified?(): boolean
+  readonly __fastifySessionMetadata?: { readonly generation?: string }
+  [LONG_ID]?: string
+}
+
 const DAY_MS = 86_400_000
-const MAX_TTL_MS = 1e13
+/** A session is stored for this much longer than it must be, and renewed only when that is used up. */
+const SLACK = { share: 0.01, maxMs: 60_000 } as const
+/** How long a request waits for a renewal, which then continues without it. */
+const RENEWAL_MS = 50
 /** How long after a session's expiry a request that is still running can renew it with `compareAndSet()`. */
 const GRACE_MS = 300_000
-const { value: TOMBSTONE, minTtlMs: MIN_TOMBSTONE_MS } = DESTROYED_SESSION
-/** How many sessions `all()`, `length()` and `clear()` work on at once. */
-const BATCH = 100
+/** The property in which a session is stored with an id that is too long for a key. */
+const LONG_ID = 'hearsay:id'
+const MAX_COOKIE_IDS = 4096
+const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
 /**
- * Keeps sessions in a sharded map, as JSON. A destroyed session leaves a tombstone until it would have expired, so a
- * request that was running during a logout cannot save the session again. Each method takes a callback, or else returns
- * a promise.
+ * Keeps sessions in a sharded map, as JSON. A request that only reads its session asks any member that has it, and renews
+ * its TTL only once per 1% of its lifetime, or once a minute. A request that was running during a logout cannot save the
+ * session again. Each method takes a callback, or else returns a promise.
  *
  * @example
  * const { default: session } = await import('express-session')
@@ -48,30 +82,37 @@ const BATCH = 100
 export class SessionStore extends Store {
   readonly #map: OpenShardedMap<unknown>
   readonly #ttlMs: number
-  /** What is known of the sessions that were loaded or saved. Any other session of express-session is new. */
-  readonly #stored = new WeakMap<object, Stored | undefined>()
+  readonly #disableTouch: boolean
+  readonly #limits: CallOptions
+  /** Any other session of express-session is new. */
+  readonly #stored = new WeakMap<object, Stored>()
+  /** The ids that express-session has generated for cookies without a session, each with the cookie's id. */
+  readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
 
   /** @param map - A map for sessions only. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMap, options: SessionStoreOptions = {}) {
     super()
-    reserveShardedMap(map, 'session store')
-    this.#map = map as OpenShardedMap<unknown>
-    this.#ttlMs = checkOptions(options, { ttlMs: numbers(1, MAX_TTL_MS) }).ttlMs ?? DAY_MS
-    this.#longestTtlMs = this.#ttlMs
-    this.#map.useForSessions()
+    const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
+    this.#map = reserveMap(map, 'session store')
+    this.#ttlMs = this.#longestTtlMs = ttlMs
+    this.#disableTouch = disableTouch
+    this.#limits = { timeoutMs, failsFast: true }
+    this.#map.service.hasSessions = true
+    this.#observeGenerate()
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {
     const session = super.createSession(...args)
     const stored = this.#stored.get(args[1])
+    if (stored === undefined) return session
     const { originalMaxAge } = session.cookie
-    if (stored !== undefined && typeof originalMaxAge === 'number') {
-      session.cookie.maxAge = Math.ceil(stored.expiresAt - performance.now()) // `touch()` renews only the TTL
+    if (typeof originalMaxAge === 'number') {
+      session.cookie.maxAge = Math.min(originalMaxAge, Math.ceil(stored.expiresAt - this.#map.now())) // see `#load()`
       session.cookie.originalMaxAge = originalMaxAge // the assignment above has overwritten it
     }
-    this.#stored.set(session, stored && { ...stored, cookieExpiry: undefined })
+    this.#stored.set(session, { ...stored, cookieExpiry: undefined })
     return session
   }
 
@@ -79,7 +120,7 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    return settle(this.#load(id), callback)
+    return settle(this.#load(fitKey(String(id))), callback)
   }
 
   /** Saves a session, unless it has been destroyed. */
@@ -101,26 +142,30 @@ export class SessionStore extends Store {
     session: object,
     callback?: SessionCallback,
   ): Promise<void> | undefined {
-    return settle(this.#replace(id, generation, session), callback)
+    return settle(this.#save(id, session, generation), callback)
   }
 
   destroy(id: string): Promise<void>
   destroy(id: string, callback?: SessionCallback): void
   destroy(id: string, callback?: SessionCallback): Promise<void> | undefined {
-    return settle(this.#destroy(id), callback)
+    const cookieId = this.#cookieIds.get(id)
+    this.#cookieIds.delete(id)
+    const destroying = [id, ...(cookieId === undefined ? [] : [cookieId])].map((one) =>
+      this.#destroy(fitKey(String(one))),
+    )
+    return settle(Promise.all(destroying).then(nothing), callback)
   }
 
   /** Restarts a session's TTL, unless another request has given it a longer one meanwhile. */
   override touch(id: string, session: object): Promise<void>
   override touch(id: string, session: object, callback?: SessionCallback): void
   override touch(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
-    const touching = this.#change(
-      id,
-      session,
-      async (ttlMs, version, leftMs) =>
-        version === 'absent' || leftMs > ttlMs || this.#map.expire(id, ttlMs, { if: version }),
-    )
-    return settle(touching, callback)
+    const key = fitKey(String(id))
+    const lifeMs = this.#lifetimeOf(session)
+    const work = lifeMs < 1 ? this.#destroy(key) : this.#disableTouch ? undefined : this.#renew(key, session, lifeMs)
+    // express-session can then send the response in one piece.
+    if (work === undefined && callback) return void callback(null)
+    return settle(work?.then(nothing) ?? Promise.resolve(), callback)
   }
 
   /** Lists all sessions, each with its `id`. */
@@ -142,124 +187,173 @@ export class SessionStore extends Store {
   override clear(): Promise<void>
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
-    const destroying = this.#forEach((id) => this.#destroy(id))
+    const destroying = forEachKey(this.#map, (key) => this.#destroy(key))
     return settle(destroying, callback)
+  }
+
+  /**
+   * A login that streams its response saves its session last. Until then, express-session gives a request with that cookie
+   * a new id, and a logout destroys only that one. It does so in the method `generate`, which it assigns to the store.
+   */
+  #observeGenerate(): void {
+    let generate: (request: { sessionID?: string }) => void
+    const observed: typeof generate = (request) => {
+      const cookieId = request.sessionID
+      const isUnknown = !('session' in request)
+      generate.call(this, request)
+      if (cookieId && isUnknown) this.#cookieIds.set(request.sessionID as string, cookieId)
+    }
+    Object.defineProperty(this, 'generate', { get: () => observed, set: (next: typeof generate) => (generate = next) })
   }
 
   async #list(): Promise<ListedSession[]> {
     const sessions: ListedSession[] = []
-    await this.#forEach(async (id) => {
-      const session = await this.#load(id)
-      if (session !== null) sessions.push({ ...session, id })
+    await forEachKey(this.#map, async (key) => {
+      const session = await this.#load(key)
+      const text = session && this.#stored.get(session)?.text
+      if (text)
+        sessions.push({ ...(session as SessionData), id: (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key })
     })
     return sessions
   }
 
-  async #load(id: string): Promise<SessionData | null> {
-    const now = performance.now()
-    const entry = await this.#map.getEntry(id)
-    if (entry === undefined || entry.value === TOMBSTONE) return null
-    const session = JSON.parse(entry.value as string) as SessionData
-    const generation = generationOf(session)
-    if (generation !== undefined && (isExpired(session) || (await this.#map.get(`${id}:${generation}`)) === TOMBSTONE))
-      return null
-    this.#stored.set(session, {
-      version: entry.version,
-      expiresAt: now + entry.ttlMs - 1,
-      cookieExpiry: expiryOf(session),
-    })
-    return session
-  }
-
-  async #replace(id: string, generation: string, session: object): Promise<void> {
-    const json = JSON.stringify(session)
-    const ttlMs = this.#ttlOf(session)
-    for (;;) {
-      const entry = await this.#map.getEntry(id)
-      if (entry === undefined || entry.value === TOMBSTONE) break
-      const stored = JSON.parse(entry.value as string) as object
-      if ((generationOf(stored) ?? id) !== generation) break
-      if (ttlMs < 1 || isExpired(session)) return this.#destroy(id)
-      if ((generationOf(session) ?? id) !== generation) {
-        // The other side of a partition may still save the old generation, and so renew it. This tombstone outlasts that.
-        const tombstoneMs = Math.min(2 * Math.max(this.#ttlOf(stored), MIN_TOMBSTONE_MS), MAX_TTL_MS)
-        await this.#map.set(`${id}:${generation}`, TOMBSTONE, { ttlMs: tombstoneMs })
-      }
-      if (await this.#map.set(id, json, { ttlMs, if: entry.version })) return
+  async #load(key: string): Promise<SessionData | null> {
+    const now = this.#map.now()
+    const entry = await this.#map.peek(key, this.#limits)
+    const text = entry?.value as string
+    if (entry === undefined || text === GENERATION_MARK) return null
+    const session = parse(text)
+    const { cookie } = session
+    const expires = cookie?.expires
+    const leftMs = entry.ttlMs - graceOf(session)
+    if (leftMs <= 0) return null
+    if (key.startsWith(HASHED)) delete session[LONG_ID]
+    let cookieExpiry = expiryOf(session)
+    // A renewal changes only the TTL, and Fastify refuses a session whose `expires` has passed.
+    if (typeof cookie?.originalMaxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
+      cookieExpiry = Date.now() + leftMs
+      Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), { code: 'ENOENT' })
+    this.#stored.set(session, { key, text, expires, expiresAt: now + entry.ttlMs - 1, cookieExpiry })
+    return session as SessionData
   }
 
-  async #save(id: string, session: object): Promise<void> {
-    const json = JSON.stringify(session)
-    const isNew = 'req' in session && !this.#stored.has(session) // `genid` may have returned a destroyed id
-    const write = (ttlMs: number, version?: number | 'absent'): Promise<boolean> =>
-      this.#map.set(id, json, { ttlMs, if: version })
-    if (isNew && this.#ttlOf(session) >= 1) await write(this.#ttlOf(session))
-    else await this.#change(id, session, write)
-    this.#stored.set(session, { expiresAt: this.#stored.get(session)?.expiresAt ?? 0 })
+  /** @param expected - The generation that the stored session must have. */
+  async #save(id: string, session: AnySession, expected?: string): Promise<void> {
+    const key = fitKey(String(id))
+    const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
+    const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
+    const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
+    const json = JSON.stringify(key.startsWith(HASHED) ? { ...session, [LONG_ID]: id } : session)
+    const text = markOf(id, generationOf(session)) + json
+    // `resave` in express-session and `rolling` in Fastify save at every request, with only a later `expires`.
+    const mayRenew = lifeMs >= 1 && !this.#disableTouch && text.startsWith(prefix ?? '')
+    const isUnmodified = mayRenew && typeof session.isModified === 'function' && session.isModified() === false
+    const current = isUnmodified ? await this.#load(key) : mayRenew && 'req' in session ? session : null
+    if (current !== null && isUnchanged(this.#storedFor(key, current), session, text))
+      if ((await this.#renew(key, current, lifeMs)) !== false) return
+    const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(key, session, text, lifeMs, prefix))
+    if (!isSaved && expected !== undefined)
+      throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), {
+        code: 'ENOENT',
+      })
   }
 
-  /** Repeats a conditional write until it succeeds, or finds that the session has been destroyed. */
-  async #change(
-    id: string,
-    session: object,
-    write: (ttlMs: number, version: number | 'absent', leftMs: number) => Promise<boolean>,
-  ): Promise<void> {
-    const ttlMs = this.#ttlOf(session)
-    if (ttlMs < 1) return this.#destroy(id)
-    const { version: loaded, expiresAt = 0 } = this.#stored.get(session) ?? {}
-    let version: number | 'absent' | undefined = loaded
-    let leftMs = 0
-    while (version === undefined || !(await write(ttlMs, version, leftMs))) {
-      const entry = await this.#map.getEntry(id)
-      const isDeleted = entry === undefined && performance.now() < expiresAt
-      if (isDeleted || entry?.value === TOMBSTONE) return
-      version = entry?.version ?? 'absent'
-      leftMs = entry?.ttlMs ?? 0
-    }
+  async #write(key: string, session: AnySession, text: string, lifeMs: number, prefix?: string): Promise<boolean> {
+    const now = this.#map.now()
+    const stored = this.#storedFor(key, session)
+    const ttlMs = this.#ttlOf(session, lifeMs)
+    // `genid` may return the id of a destroyed session. But once the client has the new cookie, it can have logged out.
+    const isNew = stored === undefined && 'req' in session && session.req?.res?.headersSent !== true
+    const condition = isNew
+      ? CONDITIONS.always
+      : now < (stored?.expiresAt ?? 0)
+        ? CONDITIONS.present
+        : CONDITIONS.notDestroyed
+    const operation = { type: OPERATIONS.save, condition, ttlMs, argument: this.#map.encode(text), prefix }
+    const expires = session.cookie?.expires?.toJSON?.()
+    const isSaved = await this.#map.change(key, operation, this.#limits)
+    if (isSaved && 'req' in session) this.#stored.set(session, { key, text, expires, expiresAt: now + ttlMs - 1 })
+    return isSaved
   }
 
-  /** An absent session usually leaves no tombstone, or anybody could fill the map by logging out. */
-  async #destroy(id: string): Promise<void> {
-    const entry = await this.#map.getEntry(id)
-    if (entry === undefined && !this.#map.mayBeSplit) await this.#map.delete(id)
-    else if (entry?.value !== TOMBSTONE)
-      await this.#map.set(id, TOMBSTONE, { ttlMs: Math.max(entry?.ttlMs ?? this.#longestTtlMs, MIN_TOMBSTONE_MS) })
+  /** Returns undefined if the session lasts long enough. Resolves with false if it is known to be gone. */
+  #renew(key: string, session: object, lifeMs: number): Promise<boolean> | undefined {
+    const minTtlMs = lifeMs + graceOf(session)
+    if ((this.#storedFor(key, session)?.expiresAt ?? 0) - this.#map.now() >= minTtlMs) return undefined
+    const ttlMs = this.#ttlOf(session, lifeMs)
+    const operation = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
+    let exists = true
+    const renewal = this.#map
+      .change(key, operation, { timeoutMs: MAX_TIMEOUT_MS })
+      .then((isPresent) => (exists = isPresent))
+    renewal.catch((error: unknown) =>
+      this.#map.warn('ERR_TIMEOUT', `a session was not renewed: ${errorMessage(error)}`),
+    )
+    return this.#map.waitAtMost(RENEWAL_MS, renewal).then(() => exists)
   }
 
-  /** Prefers `maxAge`, because `touch()` does not update the stored `expires`. */
-  #ttlOf(session: object): number {
-    const { cookie } = session as Partial<SessionData>
-    const expiry = expiryOf(session)
-    const untilExpiry = expiry === undefined ? undefined : expiry - Date.now()
-    const loadedExpiry = this.#stored.get(session)?.cookieExpiry ?? -Infinity
-    if (expiry !== undefined && expiry < Math.min(loadedExpiry, Date.now())) return 0 // the application has ended it
+  #destroy(key: string, prefix?: string): Promise<boolean> {
+    const operation = { type: OPERATIONS.destroy, condition: CONDITIONS.always, ttlMs: this.#longestTtlMs, prefix }
+    return this.#map.change(key, operation, this.#limits)
+  }
+
+  #storedFor(key: string, session: object): Stored | undefined {
+    const stored = this.#stored.get(session)
+    return stored?.key === key ? stored : undefined
+  }
+
+  /** Prefers `maxAge`, because a renewal does not update the stored `expires`. Fastify sets that anew for each request. */
+  #lifetimeOf(session: AnySession): number {
+    const { cookie } = session
     const maxAge = typeof cookie?.originalMaxAge === 'number' ? cookie.originalMaxAge : undefined // it can be `false`
-    const graceMs = expiry !== undefined && generationOf(session) !== undefined ? GRACE_MS : 0
-    const ttlMs = Math.min((maxAge ?? untilExpiry ?? this.#ttlMs) + graceMs, MAX_TTL_MS)
+    const expiry = expiryOf(session)
+    if (expiry === undefined) return maxAge ?? this.#ttlMs
+    const leftMs = expiry - Date.now()
+    if (leftMs < 0 && expiry < (this.#stored.get(session)?.cookieExpiry ?? -Infinity)) return 0 // the application has ended it
+    return maxAge === undefined || typeof session.isModified === 'function' ? leftMs : maxAge
+  }
+
+  #ttlOf(session: AnySession, lifeMs: number): number {
+    const isFixed =
+      this.#disableTouch || (typeof session.cookie?.originalMaxAge !== 'number' && expiryOf(session) !== undefined)
+    const slackMs = isFixed ? 0 : Math.min(SLACK.share * lifeMs, SLACK.maxMs)
+    const ttlMs = Math.min(Math.ceil(lifeMs + slackMs + graceOf(session)), MAX_TTL_MS)
     if (ttlMs > this.#longestTtlMs) this.#longestTtlMs = ttlMs
     return ttlMs
   }
-
-  async #forEach(action: (id: string) => Promise<void>): Promise<void> {
-    const ids: string[] = []
-    for await (const id of this.#map.keys()) if (ids.push(id) === BATCH) await Promise.all(ids.splice(0).map(action))
-    await Promise.all(ids.map(action))
-  }
 }
 
-function expiryOf({ cookie }: Partial<SessionData>): number | undefined {
+function parse(text: string): AnySession {
+  return JSON.parse(text.startsWith(GENERATION_MARK) ? text.slice(text.indexOf('{')) : text) as AnySession
+}
+
+/** Returns whether the text of a session differs from the stored one by no more than a renewal. */
+function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: string): boolean {
+  if (stored === undefined) return false
+  const before = stored.expires
+  const after = cookie?.expires?.toJSON?.() ?? ''
+  const isLater = typeof cookie?.originalMaxAge === 'number' && typeof before === 'string' && after > before
+  return text === (isLater ? stored.text.replace(`"expires":"${before}"`, `"expires":"${after}"`) : stored.text)
+}
+
+function nothing(): void {}
+
+function expiryOf({ cookie }: AnySession): number | undefined {
   return cookie?.expires ? new Date(cookie.expires).getTime() : undefined
 }
 
-function isExpired(session: object): boolean {
-  return (expiryOf(session) ?? Infinity) <= Date.now()
+function generationOf(session: AnySession): string | undefined {
+  return session.__fastifySessionMetadata?.generation
 }
 
-/** `@fastify/session` regenerates a session under the same id, with a new generation. */
-function generationOf(session: object): string | undefined {
-  return (Reflect.get(session, '__fastifySessionMetadata') as { generation?: string } | undefined)?.generation
+/** Returns the text before the JSON of a session. Its first generation is its id. */
+function markOf(id: string, generation: string = id): string {
+  return generation === id ? '' : GENERATION_MARK + encodeURIComponent(fitKey(generation))
+}
+
+function graceOf(session: AnySession): number {
+  return generationOf(session) !== undefined && session.cookie?.expires ? GRACE_MS : 0
 }
 
 /**
@@ -267,6 +361,9 @@ function generationOf(session: object): string | undefined {
  * not look like a failure of the store. express-session ignores the promise, so a rejection also causes a warning.
  */
 function settle<T>(work: Promise<T>, callback: SessionCallback<T> | undefined): Promise<T> | undefined {
-  callbackify(() => work)(callback ?? ((error) => error && process.emitWarning(error)))
+  work.then(
+    (result) => callback && nextTick(() => callback(null, result)),
+    (error: Error) => (callback ? nextTick(() => callback(error)) : process.emitWarning(error)),
+  )
   return callback ? undefined : work
 }

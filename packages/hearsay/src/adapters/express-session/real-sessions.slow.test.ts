@@ -80,12 +80,12 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
   const map = node.shardedMap(name)
   const store = new SessionStore(map)
 
-  it('keeps a session for the maxAge of its cookie', async () => {
+  it('keeps a session for the maxAge of its cookie, and 1% longer', async () => {
     const get = await logIn(await SERVERS[name](store))
     expect(await get('/')).toBe('asha')
     const [id = ''] = (await store.all()).map((one) => one.id)
     expect((await map.getEntry(id))?.ttlMs).toBeGreaterThan(HOUR_MS / 2)
-    expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(HOUR_MS + 1)
+    expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(1.01 * HOUR_MS + 1)
   })
 
   it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
@@ -118,6 +118,32 @@ it('accepts a new login under the id of a destroyed session', async () => {
   expect(await (await logIn(port))('/')).toBe('asha')
 })
 
+// regression: logout-undone-by-a-streaming-login
+it.each([
+  ['/logout', 'nobody'],
+  ['/', 'asha'],
+])('lets a request to %s decide about a login that is still streaming', async (path, user) => {
+  let finish = (): unknown => undefined
+  const store = new SessionStore(node.shardedMap(`streaming ${path}`))
+  const server = express()
+    .use(session({ store, secret: SECRET, resave: false, saveUninitialized: false }))
+    .get('/stream', (request, response) => {
+      response.write(Object.assign(request.session, { user: 'asha' }).user)
+      finish = () => response.end()
+    })
+    .use((request, response) => void act(request.path, request.session as Session).then((one) => response.send(one)))
+    .listen(0, '127.0.0.1')
+  closers.push(() => server.close())
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const login = await fetch(`${url}/stream`)
+  const headers = { cookie: login.headers.get('set-cookie')?.split(';')[0] ?? '' }
+  await (await fetch(url + path, { headers })).text()
+  finish()
+  await login.text()
+  expect(await (await fetch(url, { headers })).text()).toBe(user)
+})
+
 it('does not let a running request bring back a session whose key was deleted', async () => {
   const map = node.shardedMap('deleted')
   const get = await logIn(await SERVERS.express(new SessionStore(map)))
@@ -129,7 +155,7 @@ it('refuses anything but a sharded map', () => {
   expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
 })
 
-it('keeps a session whose cookie ends with the browser, and lets no touch shorten it or its tombstone', async () => {
+it('keeps a session whose cookie ends with the browser, and lets no touch shorten it or bring it back', async () => {
   const map = node.shardedMap('direct')
   const store = new SessionStore(map)
   await promisify<string, object, void>(store.set.bind(store))('id', {
@@ -140,7 +166,8 @@ it('keeps a session whose cookie ends with the browser, and lets no touch shorte
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
   await promisify(store.destroy.bind(store))('id')
   await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
-  expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
+  await store.set('id', { cookie: {} })
+  expect(await store.get('id')).toBeNull()
 })
 
 it.each([
@@ -244,14 +271,11 @@ describe('compareAndSet', () => {
     await expect(net.settle(store.compareAndSet('a', 'a', expiring(HOUR_MS)))).rejects.toMatchObject({ code: 'ENOENT' })
   })
 
-  it('keeps the session if the map is too full to regenerate it', async () => {
-    const store = new SessionStore(node.shardedMap('full', { maxBytes: 65_536 }))
-    let last = 1000
-    await store.set('a', of(`${last}`))
-    await expect(async () => {
-      for (; last < 9999; last++) await store.compareAndSet('a', `${last}`, of(`${last + 1}`))
-    }).rejects.toMatchObject({ code: 'ERR_STORE_FULL' })
-    expect(await store.get('a')).toEqual(of(`${last}`))
+  it('needs no room to regenerate a session', async () => {
+    const store = new SessionStore(node.shardedMap('full', { maxBytes: 4096 }))
+    await store.set('a', of('0'))
+    for (let i = 0; i < 1000; i++) await store.compareAndSet('a', `${i}`, of(`${i + 1}`))
+    expect(await store.get('a')).toEqual(of('1000'))
   })
 
   it('does not let the other side of a partition bring back a replaced generation', async () => {

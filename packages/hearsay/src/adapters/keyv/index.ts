@@ -1,13 +1,39 @@
 /** hearsay/keyv: a storage adapter for Keyv 5, and so for cache-manager and NestJS, without Redis. */
-import type { ShardedMap } from '../../features/sharded-map/index.ts'
-import { reserveShardedMap } from '../../plugin-api/check-node.ts'
+import { badOption, checkOptions, errorMessage, HearsayError } from 'hearsay-common'
+import {
+  type CallOptions,
+  CONDITIONS,
+  fitKey,
+  fitPrefix,
+  forEachKey,
+  HASHED,
+  MAX_TIMEOUT_MS,
+  MAX_TTL_MS,
+  OPERATIONS,
+  type OpenShardedMap,
+  reserveMap,
+  type ShardedMap,
+  STORE_TIMEOUT,
+} from '../../features/sharded-map/index.ts'
 
-/** How many keys `clear()` deletes at once. */
-const BATCH = 100
-const MAX_TTL_MS = 1e13
+/** Options for {@link KeyvStore}. */
+export interface KeyvStoreOptions {
+  /**
+   * Whether a full map makes room by evicting old entries. With `false` it refuses the write, as a list of revoked tokens
+   * needs. Default: `true`.
+   */
+  readonly evict?: boolean | undefined
+  /** How long an operation may take, in milliseconds. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+const DEFAULT_TIMEOUT_MS = 30_000
+const SHARED = 'several Keyv namespaces share one KeyvStore, so clear() is refused: give each Keyv its own'
+const DELETE = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: Infinity }
 
 /**
  * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a map.
+ * Keyv does not throw, so a failed write also causes a warning on the node.
  *
  * @example
  * import { Keyv } from 'keyv'
@@ -18,15 +44,38 @@ const MAX_TTL_MS = 1e13
 export class KeyvStore {
   /** Keyv offers `iterator()` only for the dialects that it knows. */
   readonly opts: { readonly dialect: string; readonly url: string } = { dialect: 'redis', url: 'hearsay' }
-  /** Set by Keyv. */
-  namespace?: string | undefined
-  readonly #map: ShardedMap
+  readonly #map: OpenShardedMap<unknown>
+  readonly #evicts: boolean
+  readonly #limits: CallOptions
   readonly #errorListeners: ((error: unknown) => void)[] = []
+  #namespace: string | undefined
+  #prefix = '::'
+  /** A new `Keyv` adds a listener, and then sets the namespace. This is their number when that last happened. */
+  #listenersAtNamespace = 0
+  #isShared = false
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMap) {
-    reserveShardedMap(map, 'Keyv store')
-    this.#map = map
+  constructor(map: ShardedMap, options: KeyvStoreOptions = {}) {
+    const { evict = true, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
+    this.#map = reserveMap(map, evict ? 'Keyv store that evicts' : 'Keyv store that keeps its keys')
+    this.#evicts = evict
+    this.#limits = { timeoutMs, failsFast: true }
+  }
+
+  /** Set by Keyv. */
+  get namespace(): string | undefined {
+    return this.#namespace
+  }
+
+  set namespace(namespace: string | undefined) {
+    const listeners = this.#errorListeners.length
+    const isOtherKeyv = this.#listenersAtNamespace > 0 && listeners > this.#listenersAtNamespace
+    this.#isShared ||= isOtherKeyv && namespace !== this.#namespace
+    this.#listenersAtNamespace = listeners
+    this.#namespace = namespace
+    // Keyv's own prefix keeps the keys of a shared adapter apart. Ours is escaped, so that none starts with another.
+    if (this.#isShared) this.#map.warn('ERR_BAD_OPTION', SHARED)
+    else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
   }
 
   /** Keyv listens for `error`, because it would otherwise report a failed read as a miss, and say nothing. */
@@ -36,48 +85,65 @@ export class KeyvStore {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    try {
-      return (await this.#map.get(this.#keyOf(key))) as Value | undefined
-    } catch (error) {
-      for (const listener of this.#errorListeners) listener(error)
-      throw error
-    }
+    return (await this.#read(fitKey(key)))?.[1] as Value | undefined
   }
 
   /** @param ttlMs - Default: no expiry. */
   async set(key: string, value: unknown, ttlMs: number = Number.POSITIVE_INFINITY): Promise<void> {
-    if (ttlMs < 0) await this.delete(key)
-    else
-      await this.#map.set(this.#keyOf(key), value, ttlMs > 0 && ttlMs <= MAX_TTL_MS ? { ttlMs: Math.ceil(ttlMs) } : {})
+    if (ttlMs < 0) return void (await this.delete(key))
+    const fitted = fitKey(key)
+    const name = this.#prefix + fitted
+    try {
+      const withKey = (): unknown => (typeof value === 'string' ? JSON.stringify([key, value]) : [key, value])
+      const operation = {
+        type: this.#evicts ? OPERATIONS.cache : OPERATIONS.set,
+        condition: CONDITIONS.always,
+        ttlMs: ttlMs > 0 && ttlMs <= MAX_TTL_MS ? Math.ceil(ttlMs) : Infinity,
+        argument: this.#map.encode(fitted === key ? value : withKey()),
+      }
+      await this.#map.change(name, operation, this.#limits)
+    } catch (error) {
+      const code = error instanceof HearsayError ? error.code : 'ERR_BAD_OPTION'
+      this.#map.warn(code, `a write of Keyv has failed: ${errorMessage(error)}`)
+      // A miss is better than the old value. Reads on this node wait for the deletion, and it outlasts the caller's timeout.
+      const deleting = this.#evicts && this.#map.change(name, DELETE, { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+      if (deleting !== false && code !== 'ERR_TIMEOUT' && code !== 'ERR_EMPTY_RING')
+        await this.#map.waitAtMost(this.#limits.timeoutMs ?? DEFAULT_TIMEOUT_MS, deleting)
+      throw error
+    }
   }
 
   delete(key: string): Promise<boolean> {
-    return this.#map.delete(this.#keyOf(key))
+    return this.#map.change(this.#prefix + fitKey(key), DELETE, this.#limits)
   }
 
-  /** Deletes the keys of this adapter's namespace. */
+  /** Deletes the keys of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
   async clear(): Promise<void> {
-    const keys: string[] = []
-    for await (const key of this.#keys())
-      if (keys.push(key) === BATCH) await Promise.all(keys.splice(0).map((one) => this.delete(one)))
-    await Promise.all(keys.map((one) => this.delete(one)))
+    if (this.#isShared) {
+      this.#map.warn('ERR_BAD_OPTION', SHARED)
+      throw badOption(SHARED)
+    }
+    return forEachKey(this.#map, (key) => key.startsWith(this.#prefix) && this.#map.change(key, DELETE, this.#limits))
   }
 
   /** Lists the keys and values of this adapter's namespace. */
   async *iterator<Value>(): AsyncGenerator<[string, Awaited<Value>], void> {
-    for await (const key of this.#keys()) {
-      const value = await this.get<Value>(key)
-      if (value !== undefined) yield [key, value]
+    this.#map.assertReachable()
+    for await (const key of this.#map.keys({ timeoutMs: this.#limits.timeoutMs })) {
+      const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length)) : undefined
+      if (entry !== undefined) yield entry as [string, Awaited<Value>]
     }
   }
 
-  async *#keys(): AsyncGenerator<string> {
-    const prefix = this.#keyOf('')
-    for await (const key of this.#map.keys()) if (key.startsWith(prefix)) yield key.slice(prefix.length)
-  }
-
-  /** The namespace is escaped, so that none is a prefix of another. */
-  #keyOf(key: string): string {
-    return `${encodeURIComponent(this.namespace ?? '')}::${key}`
+  /** A long key is stored with its value. */
+  async #read(fitted: string): Promise<[key: string, value: unknown] | undefined> {
+    try {
+      const entry = await this.#map.peek(this.#prefix + fitted, this.#limits)
+      if (entry === undefined || !fitted.startsWith(HASHED)) return entry && [fitted, entry.value]
+      return (typeof entry.value === 'string' ? JSON.parse(entry.value) : entry.value) as [string, unknown]
+    } catch (error) {
+      for (const listener of this.#errorListeners) listener(error)
+      throw error
+    }
   }
 }

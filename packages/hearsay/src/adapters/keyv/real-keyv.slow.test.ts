@@ -3,7 +3,7 @@ import { createCache } from 'cache-manager'
 import { Keyv } from 'keyv'
 import * as vitest from 'vitest'
 import { createNode } from '../../index.ts'
-import { type ShardedMap, shardedMap } from '../../plugins.ts'
+import { shardedMap } from '../../plugins.ts'
 import { KeyvStore } from './index.ts'
 
 const { afterAll, describe, expect, it } = vitest
@@ -16,13 +16,13 @@ await Promise.all([onA.ready(), onB.ready()])
 afterAll(() => Promise.all([a.close(), b.close()]))
 
 /** Writes through one node, and reads through the other. */
-const split = {
-  getEntry: onB.getEntry.bind(onB),
-  get: onB.get.bind(onB),
-  keys: onB.keys.bind(onB),
-  set: onA.set.bind(onA),
-  delete: onA.delete.bind(onA),
-} as ShardedMap
+const split = new Proxy(onA, {
+  get(_, name) {
+    const map = name === 'peek' || name === 'keys' ? onB : onA
+    const member: unknown = Reflect.get(map, name)
+    return typeof member === 'function' ? member.bind(map) : member
+  },
+})
 
 describe.each([
   ['one node', onA],
@@ -43,9 +43,11 @@ it('clears only its own namespace, also without key prefixes', async () => {
 
 it('reports a read that fails', async () => {
   const errors: unknown[] = []
-  const keyv = new Keyv(new KeyvStore(onA)).on('error', (error) => errors.push(error))
-  expect(await keyv.get('k'.repeat(2000))).toBeUndefined()
-  expect(errors).toMatchObject([{ code: 'ERR_TOO_LARGE' }])
+  const map = a.shardedMap('closed')
+  const keyv = new Keyv(new KeyvStore(map)).on('error', (error) => errors.push(error))
+  await map.close()
+  expect(await keyv.get('k')).toBeUndefined()
+  expect(errors).toMatchObject([{ code: 'ERR_CLOSED' }])
 })
 
 it('serves cache-manager', async () => {

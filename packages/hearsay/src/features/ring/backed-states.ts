@@ -191,7 +191,8 @@ export class BackedStates extends KeyStates {
     if (isSame(bytes, shard.get(key)?.value)) return (await backups.committed(shard.id)) ? version : undefined
     const stamp = backups.nextStamp(shard)
     const entry = bytes === undefined ? backups.tombstone(stamp) : new Entry(stamp, bytes, Number.POSITIVE_INFINITY)
-    backups.checkRoom(shard, key, entry)
+    const refusal = backups.checkRoom(shard, key, entry)
+    if (refusal !== undefined) throw refusal
     this.onChanged(key)
     if (!(await backups.write(shard, { ...stamp, entries: [[key, entry]], result: undefined }))) return undefined
     return bytes === undefined ? 0 : stamp.version

@@ -16,8 +16,13 @@ import {
 import type { Shard, ShardTable } from './protocol/replication/shard-table.ts'
 
 const MAX_TOMBSTONES = 100_000
+/** Tombstones do not count toward `maxBytes`, which allows one of them for this many bytes. */
+const BYTES_PER_TOMBSTONE = 1024
 /** The most that waits to be sent to one backup, in bytes. */
 const MAX_BACKLOG = 512 * 1024 * 1024
+/** What to do about keys whose holders have all failed. */
+export const AWAITED_ADVICE =
+  'repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
 
 /** The services that {@link Backups} needs from the rest of its ring. */
 export interface BackupsOwner {
@@ -41,8 +46,6 @@ export class Backups {
   /** The view change after which the application's state is being updated. */
   #reconciling: object | undefined
   #tombstones = 0
-  /** The memory that the pending writes will need. */
-  #reservedBytes = 0
   #isProgressDue = false
   #isClosed = false
 
@@ -79,6 +82,10 @@ export class Backups {
     return this.replication.awaited.map(({ name }) => name)
   }
 
+  get maxTombstones(): number {
+    return Math.min(MAX_TOMBSTONES, this.#ring.settings.maxBytes() / BYTES_PER_TOMBSTONE)
+  }
+
   /** Returns a shard's availability, and takes the shard over before the others if that is still to be done. */
   prepare(shard: number): Availability {
     const { primary, change } = this.replication
@@ -86,6 +93,13 @@ export class Backups {
     if (availability !== 'collected') return availability
     this.#ring.run(() => primary.prepare(shard))
     return primary.availabilityOf(shard)
+  }
+
+  /** Returns the error for a key whose shard is `unavailable`. */
+  unavailable(key: string): HearsayError {
+    const { settings } = this.#ring
+    const problem = `all copies of ${settings.describeKey(key)} in ${settings.subject} are on members that have failed`
+    return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.awaited.join(', ')}): ${AWAITED_ADVICE}`)
   }
 
   /** Returns a shard to which this node may write. */
@@ -108,39 +122,39 @@ export class Backups {
     const now = this.#ring.host.elapsed()
     if (!replication.mayBeSplit) this.#tombstones = 0
     if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
-    if (!replication.mayBeSplit || this.#tombstones++ >= MAX_TOMBSTONES) return undefined
+    if (!replication.mayBeSplit || this.#tombstones++ >= this.maxTombstones) return undefined
     return new Entry(dot, undefined, now + TOMBSTONE_MS)
   }
 
-  /** @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`, if there is no room for a key's new entry. */
-  checkRoom(shard: Shard, key: string, entry: Entry | undefined): void {
-    const { subject, maxBytes } = this.#ring.settings
+  /**
+   * Returns the error for a write that has no room: `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`.
+   * @param excess - By what share the write may exceed `maxBytes`.
+   */
+  checkRoom(shard: Shard, key: string, entry: Entry | undefined, excess = 0): HearsayError | undefined {
+    const { subject } = this.#ring.settings
     const growth = sizeOf(key, entry) - sizeOf(key, shard.get(key))
-    if (entry !== undefined && entry.length > MAX_COPIED_BYTES + 1) throw tooLarge(entry.length - 1)
+    if (entry !== undefined && entry.length > MAX_COPIED_BYTES + 1) return tooLarge(entry.length - 1)
     if (shard.backups.some(({ backlog }) => backlog > MAX_BACKLOG))
-      throw new HearsayError('ERR_BUSY', `too many writes wait for a backup of ${subject}: retry later`)
-    if (growth <= 0) return
+      return new HearsayError('ERR_BUSY', `too many writes wait for a backup of ${subject}: retry later`)
+    if (growth <= 0) return undefined
     if (shard.bytes + growth > MAX_SHARD_BYTES)
-      throw new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
-    const isFull = this.table.bytes + this.#reservedBytes + growth > maxBytes
-    const full = isFull ? this.#ring.node : shard.backups.find((link) => link.isFull)
+      return new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
+    const full = this.findFull(shard, growth, excess)
     const advice = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
-    if (full !== undefined)
-      throw new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${advice}`)
+    return full && new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${advice}`)
+  }
+
+  /** Returns a holder of a shard that has no room for more bytes: this node, or the link to a backup. */
+  findFull(shard: Shard, growth: number, excess = 0): { readonly name: string } | undefined {
+    const { node, settings } = this.#ring
+    const bytes = this.table.bytes + this.replication.primary.pending.bytes + growth
+    if (bytes > settings.maxBytes() * (1 + excess)) return node
+    return excess > 0 ? undefined : shard.backups.find((link) => link.isFull)
   }
 
   /** Changes a shard on all of its holders. Resolves with false if this node has lost it: the change may still take effect. */
   write(shard: Shard, change: Change): Promise<boolean> {
-    let growth = 0
-    for (const [key, entry] of change.entries) growth += Math.max(0, sizeOf(key, entry) - sizeOf(key, shard.get(key)))
-    this.#reservedBytes += growth
-    return new Promise((resolve) => {
-      const onCommit = (isCommitted: boolean): void => {
-        this.#reservedBytes -= growth
-        resolve(isCommitted)
-      }
-      this.#ring.run(() => this.replication.primary.write(shard, change, onCommit))
-    })
+    return new Promise((resolve) => this.#ring.run(() => this.replication.primary.write(shard, change, resolve)))
   }
 
   /** Call it before showing what {@link get} has returned. Resolves like the last pending write, if there is one. */
@@ -218,6 +232,7 @@ export class Backups {
     const { counters, settings, warn } = this.#ring
     const later = ours.version - theirs.version || ours.writer - theirs.writer
     const winner = later > 0 ? ours : theirs
+    if (ours.isFinal !== theirs.isFinal) return ours.isFinal ? ours : theirs
     if (later === 0 || (ours.isTombstone && theirs.isTombstone)) return winner
     counters.conflicts++
     const merged = ours.value && theirs.value && this.#owner.merge(key, ours.value, theirs.value)

@@ -13,22 +13,21 @@ import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts
 export const DEFAULT_TIMEOUT_MS = 30_000
 /** The message that explains why a ring with `requireQuorum` is waiting. */
 export const NO_MAJORITY = 'this node does not reach a majority of the voters'
-const REQUESTS = new OperationChannel('hearsay:ring-request')
+/** Explains why a request has failed on a node that is still starting. */
+export const NOT_JOINED = 'was not sent, because this node has not joined its cluster: see node.findings()'
+/** Traces the operations of a caller. */
+export const REQUESTS: OperationChannel<'hearsay:ring-request'> = new OperationChannel('hearsay:ring-request')
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 /** The rpc error codes that guarantee that the handler did not run. */
 const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
 
 /** A call of a method on the owner of a key. */
-export interface Request {
+interface Request {
   readonly key: string
   readonly method: string
   readonly payloadFor: (member: string) => Uint8Array
   readonly options: RingRequestOptions
-  /** Returns whether this node can answer from its backup. */
-  readonly isLocal?: (shard: number) => boolean
-  /** Called before the payload is sent again after an attempt that may have run. */
-  readonly onRetry?: () => void
 }
 
 /**
@@ -62,7 +61,7 @@ export class RingClient {
   }
 
   /** Calls a method on the owner of a key, and returns what `read` makes of the response. */
-  send<T>(
+  async send<T>(
     key: string,
     method: string,
     writer: ByteWriter,
@@ -80,23 +79,13 @@ export class RingClient {
       )
       return payload
     }
-    return this.track(key, (trace) => this.route({ key, method, payloadFor, options }, trace), read)
-  }
-
-  /** Counts and traces one operation of the application. */
-  async track<T>(
-    key: string,
-    run: (trace?: TraceContext) => Promise<Uint8Array>,
-    read: (response: Uint8Array) => T,
-  ): Promise<T> {
     const { node, settings, counters } = this.#ring
+    const request = { key, method, payloadFor, options }
     counters.requests++
     try {
       const response = REQUESTS.hasSubscribers
-        ? REQUESTS.trace({ node, ring: settings.name, key: settings.service ? '' : key }, ({ traceContext }) =>
-            run(traceContext),
-          )
-        : run()
+        ? REQUESTS.trace({ node, ring: settings.name, key }, ({ traceContext }) => this.#route(request, traceContext))
+        : this.#route(request)
       return read(await response)
     } catch (error) {
       counters.failed++
@@ -105,10 +94,7 @@ export class RingClient {
   }
 
   /** Sends a request until a member serves it. */
-  async route(
-    { key, method, payloadFor, options, isLocal, onRetry }: Request,
-    trace?: TraceContext,
-  ): Promise<Uint8Array> {
+  async #route({ key, method, payloadFor, options }: Request, trace?: TraceContext): Promise<Uint8Array> {
     const { host, ownership, settings, call, hasQuorum } = this.#ring
     const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, signal } = options
     const deadline = host.now() + timeoutMs
@@ -122,18 +108,13 @@ export class RingClient {
       lost === undefined
         ? error
         : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
-    const onLost = (member: string): void => {
-      lost = member
-      onRetry?.()
-    }
     if (!ownership.hasJoined && !(await this.#waiters.wait(() => ownership.hasJoined, { signal, timeoutMs })))
-      throw fail('ERR_EMPTY_RING', 'was not sent, because this node has not joined its cluster: see node.findings()')
+      throw fail('ERR_EMPTY_RING', NOT_JOINED)
     let isEmpty = false
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
-      const shard = shardOf(key)
-      let member = isLocal?.(shard) === true ? ownership.self.name : placement.owner(shard)?.name
+      let member = placement.owner(shardOf(key))?.name
       // With backups, no operation should fail because the quorum is briefly gone.
       isEmpty = member === undefined && ownership.isReady
       if (isEmpty && (settings.backups === undefined || hasQuorum())) throw refusal(emptyRing(this.#ring))
@@ -156,7 +137,7 @@ export class RingClient {
             if (error.code === 'ERR_UNAVAILABLE' && lost !== undefined)
               throw refusal(new HearsayError(error.code, error.message))
             if (error.code === 'ERR_MEMBER_LOST' && idempotent) {
-              onLost(member)
+              lost = member
               break
             }
           }
@@ -166,12 +147,11 @@ export class RingClient {
           if (error.code === 'ERR_MEMBER_LOST' && !idempotent)
             throw fail(error.code, `lost contact with ${member}; it may or may not have run`, error)
           if (error.code !== 'ERR_MEMBER_LOST' && !NOT_RUN.has(error.code)) throw error
-          if (error.code === 'ERR_MEMBER_LOST') onLost(member)
+          if (error.code === 'ERR_MEMBER_LOST') lost = member
           obstacle = `${member} is unavailable`
           break
         }
         if (reply[0] === REPLIES.served) return reply.subarray(1)
-        if (reply[0] === REPLIES.interrupted) onLost(member)
         if (reply[0] === REPLIES.busy)
           throw refusal(
             fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff, or for that key`),

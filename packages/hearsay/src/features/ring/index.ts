@@ -16,33 +16,35 @@ import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
 import { type RequestContext, rpc, WHILE_LEAVING } from '../rpc/index.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
+import { AWAITED_ADVICE } from './backups.ts'
 import { DESCRIBE_METHOD } from './describe.ts'
 import { HookRunner } from './handoff.ts'
 import { OpenRing } from './open-ring.ts'
 import { RING_RULES, ringSettings, SERVICE, type Service } from './options.ts'
 import { RING_PROTOCOL } from './protocol/protocol.ts'
 import { RingLayer } from './protocol/ring-layer.ts'
-import { AWAITED_ADVICE } from './server.ts'
 import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
 export { type Backups, tooLarge } from './backups.ts'
-export { DEFAULT_TIMEOUT_MS, emptyRing } from './client.ts'
+export { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from './client.ts'
 export type { RingDescription } from './describe.ts'
 export { OpenRing } from './open-ring.ts'
-export { RING_RULES, SERVICE, type Service } from './options.ts'
+export { HANDLERS, RING_RULES, SERVICE, type Service } from './options.ts'
 export { SHARD_COUNT, shardOf } from './protocol/placement.ts'
 export {
   type Dot,
   Entry,
   MAX_COPIED_BYTES,
   MAX_RESULT_BYTES,
+  MAX_SHARD_BYTES,
   RESULT_MS,
   type ShardCopy,
+  sizeOf,
   type Stamp,
 } from './protocol/replication/shard-copy.ts'
 export type { Shard } from './protocol/replication/shard-table.ts'
-export { checkKey, METHODS, REPLIES, writerFor } from './wire.ts'
+export { checkKey, writerFor } from './wire.ts'
 
 const OVERDUE_ADVICE = 'check the link to that member and its warnings, or stop it'
 

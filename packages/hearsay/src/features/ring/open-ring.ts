@@ -152,7 +152,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.standIns = standIns
     this.#states = states
     this.#sender = sender
-    this.client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
+    this.client = new RingClient(context, this.#waiters, () => this.isCutOff)
     this.receiver = new HandoffReceiver(context, holds, sender, states, (key) => standIns?.onReceived(key))
     this.server = new RingServer(context, { holds, sender, states, standIns, backups, onServe })
     this.balancer =
@@ -171,6 +171,11 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** Read by `createProbes()`. */
   get requiresQuorum(): boolean {
     return this.context.settings.requireQuorum
+  }
+
+  /** Whether this node has lost its quorum, or its lease. Requests then wait instead of being sent. */
+  get isCutOff(): boolean {
+    return this.#hadQuorum && this.#lacksMajority()
   }
 
   /** Whether work on a key is running. */

@@ -1,6 +1,5 @@
 import {
   badOption,
-  type ByteReader,
   checkOptions,
   integers,
   numbers,
@@ -27,21 +26,14 @@ type Handler = NonNullable<RingOptions['handle']>
 /** The option by which a feature that is built on a ring, such as the sharded map, gives its own {@link Service}. */
 export const SERVICE: unique symbol = Symbol('service')
 
-/** Serves a ring's requests from its encoded copies, instead of `handle` and `state`. */
+/** Describes a feature that serves its own requests from a ring's encoded copies, instead of `handle` and `state`. */
 export interface Service {
   /** What the application has opened, such as `sharded map "sessions"`. */
   readonly subject: string
   readonly report: Pick<UnconfirmedState, 'kind' | 'name'>
-  readonly maxBytes: number
+  readonly maxBytes: () => number
   /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
-  /** Returns the response, or `undefined` if the caller must send the request again. A backup can only read. */
-  serve(
-    key: string,
-    shard: number,
-    request: ByteReader,
-    isOwner: boolean,
-  ): Uint8Array | undefined | Promise<Uint8Array | undefined>
 }
 
 /** Traces the work of an owner. */
@@ -80,7 +72,7 @@ export interface RingSettings extends Pick<RingOptions, 'state' | 'merge'> {
   readonly service: Service | undefined
   /** Undefined if this node keeps no copies. A service keeps them even without backups. */
   readonly backups: number | undefined
-  readonly maxBytes: number
+  readonly maxBytes: () => number
   readonly concurrent: boolean
   /** Whether a ring without backups encodes a key's state around each request. Custom hooks may be too slow for that. */
   readonly checksState: boolean
@@ -128,7 +120,7 @@ export function ringSettings(node: BaseNode, name: string, options: RingOptions,
     state: state && bindState(state),
     merge: merge && bindContext(merge),
     backups: backups > 0 || service !== undefined ? backups : undefined,
-    maxBytes: service?.maxBytes ?? Number.POSITIVE_INFINITY,
+    maxBytes: service?.maxBytes ?? (() => Number.POSITIVE_INFINITY),
     concurrent,
     checksState: hasSchema || isMap,
     normalizesState:

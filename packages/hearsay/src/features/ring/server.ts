@@ -10,16 +10,12 @@ import type { HandoffSender } from './handoff-sender.ts'
 import type { Hold, Holds } from './holds.ts'
 import { KeyQueue } from './key-queue.ts'
 import { type Commit, type Eventual, type KeyStates, andThen } from './key-states.ts'
-import { HANDLERS } from './options.ts'
 import { shardOf } from './protocol/placement.ts'
 import type { StandIns } from './stand-ins.ts'
 import { decode, encode, METHODS, REPLIES, reply, writerFor } from './wire.ts'
 
 /** While a key is moving, its new owner asks the old owner to serve a request at this interval. See `Loans`. */
 const BORROW_INTERVAL_MS = 50
-/** What to do about keys whose holders have all failed. */
-export const AWAITED_ADVICE =
-  'repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
 /** How long a request waits for the handler that has caused it. That handler may not be awaiting the request. */
 const CYCLE_GRACE_MS = 1000
 
@@ -220,20 +216,15 @@ export class RingServer {
 
   /** Counts a request if this node serves its key. */
   #tryToServe(key: string, shard: number): boolean {
-    const { counters, settings } = this.#ring
+    const { counters, ownership } = this.#ring
     const { backups } = this.#parts
     if (this.serves(key, shard)) {
       counters.served++
       this.#parts.onServe(shard)
       return true
     }
-    if (!this.#isUnavailable(shard)) return false
-    const problem = `all copies of ${settings.describeKey(key)} in ${settings.subject} are on members that have failed`
-    throw new HearsayError('ERR_UNAVAILABLE', `${problem} (${backups?.awaited.join(', ')}): ${AWAITED_ADVICE}`)
-  }
-
-  #isUnavailable(shard: number): boolean {
-    return this.#ring.ownership.serves(shard) && this.#parts.backups?.prepare(shard) === 'unavailable'
+    if (ownership.serves(shard) && backups?.prepare(shard) === 'unavailable') throw backups.unavailable(key)
+    return false
   }
 
   /** Handles a call of `METHODS.borrow`. */
@@ -263,14 +254,6 @@ export class RingServer {
     this.#borrowers.delete(key)
   }
 
-  /** Handles a call of `METHODS.request` or `METHODS.nested`. */
-  handle(reader: ByteReader, call: RequestContext, isNested: boolean): Uint8Array | Promise<Uint8Array> {
-    const key = reader.text('a key')
-    return this.#ring.settings.service === undefined
-      ? this.#run(key, reader, call, isNested)
-      : this.#serve(key, reader, call)
-  }
-
   /** Handles a call of `METHODS.deleteState`. */
   async onDeleteState(reader: ByteReader, call: RequestContext): Promise<Uint8Array> {
     const key = reader.text('a key')
@@ -285,35 +268,9 @@ export class RingServer {
     }
   }
 
-  /** A service needs no hold, because it runs each request in one step. */
-  #serve(key: string, request: ByteReader, call: RequestContext): Uint8Array | Promise<Uint8Array> {
-    const { host, node, settings, ownership } = this.#ring
-    const shard = shardOf(key)
-    const answer = (response: Uint8Array | undefined): Uint8Array =>
-      reply(response === undefined ? REPLIES.interrupted : REPLIES.served, response)
-    const run = (): Uint8Array | Promise<Uint8Array> => {
-      const response = settings.service?.serve(key, shard, request, ownership.isOwner(shard))
-      if (response === undefined) return this.#refuse(key, 'moved')
-      return response instanceof Promise ? response.then(answer) : answer(response)
-    }
-    const isDecided = (): boolean => !ownership.isOwner(shard) || this.serves(key, shard) || this.#isUnavailable(shard)
-    const attempt = (): ReturnType<typeof run> => {
-      host.reportLag()
-      if (this.#tryToServe(key, shard) || this.#parts.backups?.replication.isReadable(shard) === true)
-        return HANDLERS.hasSubscribers
-          ? HANDLERS.trace(
-              { node, ring: settings.name, key: '', from: call.from, traceContext: call.traceContext },
-              run,
-            )
-          : run()
-      if (!ownership.isOwner(shard)) return this.#refuse(key, 'moved')
-      if (this.waiters.size >= settings.maxWaiting) return this.#refuse(key, 'busy')
-      return this.waiters.wait(isDecided, call).then(attempt, () => this.#refuse(key, undefined))
-    }
-    return attempt()
-  }
-
-  async #run(key: string, reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
+  /** Handles a call of `METHODS.request` or `METHODS.nested`. */
+  async handle(reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
+    const key = reader.text('a key')
     const { settings, ownership } = this.#ring
     const request = decode(settings, reader.bytes('a request'), 'request')
     const chain = readChain(reader)

@@ -23,10 +23,9 @@ export const METHODS = {
 
 /**
  * The reply types, stored in a reply's first byte. In a `served` reply, the response follows that byte. In a `moved` or
- * `lent` reply, the name of the next member to ask follows it. `interrupted` is for a service, whose operations can be
- * repeated.
+ * `lent` reply, the name of the next member to ask follows it.
  */
-export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4, interrupted: 5 } as const
+export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
 
 /** Returns the reply to a request. */
 export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {

@@ -1,19 +1,26 @@
-import { ByteReader, checkNoOptions, integers, type Rules } from 'hearsay-common'
+import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
 import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
 import { type OpenRing, RING_RULES, ring, SERVICE } from '../ring/index.ts'
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
+import { Connections, type Serve } from './connections.ts'
 import { MapService } from './map-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
-import { RING_PREFIX, SCAN_METHOD } from './wire.ts'
+import { type Batch, KEY_METHOD, NOTHING, RETRY, type Reply, RING_PREFIX, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
-export { DESTROYED_SESSION } from './wire.ts'
+export { type CallOptions, MAX_TIMEOUT_MS } from './client.ts'
+export type { Sum } from './counters.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
+export * from './stores.ts'
+export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
 
-const DEFAULT_MAX_BYTES = 512 * 1024 * 1024
+/** The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application. */
+const HEAP_SHARE = 1 / 4
+const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 const { weight, tags, requireQuorum, codec, backups, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = { codec, backups, maxBytes: integers(1), weight, tags, requireQuorum, signal }
 
@@ -32,32 +39,71 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
     name: 'shardedMap',
     setup(context) {
       const rings = context.use(ring())
-      const maps = new Map<string, { readonly service: MapService; readonly map: OpenShardedMap<unknown> }>()
+      const calls = context.use(rpc())
+      const maps = new Map<string, OpenShardedMap<unknown>>()
+      let mapsWithDefault = 0
+      const defaultMaxBytes = (): number =>
+        Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * context.host.maxHeapBytes) / Math.max(1, mapsWithDefault))
+      const serve: Serve = ({ map, key, trace, batch: bytes }, from, later) => {
+        let batch: Batch
+        try {
+          batch = readBatch(new ByteReader(bytes))
+        } catch (error) {
+          if (!(error instanceof DecodeError)) throw error
+          context.countDrop('ERR_OUT_OF_RANGE')
+          return RETRY
+        }
+        const service = maps.get(map)?.service
+        return service === undefined
+          ? RETRY
+          : service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
+      }
+      const connections = new Connections(context, serve)
       context.hook('drain', async ({ signal: ends }) => {
-        for (const { map } of [...maps.values()]) await map.pipeline.flush({ signal: ends })
+        for (const map of [...maps.values()]) await map.flush({ signal: ends })
       })
-      context.use(rpc()).handle(SCAN_METHOD, (payload) => {
+      calls.handle(SCAN_METHOD, (payload) => {
         const reader = new ByteReader(payload)
-        return maps.get(reader.text('a map name'))?.service.scan(reader) ?? new Uint8Array(0)
+        return maps.get(reader.text('a map name'))?.service.scan(reader) ?? NOTHING
+      })
+      calls.handle(KEY_METHOD, async (payload, { from }) => {
+        const reader = new ByteReader(payload)
+        const request = {
+          id: 0,
+          map: reader.text('a map name'),
+          key: reader.text('a key'),
+          trace: '',
+          batch: reader.rest(),
+        }
+        const { status, body } = await new Promise<Reply>((resolve) => {
+          const reply = serve(request, from, resolve)
+          if (reply !== undefined) resolve(reply)
+        })
+        const response = new Uint8Array(1 + body.length).fill(status, 0, 1)
+        response.set(body, 1)
+        return response
       })
       return {
         shardedMap(name: string, options: ShardedMapOptions = {}) {
           checkOpening(context, { kind: 'sharded map', name, maxBytes: 100 }, options, RULES)
           if (maps.has(name)) throw alreadyOpen('sharded map', name)
-          const {
-            codec: format = 'structured',
-            maxBytes = DEFAULT_MAX_BYTES,
-            backups: count = 1,
-            signal: closes,
-            ...rest
-          } = options
-          const values = resolveCodec(format)
-          const service = new MapService(name, values, maxBytes, () => open)
+          const { codec: format = 'structured', maxBytes, backups: count = 1, signal: closes, ...rest } = options
+          const service = new MapService(
+            name,
+            resolveCodec(format),
+            maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
+          )
           const settings = { ...rest, backups: count, concurrent: true, [SERVICE]: service }
-          const open: OpenRing = rings.ring(RING_PREFIX + name, settings) as OpenRing
-          const map = new OpenShardedMap(context, name, open, values, closes)
-          maps.set(name, { service, map })
-          open.onStopped = () => maps.delete(name)
+          const open = rings.ring(RING_PREFIX + name, settings) as OpenRing
+          service.attach(open)
+          const map = new OpenShardedMap(context, open, service, connections, closes)
+          maps.set(name, map)
+          mapsWithDefault += Number(maxBytes === undefined)
+          open.onStopped = () => {
+            maps.delete(name)
+            mapsWithDefault -= Number(maxBytes === undefined)
+            map.onStopped()
+          }
           return map as never
         },
       }

@@ -1,7 +1,7 @@
 import { ByteReader, decodeUtf8, HearsayError } from 'hearsay-common'
-import { checkKey, METHODS, REPLIES, type RingDescription, shardOf } from '../ring/index.ts'
+import { checkKey, type RingDescription, shardOf, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
-import { encodeBatch, OPERATIONS, plain, RING_PREFIX, readOutcomes, readTtl, type WriteId } from './wire.ts'
+import { encodeBatch, KEY_METHOD, OPERATIONS, plain, RING_PREFIX, readOutcomes, readTtl, STATUSES } from './wire.ts'
 
 const TIMEOUT_MS = 5000
 
@@ -36,8 +36,8 @@ export async function readMapKey(
  * for (const ring of (await describeRings(node)).rings) await deleteMapKey(node, ring, 'asha')
  */
 export async function deleteMapKey(node: RpcApi, ring: RingDescription, key: string): Promise<boolean> {
-  const id = { slot: Number.parseInt(crypto.randomUUID().slice(-12), 16), sequence: 1 }
-  return (await send(node, ring, key, OPERATIONS.revoke, id))[0] === 1
+  const slot = Number.parseInt(crypto.randomUUID().slice(-12), 16)
+  return (await send(node, ring, key, OPERATIONS.revoke, slot))[0] === 1
 }
 
 async function send(
@@ -45,15 +45,25 @@ async function send(
   { name, placement }: RingDescription,
   key: string,
   operation: number,
-  id?: WriteId,
+  slot?: number,
 ): Promise<Uint8Array> {
   checkKey(key)
   if (!name.startsWith(RING_PREFIX)) throw new HearsayError('ERR_BAD_OPTION', `ring "${name}" is not a sharded map`)
   const owner = placement.owner(shardOf(key))?.name
-  const payload = encodeBatch(name, key, [plain(operation)], id)
+  const batch = {
+    slot: slot ?? 0,
+    sequence: Number(slot !== undefined),
+    operations: [plain(operation)],
+    isRetry: false,
+  }
+  const writer = writerFor(name.slice(RING_PREFIX.length))
+  writer.text(key)
+  const payload = encodeBatch(batch, writer)
   const reply =
-    owner === undefined ? undefined : await node.request(owner, METHODS.request, payload, { timeoutMs: TIMEOUT_MS })
-  const [outcome] = reply?.[0] === REPLIES.served ? readOutcomes(reply.subarray(1), 1) : []
+    owner === undefined ? undefined : await node.request(owner, KEY_METHOD, payload, { timeoutMs: TIMEOUT_MS })
+  const status = reply?.[0]
+  const isFinal = status === STATUSES.served || status === STATUSES.failed
+  const [outcome] = isFinal && reply ? readOutcomes({ status, body: reply.subarray(1) }, batch) : []
   if (outcome instanceof Uint8Array) return outcome
   throw outcome ?? new HearsayError('ERR_UNAVAILABLE', `no member of "${name}" serves the key at the moment: try again`)
 }

@@ -1,27 +1,43 @@
 import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
+import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import {
   type Backups,
   type Dot,
   Entry,
+  HANDLERS,
   MAX_RESULT_BYTES,
+  MAX_SHARD_BYTES,
   type OpenRing,
   type Service,
   SHARD_COUNT,
   type Shard,
   type ShardCopy,
   type Stamp,
+  shardOf,
+  sizeOf,
   writerFor,
 } from '../ring/index.ts'
+import { applyCount, type Count, RecentCounts } from './count.ts'
+import { Eviction } from './eviction.ts'
 import {
   type Batch,
   CONDITIONS,
-  DESTROYED_SESSION,
+  COUNTS,
+  encodeSum,
+  failure,
+  GENERATION_MARK,
+  INTERRUPTED,
+  isLazy,
   isRead,
+  MIN_TOMBSTONE_MS,
+  NOTHING,
   OPERATIONS,
   type Operation,
-  readBatch,
+  RETRY,
+  type Reply,
   SCANS,
+  STATUSES,
   writeOutcome,
   writeTtl,
 } from './wire.ts'
@@ -29,7 +45,10 @@ import {
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
-const NOTHING = new Uint8Array(0)
+/** By what share the sessions that exist may exceed `maxBytes`, so that new ones cannot keep them from changing. */
+const SESSION_EXCESS = 0.25
+/** A longer value is not a number, and is not decoded to find that out. */
+const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
 const YES = Uint8Array.of(1)
 
@@ -39,70 +58,146 @@ interface Outcome {
   readonly entry?: Entry | undefined
 }
 
-/** Runs the operations of a sharded map on the owner of their key. The ring's copies are the only state. */
+/** Runs the operations of a sharded map on the holders of their key. */
 export class MapService implements Service {
+  readonly name: string
   readonly subject: string
   readonly report: Service['report']
-  readonly maxBytes: number
+  readonly maxBytes: () => number
   hasSessions = false
-  readonly #codec: Codec<unknown>
-  readonly #ring: () => OpenRing
+  readonly codec: Codec<unknown>
+  readonly #valueName: string
+  /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
+  readonly #overflow: RecentCounts
+  #uses = 0
+  #ring!: OpenRing
+  #backups!: Backups
+  #eviction!: Eviction
 
-  constructor(name: string, codec: Codec<unknown>, maxBytes: number, ring: () => OpenRing) {
+  constructor(name: string, codec: Codec<unknown>, maxBytes: () => number) {
+    this.name = name
     this.subject = `sharded map "${name}"`
     this.report = { kind: 'sharded map', name }
     this.maxBytes = maxBytes
-    this.#codec = codec
-    this.#ring = ring
-  }
-
-  get #backups(): Backups {
-    return this.#ring().backups as Backups
+    this.codec = codec
+    this.#valueName = `a value of ${this.subject}`
+    this.#overflow = new RecentCounts(maxBytes)
   }
 
   get #now(): number {
-    return this.#ring().context.host.elapsed()
+    return this.#ring.context.host.elapsed()
   }
 
+  attach(ring: OpenRing): void {
+    this.#ring = ring
+    this.#backups = ring.backups as Backups
+    this.#eviction = new Eviction(ring)
+  }
+
+  /** Ends a session that has different generations on the two sides, because one of them has been replaced. */
   merge(...values: Uint8Array[]): Uint8Array | undefined {
-    return values.find((value) => this.#isTombstone(value))
-  }
-
-  #isTombstone(value: Uint8Array | undefined): boolean {
     try {
-      return value !== undefined && this.#decode(value) === DESTROYED_SESSION.value
+      const [ours, theirs] = values.map((value) => {
+        const text = this.decode(value)
+        return typeof text === 'string' && text.startsWith(GENERATION_MARK) ? text.split('{', 1)[0] : undefined
+      })
+      return ours === theirs ? undefined : encodeValue(this.codec, GENERATION_MARK)
     } catch {
-      return false // a read of the key reports that it cannot be decoded
+      return undefined // a read of the key reports that it cannot be decoded
     }
   }
 
-  serve(key: string, id: number, request: ByteReader, isOwner: boolean): ReturnType<Service['serve']> {
+  /** Returns the response to a read, if this node has it at once. */
+  read(key: string, operation: Operation, id: number = shardOf(key)): Uint8Array | undefined {
+    const { host, ownership, counters } = this.#ring.context
     const backups = this.#backups
-    const batch = readBatch(request)
+    const allowsPending = operation.type !== OPERATIONS.get
+    host.reportLag()
+    const isOwner = ownership.serves(id) && backups.prepare(id) === 'serving'
+    if (!isOwner && !backups.replication.isReadable(id, allowsPending)) return undefined
+    const shard = backups.table.get(id)
+    // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
+    const skipsPending = !allowsPending && shard?.pending !== undefined && shard.lastWrite(key)?.isLazy !== true
+    const entry = skipsPending ? shard.copy.get(key) : shard?.get(key)
+    const now = host.elapsed()
+    const hasExpired = entry !== undefined && entry.expiresAt <= now
+    if (!allowsPending && (hasExpired || (isOwner && shard?.isCommitted === false))) return undefined
+    if (isOwner) counters.served++
+    if (shard !== undefined) shard.usedAt = ++this.#uses
+    return this.#describe(hasExpired ? undefined : entry, now, operation)
+  }
+
+  /** Returns this node's copy of a count, however old it is. */
+  copyOfCount(key: string): Count | undefined {
+    try {
+      return this.#countOf(this.#backups.get(key), this.#now)
+    } catch {
+      return undefined // the owner reports that it is not a number
+    }
+  }
+
+  /** Serves a request. Unless it returns the reply, it passes the reply to `later`. */
+  serve(
+    key: string,
+    batch: Batch,
+    from: string,
+    traceContext: TraceContext | undefined,
+    later: (reply: Reply) => void,
+  ): Reply | undefined {
+    if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, later)
+    const run = (): Promise<Reply> =>
+      new Promise((resolve) => {
+        const reply = this.#serve(key, batch, resolve)
+        if (reply !== undefined) resolve(reply)
+      })
+    const { node, name: ring } = this.#ring
+    return void HANDLERS.trace({ node, ring, key: '', from, traceContext }, run).then(later, () => later(INTERRUPTED))
+  }
+
+  #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
+    const { host, ownership, counters } = this.#ring.context
+    const backups = this.#backups
+    const { slot, sequence, operations } = batch
+    const id = shardOf(key)
+    try {
+      const response = sequence === 0 ? this.read(key, operations[0] as Operation, id) : host.reportLag()
+      if (response !== undefined) return { status: STATUSES.served, body: response }
+    } catch (error) {
+      if (!(error instanceof HearsayError)) throw error
+      return failure(error)
+    }
+    const availability = ownership.serves(id) ? backups.prepare(id) : 'foreign'
+    if (availability !== 'serving') return availability === 'unavailable' ? failure(backups.unavailable(key)) : RETRY
+    const isLazyBatch = operations.every(isLazy)
+    const recorded = sequence > 0 ? backups.table.resultOf(id, slot, sequence) : undefined
+    if (recorded === 'superseded') return RETRY
+    if (isLazyBatch && backups.replication.primary.pending.writes > this.#overflow.capacity) return RETRY
+    const shard = backups.open(id) as Shard
+    const body =
+      recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
+    const reply = { status: STATUSES.served, body }
+    shard.usedAt = ++this.#uses
+    counters.served++
+    if (isLazyBatch || shard.pending === undefined) return reply
+    return void shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
+  }
+
+  /** Answers a `get`. An expired key is removed first, or a backup with a later deadline could revive it. */
+  #removeExpired(key: string, shard: Shard): Uint8Array {
     const now = this.#now
-    const stored = backups.get(key, id)
-    let response = batch.sequence > 0 ? backups.table.resultOf(id, batch.slot, batch.sequence) : undefined
-    // An expired key is removed before it is reported as absent, or a backup with a later deadline could revive it.
-    if (batch.sequence === 0 && (stored === undefined || stored.expiresAt > now)) {
-      const writer = writerFor()
-      writeOutcome(writer, this.#describe(stored, now, batch.operations[0] as Operation))
-      response = writer.toBytes()
-    } else if (!isOwner) return undefined
-    if (response === 'superseded')
-      throw new HearsayError('ERR_ABORTED', 'the caller has stopped waiting for this write')
-    if (response === undefined) return this.#run(key, backups.open(id) as Shard, batch, now)
-    return after(backups.committed(id), response)
+    const entry = shard.get(key)
+    if (entry === undefined || entry.expiresAt > now) return this.#describe(entry, now, { type: OPERATIONS.get })
+    const change = { ...this.#backups.nextStamp(shard), entries: [[key, undefined] as const], result: undefined }
+    this.#ring.context.run(() => this.#backups.replication.primary.write(shard, change))
+    return NOTHING
   }
 
   /** Runs a request as one change. It stops early if the responses get too large to be kept for a retry. */
-  #run(
-    key: string,
-    shard: Shard,
-    { slot, sequence, operations, isRetry }: Batch,
-    now: number,
-  ): ReturnType<typeof after> {
+  #run(key: string, shard: Shard, { slot, sequence, operations, isRetry }: Batch, isLazyBatch: boolean): Uint8Array {
     const backups = this.#backups
     const writer = writerFor()
+    const hasRoom = !isLazyBatch && this.#evictFor(key, shard, operations)
+    const now = this.#now
     const stored = shard.get(key)
     const first = backups.nextStamp(shard)
     let entry = stored !== undefined && stored.expiresAt > now ? stored : undefined
@@ -111,10 +206,17 @@ export class MapService implements Service {
       const stamp = last === undefined ? first : { ...last, version: last.version + 1 }
       if (writer.length > MAX_RESULT_BYTES / 2) break
       try {
-        const outcome = this.#apply(operation, entry?.isTombstone === true ? undefined : entry, stamp, now)
+        const { type } = operation
+        const outcome =
+          type === OPERATIONS.count
+            ? this.#count(key, shard, operation, entry, stamp, now)
+            : this.#apply(operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
-          backups.checkRoom(shard, key, outcome.entry)
+          const excess = type === OPERATIONS.save && entry?.isTombstone === false ? SESSION_EXCESS : 0
+          const isChecked = type === OPERATIONS.count || (type === OPERATIONS.cache && hasRoom)
+          const refusal = isChecked ? undefined : backups.checkRoom(shard, key, outcome.entry, excess)
+          if (refusal !== undefined) throw refusal
           entry = outcome.entry
           last = stamp
         }
@@ -125,11 +227,24 @@ export class MapService implements Service {
     }
     const response = writer.toBytes()
     // The first attempt of a retried write may still be on its way, and must find a result even if nothing changes.
-    if (entry === stored && last === undefined && !isRetry) return after(backups.committed(shard.id), response)
+    if (entry === stored && last === undefined && !isRetry) return response
     const { view, writer: author, version } = last ?? first
     const entries = entry === stored ? [] : [[key, entry] as const]
-    const result = sequence === 0 ? undefined : { slot, sequence, response }
-    return after(backups.write(shard, { view, writer: author, version, entries, result }), response)
+    const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
+    this.#ring.context.run(() => backups.replication.primary.write(shard, change, undefined, isLazyBatch))
+    return response
+  }
+
+  /** Evicts what some operations need. Returns whether that has made room for the values of a cache. */
+  #evictFor(key: string, shard: Shard, operations: readonly Operation[]): boolean {
+    let largest = -1
+    for (const { type, argument } of operations) {
+      if (type === OPERATIONS.cache) largest = Math.max(largest, (argument as Uint8Array).length)
+      else if (type === OPERATIONS.destroy) this.#eviction.limitTombstones()
+    }
+    if (largest < 0) return false
+    const growth = sizeOf(key, { isTombstone: false, length: largest }) - sizeOf(key, shard.get(key))
+    return this.#eviction.makeRoom(shard, key, growth) && shard.bytes + growth <= MAX_SHARD_BYTES
   }
 
   /**
@@ -139,10 +254,13 @@ export class MapService implements Service {
   async scan(request: ByteReader): Promise<Uint8Array> {
     const kind = request.integer('a kind of scan', 0, SCANS.clear)
     let next = request.integer('a shard', 0, SHARD_COUNT - 1)
-    const { ownership } = this.#ring().context
+    const { ownership } = this.#ring.context
     const backups = this.#backups
     const { replication, awaited } = backups
     const { change } = replication
+    const lazy = [...replication.primary.busy].filter(({ pending }) => pending?.some((write) => write.isLazy))
+    if (lazy.length > 0) await Promise.all(lazy.map(async ({ id }) => backups.committed(id))) // they have been answered
+    if (replication.change !== change) return NOTHING
     if (!(change.isRestored || change.isBlocked) || !ownership.isReady || !ownership.isInTerm) return NOTHING
     if (awaited.length > 0)
       throw new HearsayError(
@@ -180,7 +298,7 @@ export class MapService implements Service {
   }
 
   async #countKeys(now: number): Promise<number> {
-    const { ownership, host } = this.#ring().context
+    const { ownership, host } = this.#ring.context
     let count = 0
     let shards = 0
     for (const { id, copy } of this.#backups.table) {
@@ -190,68 +308,90 @@ export class MapService implements Service {
     return count
   }
 
-  #describe(entry: Entry | undefined, now: number, { type }: Operation): Uint8Array {
+  #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Uint8Array {
     if (entry === undefined || entry.isTombstone) return NOTHING
-    if (type === OPERATIONS.inspect && this.#isTombstone(entry.value)) return NOTHING
     const writer = writerFor()
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
-    if (type === OPERATIONS.get) entry.writeValue(writer)
-    else writer.raw(encodeUtf8(toText(this.#decode(entry.value as Uint8Array))))
+    if (type !== OPERATIONS.inspect) entry.writeValue(writer)
+    else writer.raw(encodeUtf8(toText(this.decode(entry.value as Uint8Array))))
     return writer.toBytes()
   }
 
-  #apply(operation: Operation, current: Entry | undefined, dot: Dot, now: number): Outcome {
-    const { type, condition, ttlMs, argument } = operation
+  /** @param stored - The key's entry or tombstone, unless that has expired. */
+  #apply(operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+    const { type, ttlMs, argument } = operation
+    const current = stored?.isTombstone === true ? undefined : stored
+    const existed = current === undefined ? NO : YES
     if (isRead(operation)) return { response: this.#describe(current, now, operation) }
-    if (!holds(condition, current)) return { response: NO }
-    if (type === OPERATIONS.set) return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs) }
-    if (type === OPERATIONS.increment) return this.#increment(current, argument as number, dot, now, ttlMs)
-    if (type === OPERATIONS.expire)
-      return current === undefined
-        ? { response: NO }
-        : { response: YES, entry: new Entry(dot, current.value, now + ttlMs) }
-    if (type === OPERATIONS.revoke && this.hasSessions) {
-      const { value, minTtlMs } = DESTROYED_SESSION
-      const response = current === undefined || this.#isTombstone(current.value) ? NO : YES
-      return {
-        response,
-        entry: new Entry(dot, encodeValue(this.#codec, value), Math.max(current?.expiresAt ?? 0, now + minTtlMs)),
-      }
+    if (!this.#holds(operation, current, stored)) return { response: NO }
+    if (type <= OPERATIONS.save) return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs) }
+    if (type === OPERATIONS.increment) {
+      const count = this.#countOf(current, now)
+      const sum = { value: (count?.value ?? 0) + (argument as number), expiresAt: count?.expiresAt ?? now + ttlMs }
+      return { response: encodeSum(sum.value, sum.expiresAt - now), entry: this.#entryOf(sum, dot) }
     }
-    const entry = this.#backups.tombstone(dot) // the other side of a partition may have the key
-    if (current !== undefined) return { response: YES, entry }
-    return entry === undefined ? { response: NO } : { response: NO, entry }
+    if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
+      const isNeeded =
+        current !== undefined && (type === OPERATIONS.expire || current.expiresAt - now < (argument as number))
+      return isNeeded ? { response: YES, entry: new Entry(dot, current.value, now + ttlMs) } : { response: existed }
+    }
+    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.hasSessions)) {
+      // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
+      const isUnknown = stored === undefined && type === OPERATIONS.destroy && this.#backups.replication.mayBeSplit
+      const expiresAt = Math.max(stored?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
+      return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
+    }
+    const entry = stored?.isFinal === true ? undefined : this.#backups.tombstone(dot) // the other side may have the key
+    return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
-  #increment(current: Entry | undefined, amount: number, dot: Dot, now: number, ttlMs: number): Outcome {
-    const bytes = current?.value
-    const value = bytes === undefined ? 0 : this.#decode(bytes)
-    if (typeof value !== 'number')
-      throw badOption(`cannot increment a key of ${this.subject}, because its value is of type ${typeof value}`)
-    const sum = value + amount
-    if (!Number.isFinite(sum)) throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${sum}`)
-    const expiresAt = current?.expiresAt ?? now + ttlMs
-    const writer = writerFor()
-    writer.double(sum)
-    writeTtl(writer, expiresAt - now)
-    return { response: writer.toBytes(), entry: new Entry(dot, encodeValue(this.#codec, sum), expiresAt) }
+  #holds({ condition, prefix }: Operation, current: Entry | undefined, stored: Entry | undefined): boolean {
+    if (prefix && (current === undefined || !String(this.decode(current.value as Uint8Array)).startsWith(prefix)))
+      return false
+    if (condition === CONDITIONS.always) return true
+    if (condition === CONDITIONS.absent) return current === undefined
+    if (condition === CONDITIONS.notDestroyed) return stored?.isFinal !== true
+    return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
   }
 
-  #decode(bytes: Uint8Array): unknown {
-    return decodeValue(this.#codec, bytes.slice(), `a value of ${this.subject}`)
+  #count(key: string, shard: Shard, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+    const inMap = this.#countOf(stored, now)
+    const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined
+    const before = inMap ?? overflow
+    const after = applyCount(before, operation, now)
+    const shown = operation.condition === COUNTS.reset ? before : after
+    const response = shown === undefined ? NOTHING : encodeSum(shown.value, shown.expiresAt - now)
+    if (after === before) return { response }
+    if (overflow !== undefined) this.#overflow.set(key, undefined)
+    if (after === undefined) return { response, entry: this.#backups.tombstone(dot) }
+    const entry = this.#entryOf(after, dot)
+    const refusal = inMap === undefined ? this.#backups.checkRoom(shard, key, entry) : undefined
+    if (refusal === undefined) return { response, entry }
+    this.#overflow.set(key, after)
+    this.#ring.context.warn(
+      'ERR_STORE_FULL',
+      `some counts have no backup, because there is no room: ${refusal.message}`,
+    )
+    return { response }
   }
-}
 
-/** Returns a response once what it shows is on all holders, or undefined if that is no longer certain. */
-function after(committed: true | Promise<boolean>, response: Uint8Array): Uint8Array | Promise<Uint8Array | undefined> {
-  return committed === true ? response : committed.then((isCommitted) => (isCommitted ? response : undefined))
-}
+  #countOf(entry: Entry | undefined, now: number): Count | undefined {
+    if (entry === undefined || entry.isTombstone || entry.expiresAt <= now) return undefined
+    const value = entry.length > MAX_NUMBER_BYTES ? undefined : this.decode(entry.value as Uint8Array)
+    if (typeof value === 'number') return { value, expiresAt: entry.expiresAt }
+    throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
+  }
 
-function holds(condition: number, current: Entry | undefined): boolean {
-  if (condition === CONDITIONS.always) return true
-  if (condition === CONDITIONS.absent) return current === undefined
-  return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
+  #entryOf({ value, expiresAt }: Count, dot: Dot): Entry {
+    if (Number.isFinite(value)) return new Entry(dot, encodeValue(this.codec, value), expiresAt)
+    throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${value}`)
+  }
+
+  /** @throws {HearsayError} `ERR_UNDECODABLE` */
+  decode(bytes: Uint8Array): unknown {
+    return decodeValue(this.codec, bytes, this.#valueName)
+  }
 }
 
 function liveKeys(copy: ShardCopy, now: number): string[] {

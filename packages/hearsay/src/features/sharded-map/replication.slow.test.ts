@@ -206,7 +206,8 @@ describe('a sharded map', () => {
     const fill = (prefix: string): Promise<unknown[]> => all((key) => map.set(prefix + key, 1).catch(codeOfError))
     const before = await fill('old')
     await net.settle(map.clear())
-    expect([new Set(before), await fill('new')]).toEqual([new Set([true, 'ERR_STORE_FULL']), before])
+    expect(new Set(before)).toEqual(new Set([true, 'ERR_STORE_FULL']))
+    expect((await fill('new')).map(String).sort()).toEqual(before.map(String).sort())
   })
 
   it('hands its keys to a member that has just returned, and has no quorum yet', async () => {

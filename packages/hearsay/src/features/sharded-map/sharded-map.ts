@@ -12,9 +12,9 @@ import {
   type Rules,
   SIGNAL,
 } from 'hearsay-common'
-import type { ReadyCheck } from 'hearsay-common/io'
+import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
-import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
+import { encodeValue } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import {
@@ -23,7 +23,6 @@ import {
   emptyRing,
   MAX_COPIED_BYTES,
   type OpenRing,
-  RESULT_MS,
   SHARD_COUNT,
   shardOf,
   tooLarge,
@@ -31,16 +30,30 @@ import {
 } from '../ring/index.ts'
 import { RemoteError, type RequestOptions } from '../rpc/index.ts'
 import type { ShardedMap, ShardedMapEntry, ShardedMapEvents, ShardedMapSetOptions } from './api.ts'
+import { type CallOptions, MAX_TIMEOUT_MS, MapClient } from './client.ts'
+import type { Connections } from './connections.ts'
+import { Counters, type Sum } from './counters.ts'
 import type { MapService } from './map-service.ts'
-import { Pipeline } from './pipeline.ts'
-import { CONDITIONS, MAX_TTL_MS, OPERATIONS, type Operation, plain, readTtl, SCAN_METHOD, SCANS } from './wire.ts'
+import {
+  CONDITIONS,
+  isYes,
+  MAX_TTL_MS,
+  OPERATIONS,
+  type Operation,
+  plain,
+  readSum,
+  readTtl,
+  SCAN_METHOD,
+  SCANS,
+} from './wire.ts'
 
 const SCAN_RETRY_MS = 100
 const GET = plain(OPERATIONS.get)
+const PEEK = plain(OPERATIONS.peek)
+const NO_OPTIONS = {}
 const TTL: Rule = [numbers(1, MAX_TTL_MS), choices(Infinity)]
-const VERSION = integers(CONDITIONS.present + 1)
-/** An owner must still know the result of a write at its last attempt. */
-const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, RESULT_MS / 2) }
+const VERSION = integers(CONDITIONS.notDestroyed + 1)
+const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_TIMEOUT_MS) }
 const RULES = {
   set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] } as Rules<ShardedMapSetOptions>,
   change: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
@@ -54,89 +67,127 @@ interface Page {
   readonly keys: readonly string[]
 }
 
-/** A sharded map on one node. */
+/** A sharded map on one node. The methods that are not part of {@link ShardedMap} are for the stores. */
 export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements ShardedMap<T> {
   /** @internal */
-  readonly pipeline: Pipeline
-  readonly #ring: OpenRing
-  readonly #codec: Codec<unknown>
+  readonly service: MapService
+  /** @internal */
+  readonly ring: OpenRing
+  readonly #client: MapClient
+  readonly #counters: Counters
 
-  constructor(context: Context, name: string, ring: OpenRing, codec: Codec<unknown>, signal: AbortSignal | undefined) {
-    super(context, 'sharded map', name, signal)
-    this.#ring = ring
-    this.#codec = codec
-    this.pipeline = new Pipeline(ring)
+  constructor(context: Context, ring: OpenRing, service: MapService, connections: Connections, signal?: AbortSignal) {
+    super(context, 'sharded map', service.name, signal)
+    this.ring = ring
+    this.service = service
+    this.#client = new MapClient(ring, service, connections)
+    this.#counters = new Counters(ring, this.#client, service)
     ring.on('loss', (loss) => this.dispatch('loss', loss))
   }
 
   /** Read by `createProbes()`. */
   get requiresQuorum(): boolean {
-    return this.#ring.requiresQuorum
+    return this.ring.requiresQuorum
   }
 
-  /** @internal Whether an absent key may exist on the other side of a partition. */
-  get mayBeSplit(): boolean {
-    return this.#ring.backups?.replication.mayBeSplit === true
+  get(key: string, options: RequestOptions = NO_OPTIONS): Promise<T | undefined> {
+    return this.#read(key, options, this.#readValue)
   }
 
-  /** @internal Makes an operator's deletion of a key a logout. */
-  useForSessions(): void {
-    ;(this.#ring.context.settings.service as MapService).hasSessions = true
+  getEntry(key: string, options: RequestOptions = NO_OPTIONS): Promise<ShardedMapEntry<T> | undefined> {
+    return this.#read(key, options, this.#readEntry)
   }
 
-  async get(key: string, options: RequestOptions = {}): Promise<T | undefined> {
-    return (await this.getEntry(key, options))?.value
-  }
-
-  async getEntry(key: string, options: RequestOptions = {}): Promise<ShardedMapEntry<T> | undefined> {
-    this.#check(key, options, WAIT)
-    const read = (response: Uint8Array): ShardedMapEntry<T> | undefined => {
-      if (response.length === 0) return undefined
-      const reader = new ByteReader(response)
-      const version = reader.integer('a version')
-      const ttlMs = readTtl(reader)
-      return {
-        value: decodeValue(this.#codec, reader.rest(), `a value of sharded map "${this.name}"`) as T,
-        version,
-        ttlMs,
-      }
-    }
-    return this.#send(key, GET, options, read)
-  }
-
-  async set(key: string, value: T, options: ShardedMapSetOptions = {}): Promise<boolean> {
+  async set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
     this.#check(key, options, RULES.set)
-    if (value === undefined) throw badOption('the value is undefined: call delete() to remove a key')
-    const bytes = encodeValue(this.#codec, value)
-    if (bytes.length > MAX_COPIED_BYTES) throw tooLarge(bytes.length)
-    return this.#write(key, OPERATIONS.set, options, bytes, isYes)
+    return isYes(await this.#write(key, OPERATIONS.set, options, this.encode(value)))
   }
 
-  async delete(key: string, options: RequestOptions & { readonly if?: number | undefined } = {}): Promise<boolean> {
+  async delete(
+    key: string,
+    options: RequestOptions & { readonly if?: number | undefined } = NO_OPTIONS,
+  ): Promise<boolean> {
     this.#check(key, options, RULES.change)
-    return this.#write(key, OPERATIONS.delete, options, undefined, isYes)
+    return isYes(await this.#write(key, OPERATIONS.delete, options))
   }
 
   async expire(
     key: string,
     ttlMs: number,
-    options: RequestOptions & { readonly if?: number | undefined } = {},
+    options: RequestOptions & { readonly if?: number | undefined } = NO_OPTIONS,
   ): Promise<boolean> {
     this.#check(key, options, RULES.change)
-    return this.#write(key, OPERATIONS.expire, { ...options, ttlMs: checkValue('ttlMs', ttlMs, TTL) }, undefined, isYes)
+    return isYes(await this.#write(key, OPERATIONS.expire, { ...options, ttlMs: checkValue('ttlMs', ttlMs, TTL) }))
   }
 
   async increment(
     key: string,
     amount = 1,
-    options: Omit<ShardedMapSetOptions, 'if'> = {},
+    options: Omit<ShardedMapSetOptions, 'if'> = NO_OPTIONS,
   ): Promise<Omit<ShardedMapEntry<number>, 'version'>> {
     this.#check(key, options, RULES.increment)
     checkValue('amount', amount, { expected: 'a finite number', test: Number.isFinite })
-    return this.#write(key, OPERATIONS.increment, options, amount, (response) => {
-      const reader = new ByteReader(response)
-      return { value: reader.double('a sum'), ttlMs: readTtl(reader) }
+    return readSum(await this.#write(key, OPERATIONS.increment, options, amount))
+  }
+
+  /** @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one. */
+  async peek(key: string, options: CallOptions): Promise<ShardedMapEntry<T> | undefined> {
+    this.assertOpen()
+    const response = this.#client.run(key, PEEK, options)
+    return this.#readEntry(response instanceof Uint8Array ? response : await response)
+  }
+
+  /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */
+  async change(key: string, operation: Operation, options: CallOptions): Promise<boolean> {
+    this.assertOpen()
+    return isYes(await this.#client.run(key, operation, options))
+  }
+
+  /** @internal See {@link Counters.run}. */
+  count(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
+    return this.isClosed ? Promise.reject(this.closedError()) : this.#counters.run(key, operation, afterMs)
+  }
+
+  /** @internal The result is valid until the next call. @throws {HearsayError} */
+  encode(value: T): Uint8Array {
+    if (value === undefined) throw badOption('the value is undefined: call delete() to remove a key')
+    const bytes = encodeValue(this.service.codec, value)
+    if (bytes.length > MAX_COPIED_BYTES) throw tooLarge(bytes.length)
+    return bytes
+  }
+
+  /** @internal Waits for some work, but resolves after a time even if the work goes on. */
+  waitAtMost(ms: number, work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.ring.context.host.schedule(ms, resolve)
+      void work.then(() => resolve(), reject).finally(cancel)
     })
+  }
+
+  /** @internal Emits a warning on the node. */
+  warn(code: HearsayErrorCode, message: string): void {
+    this.ring.context.warn(code, message)
+  }
+
+  /** @internal A monotonic time in milliseconds, which is virtual in a simulation. */
+  now(): number {
+    return this.ring.context.host.elapsed()
+  }
+
+  /** @internal Throws if this node knows that it is cut off. */
+  assertReachable(): void {
+    const refusal = this.#client.checkReachable()
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** @internal Waits for the operations that have been started, and then for the counts that were waiting for those. */
+  async flush(limits: WaitOptions): Promise<void> {
+    if (await this.#client.flush(limits)) await this.#client.flush(limits)
+  }
+
+  /** @internal Fails the operations that are still waiting. */
+  onStopped(): void {
+    this.#client.close()
   }
 
   keys(options: RequestOptions = {}): AsyncIterableIterator<string> {
@@ -162,14 +213,14 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   protected override readyCheck(): ReadyCheck {
     return {
-      catchUp: (signal) => this.#ring.ready({ signal, timeoutMs: Infinity }),
-      describeWait: () => this.#ring.describeWait(),
+      catchUp: (signal) => this.ring.ready({ signal, timeoutMs: Infinity }),
+      describeWait: () => this.ring.describeWait(),
     }
   }
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
-    const ring = this.#ring
-    const [keys] = ring.isClosed ? [] : await Promise.all([ring.handOver(options), this.pipeline.flush(options)])
+    const ring = this.ring
+    const [keys] = ring.isClosed ? [] : await Promise.all([ring.handOver(options), this.flush(options)])
     const unconfirmed = keys === undefined ? [] : ring.unconfirmed(keys)
     ring.stop()
     return unconfirmed
@@ -178,30 +229,39 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   #check<Options extends object>(key: string, options: Options, rules: Rules<Options>): void {
     this.assertOpen()
     checkKey(key)
-    checkOptions(options, rules)
+    if (options !== NO_OPTIONS) checkOptions(options, rules)
   }
 
-  #write<R>(
+  async #read<R>(key: string, options: RequestOptions, read: (response: Uint8Array) => R): Promise<R> {
+    this.#check(key, options, WAIT)
+    const response = this.#client.run(key, GET, options)
+    return read(response instanceof Uint8Array ? response : await response)
+  }
+
+  readonly #readEntry = (response: Uint8Array): ShardedMapEntry<T> | undefined => {
+    if (response.length === 0) return undefined
+    const reader = new ByteReader(response)
+    const version = reader.integer('a version')
+    const ttlMs = readTtl(reader)
+    return { value: this.service.decode(response.subarray(reader.offset)) as T, version, ttlMs }
+  }
+
+  readonly #readValue = (response: Uint8Array): T | undefined => this.#readEntry(response)?.value
+
+  #write(
     key: string,
     type: number,
     options: ShardedMapSetOptions,
-    argument: Uint8Array | number | undefined,
-    read: (response: Uint8Array) => R,
-  ): Promise<R> {
+    argument?: Uint8Array | number,
+  ): Uint8Array | Promise<Uint8Array> {
     const { if: wanted = 'always', ttlMs = Number.POSITIVE_INFINITY } = options
     const condition = typeof wanted === 'number' ? wanted : CONDITIONS[wanted]
-    return this.#send(key, { type, condition, ttlMs, argument }, options, read)
-  }
-
-  #send<R>(key: string, operation: Operation, options: RequestOptions, read: (response: Uint8Array) => R): Promise<R> {
-    return this.#ring.client
-      .track(key, (trace) => this.pipeline.run(key, operation, options, trace), read)
-      .catch(rethrow)
+    return this.#client.run(key, { type, condition, ttlMs, argument }, options)
   }
 
   /** Asks all owners for one page, until their answers come from the same view of the ring. */
   async #scan(kind: number, from: number, options: RequestOptions): Promise<Page> {
-    const { context } = this.#ring
+    const { context } = this.ring
     const { host, ownership, settings, call } = context
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT)
     const deadline = host.now() + timeoutMs
@@ -215,14 +275,14 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
       )
       return response === undefined || response.length === 0 ? undefined : new ByteReader(response)
     }
-    const isInOrder = from > 0 || (await this.pipeline.flush({ signal, timeoutMs }))
+    const isInOrder = from > 0 || (await this.#client.flush({ signal, timeoutMs }))
     do {
       this.assertOpen()
       const { candidates } = ownership.placement
       if (candidates.length === 0 && ownership.isReady) throw emptyRing(context)
       const page = isInOrder ? combine(await Promise.all(candidates.map(({ name }) => ask(name)))) : undefined
       if (page !== undefined) return page
-      await this.#ring.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })
+      await this.ring.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })
       if (signal?.aborted === true)
         throw new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal.reason })
     } while (host.now() < deadline)
@@ -242,10 +302,6 @@ function combine(answers: readonly (ByteReader | undefined)[]): Page | undefined
     while (!reader.isAtEnd) page.keys.push(reader.text('a key'))
   }
   return digests.size === 1 ? page : undefined
-}
-
-function isYes(response: Uint8Array): boolean {
-  return response[0] === 1
 }
 
 /** No code of the application runs on the owner, so its errors are hearsay's own. */

@@ -5,21 +5,39 @@ import { MAX_COPIED_BYTES, writerFor } from '../ring/index.ts'
 export const RING_PREFIX = 'map:'
 /** The rpc method that asks an owner for one page of its shards. */
 export const SCAN_METHOD = 'hearsay.map.scan'
+/** The rpc method with which an operator reads or deletes a key, from a node that has no maps. */
+export const KEY_METHOD = 'hearsay.map.key'
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
+/** The least time for which a destroyed session leaves a tombstone. */
+export const MIN_TOMBSTONE_MS = 3_600_000
+/** Starts a session that has been regenerated under its id. The generation follows, and then the JSON. */
+export const GENERATION_MARK = 'hearsay:generation:'
 
-/** The value of a destroyed session, and the least time for which it is kept. On every member, it wins a conflict. */
-export const DESTROYED_SESSION = { value: 'hearsay:destroyed', minTtlMs: 3_600_000 } as const
-
-/**
- * The operations on one key. `inspect` and `revoke` are an operator's `get` and `delete`: the owner converts the value to
- * text, and applies the tombstones of a session store.
- */
-export const OPERATIONS = { get: 0, inspect: 1, set: 2, delete: 3, expire: 4, increment: 5, revoke: 6 } as const
+/** The operations on one key. Those that are not methods of a map are described in README.md. */
+export const OPERATIONS = {
+  get: 0,
+  peek: 1,
+  inspect: 2,
+  set: 3,
+  cache: 4,
+  save: 5,
+  delete: 6,
+  destroy: 7,
+  revoke: 8,
+  expire: 9,
+  renew: 10,
+  increment: 11,
+  count: 12,
+} as const
 /** The operations on all keys. */
 export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */
-export const CONDITIONS = { always: 0, absent: 1, present: 2 } as const
+export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
+/** What `count` does with its amount. It has one of these in place of a condition. */
+export const COUNTS = { read: 0, add: 1, refund: 2, set: 3, reset: 4 } as const
+/** The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. */
+export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3 } as const
 
 /** The most operations in one request. */
 export const MAX_BATCH = 1024
@@ -31,7 +49,20 @@ const ERRORS: readonly HearsayErrorCode[] = [
   'ERR_BUSY',
   'ERR_UNDECODABLE',
   'ERR_NOT_PLAIN',
+  'ERR_UNAVAILABLE',
 ]
+
+/** An empty response. */
+export const NOTHING: Uint8Array = new Uint8Array(0)
+
+/** Prolongs the window of a count that exceeds a limit. */
+export interface Penalty {
+  readonly limit: number
+  /** The window's new length when the count first exceeds the limit. */
+  readonly blockMs: number
+  /** If above 0, each further request restarts the window, and multiplies its length by this number. */
+  readonly factor: number
+}
 
 /** One operation on a key. */
 export interface Operation {
@@ -39,21 +70,35 @@ export interface Operation {
   readonly type: number
   readonly condition: number
   readonly ttlMs: number
-  /** The value for `set`, or the amount for `increment`. */
+  /** The value to write, the amount to add, or the TTL below which `renew` has an effect. */
   readonly argument?: Uint8Array | number | undefined
+  /** For `save` and `destroy`: the text with which the current value must start. */
+  readonly prefix?: string | undefined
+  /** For `count`. */
+  readonly penalty?: Penalty | undefined
 }
 
-/** Identifies a request that writes, so that a second attempt can be recognized. A client has one per slot at a time. */
-export interface WriteId {
+/** The operations of one request: a single read, or a list that starts with a write. */
+export interface Batch {
+  /** Identify a request that writes, so that a second attempt can be recognized. Both are 0 for a read. */
   readonly slot: number
-  sequence: number
-}
-
-/** The operations of one request. Its sequence number is 0 if it only reads. */
-export interface Batch extends WriteId {
+  readonly sequence: number
   readonly operations: readonly Operation[]
+  /** Whether an earlier attempt may have run. */
   readonly isRetry: boolean
 }
+
+/** The answer to a request. The body is a read's response, the outcomes of a write's operations, or a failure's error. */
+export interface Reply {
+  /** One of {@link STATUSES}. */
+  readonly status: number
+  readonly body: Uint8Array
+}
+
+/** The reply to a request that this member cannot serve at the moment. */
+export const RETRY: Reply = { status: STATUSES.retry, body: NOTHING }
+/** The reply to a request whose outcome is unknown. */
+export const INTERRUPTED: Reply = { status: STATUSES.interrupted, body: NOTHING }
 
 /** Returns an operation without a condition, a TTL or an argument. */
 export function plain(type: number): Operation {
@@ -65,44 +110,62 @@ export function isRead({ type }: Operation): boolean {
   return type <= OPERATIONS.inspect
 }
 
-/** Encodes a request. The last byte is 0, and becomes 1 when a write is sent again. */
-export function encodeBatch(ring: string, key: string, operations: readonly Operation[], id?: WriteId): Uint8Array {
-  const writer = writerFor(ring)
-  writer.text(key)
-  writer.integer(id?.slot ?? 0)
-  writer.integer(id?.sequence ?? 0)
-  writer.integer(operations.length)
-  for (const { type, condition, ttlMs, argument } of operations) {
-    writer.integer(type)
-    writer.integer(condition)
-    writeTtl(writer, ttlMs)
-    if (typeof argument === 'number') writer.double(argument)
-    else if (argument !== undefined) writer.bytes(argument)
-  }
-  writer.byte(0)
+/** Returns whether an operation is answered before the backups have it. */
+export function isLazy({ type }: Operation): boolean {
+  return type === OPERATIONS.count
+}
+
+/** Encodes a request. */
+export function encodeBatch(
+  { slot, sequence, operations, isRetry }: Batch,
+  writer: ByteWriter = writerFor(),
+): Uint8Array {
+  writer.integer(sequence)
+  if (sequence === 0) writer.integer(operations[0]?.type ?? 0)
+  else for (const number of [slot, Number(isRetry), operations.length]) writer.integer(number)
+  if (sequence > 0) for (const operation of operations) writeOperation(writer, operation)
   return writer.toBytes()
 }
 
-/** Reads a request after its key. It is a single read, or starts with a write. @throws {DecodeError} */
+/** @throws {DecodeError} */
 export function readBatch(from: ByteReader): Batch {
-  const slot = from.integer('a slot')
   const sequence = from.integer('a sequence number')
+  if (sequence === 0)
+    return { slot: 0, sequence, operations: [plain(from.integer('a read', 0, OPERATIONS.inspect))], isRetry: false }
+  const slot = from.integer('a slot')
+  const isRetry = from.integer('a flag', 0, 1) === 1
   const operations: Operation[] = []
-  for (let left = from.integer('the number of operations', 1, sequence === 0 ? 1 : MAX_BATCH); left > 0; left--) {
-    const type = from.integer('an operation', 0, OPERATIONS.revoke)
-    const condition = from.integer('a condition')
-    const ttlMs = readTtl(from)
-    const value =
-      type === OPERATIONS.set ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
-    operations.push({
-      type,
-      condition,
-      ttlMs,
-      argument: type === OPERATIONS.increment ? from.double('an amount') : value,
-    })
-  }
-  if (isRead(operations[0] as Operation) !== (sequence === 0)) from.fail('only a write has a sequence number')
-  return { slot, sequence, operations, isRetry: from.integer('a flag', 0, Math.min(1, sequence)) === 1 }
+  for (let left = from.integer('the number of operations', 1, MAX_BATCH); left > 0; left--)
+    operations.push(readOperation(from))
+  if (isRead(operations[0] as Operation)) from.fail('only a write has a sequence number')
+  return { slot, sequence, operations, isRetry }
+}
+
+function writeOperation(into: ByteWriter, { type, condition, ttlMs, argument, prefix = '', penalty }: Operation): void {
+  into.integer(type)
+  into.integer(condition)
+  writeTtl(into, ttlMs)
+  if (type >= OPERATIONS.renew) into.double((argument as number | undefined) ?? 0)
+  else if (argument !== undefined) into.bytes(argument as Uint8Array)
+  if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
+  if (type !== OPERATIONS.count) return
+  into.integer(penalty === undefined ? 0 : 1 + penalty.factor)
+  if (penalty === undefined) return
+  into.double(penalty.limit)
+  writeTtl(into, penalty.blockMs)
+}
+
+function readOperation(from: ByteReader): Operation {
+  const type = from.integer('an operation', 0, OPERATIONS.count)
+  const condition = from.integer('a condition', 0, type === OPERATIONS.count ? COUNTS.reset : undefined)
+  const ttlMs = readTtl(from)
+  const hasValue = type >= OPERATIONS.set && type <= OPERATIONS.save
+  const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
+  const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
+  const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
+  const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
+  const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
+  return { type, condition, ttlMs, argument, prefix, penalty }
 }
 
 /** Writes the response to one operation, or its error. */
@@ -115,18 +178,26 @@ export function writeOutcome(into: ByteWriter, outcome: Uint8Array | Error): voi
   into.bytes(outcome)
 }
 
-/** Reads the outcomes of at least one operation, and at most `max`. @throws {DecodeError} */
-export function readOutcomes(response: Uint8Array, max: number): (Uint8Array | Error)[] {
-  const from = new ByteReader(response)
+/** Returns the reply to a request that has failed as a whole. */
+export function failure(error: Error): Reply {
+  const writer = writerFor()
+  writeOutcome(writer, error)
+  return { status: STATUSES.failed, body: writer.toBytes() }
+}
+
+/** Reads the outcomes of the first operations, at least one. The owner has not run the others. @throws {DecodeError} */
+export function readOutcomes({ status, body }: Reply, { sequence, operations }: Batch): (Uint8Array | Error)[] {
+  if (sequence === 0 && status === STATUSES.served) return [body]
+  const from = new ByteReader(body)
   const outcomes = []
   do {
-    const code = ERRORS[from.integer('an outcome', 0, ERRORS.length) - 1]
+    const code = ERRORS[from.integer('an outcome', Number(status === STATUSES.failed), ERRORS.length) - 1]
     outcomes.push(
       code
         ? new HearsayError(code, from.text('a message').slice(0, 1000))
         : from.raw('a response', from.integer('a length')),
     )
-  } while (!from.isAtEnd && outcomes.length < max)
+  } while (!from.isAtEnd && outcomes.length < operations.length)
   return outcomes
 }
 
@@ -138,4 +209,23 @@ export function writeTtl(into: ByteWriter, ttlMs: number): void {
 /** @throws {DecodeError} */
 export function readTtl(from: ByteReader): number {
   return from.integer('a TTL', 0, MAX_TTL_MS + 1) || Number.POSITIVE_INFINITY
+}
+
+/** Returns the response to `increment` or `count`. */
+export function encodeSum(value: number, ttlMs: number): Uint8Array {
+  const writer = writerFor()
+  writer.double(value)
+  writeTtl(writer, ttlMs)
+  return writer.toBytes()
+}
+
+/** @throws {DecodeError} */
+export function readSum(response: Uint8Array): { value: number; ttlMs: number } {
+  const reader = new ByteReader(response)
+  return { value: reader.double('a sum'), ttlMs: readTtl(reader) }
+}
+
+/** Reads the response to a conditional write. */
+export function isYes(response: Uint8Array): boolean {
+  return response[0] === 1
 }

@@ -11,6 +11,7 @@ function end(id: number) {
     elapsed: () => 0,
     wake() {},
     send: (_to, header, records) => sent.push([header, records]),
+    wakeLater: () => true,
     isFinal: () => true,
   }
   return { link: new Link(owner, id, { peer: id as PeerId, name: 'other', instance: id }), sent }
@@ -35,7 +36,7 @@ it('delivers each record once and in order, and confirms it only then, whichever
     }
     for (let tick = 0; tick < 200; tick++) {
       const record = records[tick]
-      if (record !== undefined) a.link.send(record, { state: 'pending', onStored: () => confirmed++ })
+      if (record !== undefined) a.link.send(record, { state: 'pending', isLazy: false, onStored: () => confirmed++ })
       deliver(a, b)
       deliver(b, a)
       expect(confirmed).toBeLessThanOrEqual(received.length)

@@ -20,6 +20,8 @@ export interface Participant extends Proposal {
 /** A write, as a link sees it. */
 export interface SentWrite {
   state: 'pending' | 'committed' | 'aborted'
+  /** Whether nobody waits for it. */
+  readonly isLazy: boolean
   /** Called when one more member has it. */
   onStored(): void
 }
@@ -29,6 +31,8 @@ export interface LinkOwner {
   elapsed(): number
   /** Asks for a call of {@link Link.flush}. */
   wake(): void
+  /** Asks for a call of {@link Link.onTick}. Returns false if nothing may wait for that, because the view is changing. */
+  wakeLater(): boolean
   send(to: PeerId, header: BatchHeader, records: Uint8Array): void
   /** Returns whether a backup need no longer hide a write from its readers. */
   isFinal(write: SentWrite): boolean
@@ -39,6 +43,8 @@ interface Batch {
   readonly records: ByteWriter
   readonly writes: SentWrite[]
   copyBytes: number
+  /** Whether it has only lazy writes. It then waits for the next tick or message, and so does its acknowledgment. */
+  isLazy: boolean
 }
 
 /**
@@ -78,6 +84,7 @@ export class Link {
   #finalUpTo = 0
   /** The kind of message to send at the next flush, even without records. */
   #due: number | undefined = BATCH_KINDS.probe
+  #isAckOwed = false
   #stalledTicks = 0
 
   constructor(owner: LinkOwner, id: number, { peer, name, instance }: Pick<Link, 'peer' | 'name' | 'instance'>) {
@@ -95,15 +102,16 @@ export class Link {
 
   /** Whether the link needs calls of {@link onTick}. */
   get isActive(): boolean {
-    return this.remoteId === 0 || this.backlog > 0 || this.#uncommitted.length > 0
+    return this.remoteId === 0 || this.backlog > 0 || this.#uncommitted.length > 0 || this.#isAckOwed
   }
 
   send(record: LinkRecord, write?: SentWrite): void {
     if (this.isClosed) return
-    if (this.#open === undefined || this.#open.records.length >= TUNING.batchBytes)
-      this.#unacknowledged.push(
-        (this.#open = { sequence: ++this.sequence, records: new ByteWriter(SLAB), writes: [], copyBytes: 0 }),
-      )
+    if (this.#open === undefined || this.#open.records.length >= TUNING.batchBytes) {
+      const isLazy = this.#open === undefined
+      this.#open = { sequence: ++this.sequence, records: new ByteWriter(SLAB), writes: [], copyBytes: 0, isLazy }
+      this.#unacknowledged.push(this.#open)
+    }
     const { sequence, records, writes } = this.#open
     const { length } = records
     writeRecord(records, record, this.#owner.elapsed())
@@ -113,7 +121,8 @@ export class Link {
       this.#copyBytes += records.length - length
     }
     if (write !== undefined && writes.push(write) === 1) this.#uncommitted.push({ sequence, writes })
-    this.#owner.wake()
+    this.#open.isLazy &&= write?.isLazy === true && this.#owner.wakeLater()
+    if (!this.#open.isLazy) this.#owner.wake()
   }
 
   /** Makes the next flush send a message. */
@@ -124,7 +133,7 @@ export class Link {
 
   /** Returns whether a message has the next batch. */
   isNext({ to, sequence, kind }: BatchHeader): boolean {
-    return to === this.id && kind === BATCH_KINDS.plain && sequence === this.received + 1
+    return to === this.id && (kind === BATCH_KINDS.plain || kind === BATCH_KINDS.lazy) && sequence === this.received + 1
   }
 
   /** Handles a message, apart from its records. */
@@ -133,6 +142,7 @@ export class Link {
     if (to !== this.id) return this.notify()
     if (this.isNext(header)) this.received++
     if (kind === BATCH_KINDS.probe && sequence > this.received) this.notify(BATCH_KINDS.resend)
+    else if (kind === BATCH_KINDS.lazy && this.#owner.wakeLater()) this.#isAckOwed = true
     else if (kind === BATCH_KINDS.probe || sequence > 0) this.notify()
     this.committed = Math.max(this.committed, header.committed)
     while (this.acknowledged < header.received && this.#unacknowledged[0] !== this.#open) {
@@ -153,8 +163,9 @@ export class Link {
 
   /** Returns for how many ticks the member has acknowledged nothing. */
   onTick(): number {
-    if (this.#advanceFinal()) this.notify()
-    this.#stalledTicks = this.remoteId === 0 || this.backlog > 0 ? this.#stalledTicks + 1 : 0
+    const lazyBytes = this.#open?.isLazy === true ? this.#open.records.length : 0
+    if (this.#advanceFinal() || this.#isAckOwed || lazyBytes > 0) this.notify()
+    this.#stalledTicks = this.remoteId === 0 || this.backlog > lazyBytes ? this.#stalledTicks + 1 : 0
     if (this.#stalledTicks % 3 === 2) this.notify(BATCH_KINDS.probe)
     return this.#stalledTicks
   }
@@ -162,10 +173,13 @@ export class Link {
   flush(): void {
     const sent = this.#sent
     while (this.remoteId !== 0 && sent.batches < this.#unacknowledged.length && sent.bytes < TUNING.windowBytes) {
-      const batch = this.#unacknowledged[sent.batches++] as Batch
+      const batch = this.#unacknowledged[sent.batches] as Batch
+      if (batch === this.#open && batch.isLazy && this.#due === undefined) break
+      sent.batches++
       sent.bytes += batch.records.length
       if (batch === this.#open) this.#open = undefined
-      this.#transmit(BATCH_KINDS.plain, batch.sequence, batch.records.toBytes())
+      if (this.#due === BATCH_KINDS.plain) this.#due = undefined
+      this.#transmit(batch.isLazy ? BATCH_KINDS.lazy : BATCH_KINDS.plain, batch.sequence, batch.records.toBytes())
     }
     if (this.#due !== undefined)
       this.#transmit(this.#due, this.#due === BATCH_KINDS.probe ? this.acknowledged + sent.batches : 0, NO_RECORDS)
@@ -182,16 +196,19 @@ export class Link {
   #transmit(kind: number, sequence: number, records: Uint8Array): void {
     const { id: from, remoteId: to, received } = this
     this.#advanceFinal()
+    this.#isAckOwed = false
     if (kind === this.#due) this.#due = undefined
     this.#owner.send(this.peer, { from, to, kind, sequence, received, committed: this.#finalUpTo }, records)
   }
 
+  /** Returns whether the member needs to hear of it, to serve reads. */
   #advanceFinal(): boolean {
-    const before = this.#finalUpTo
+    let isNews = false
     for (let first; (first = this.#uncommitted.first) !== undefined; this.#uncommitted.shift()) {
       if (first.sequence > this.acknowledged || !first.writes.every((write) => this.#owner.isFinal(write))) break
       this.#finalUpTo = first.sequence
+      isNews ||= first.writes.some(({ isLazy }) => !isLazy)
     }
-    return this.#finalUpTo > before
+    return isNews
   }
 }

@@ -2,7 +2,16 @@ import { invariant } from '../../../../core/invariant.ts'
 import type { Placement } from '../placement.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant } from './link.ts'
-import { type Change, type Dot, type Entry, isNewer, MAX_WRITER, type ShardCopy, type Stamp } from './shard-copy.ts'
+import {
+  type Change,
+  type Dot,
+  type Entry,
+  isNewer,
+  MAX_WRITER,
+  type ShardCopy,
+  sizeOf,
+  type Stamp,
+} from './shard-copy.ts'
 import type { OnCommit, Shard, ShardTable, Write } from './shard-table.ts'
 import type { View } from './view.ts'
 import { TUNING, until, type Work } from './work.ts'
@@ -54,6 +63,8 @@ export class Primary {
   readonly busy: Set<Shard> = new Set()
   /** This node may have been replaced as the owner of the shards that it has prepared in the views up to this one. */
   resignedIn = 0
+  /** The number of pending writes, and the memory that they will add. */
+  readonly pending: { writes: number; bytes: number } = { writes: 0, bytes: 0 }
   readonly #table: ShardTable
   readonly #owner: PrimaryOwner
   #takeover: Takeover | undefined
@@ -107,7 +118,7 @@ export class Primary {
 
   /** Gives a shard up. Its pending writes may still take effect, through a backup that has them. */
   demote(shard: Shard): void {
-    while (shard.pending !== undefined) this.#finish(shard, 'aborted')
+    this.#abortWrites(shard, shard.pending?.some(({ isLazy }) => isLazy) === true) // those have been acknowledged
     shard.enter('backup')
     shard.backups = []
     shard.writer = undefined
@@ -134,13 +145,19 @@ export class Primary {
     return { view: shard.preparedIn, writer: shard.writer, version }
   }
 
-  write(shard: Shard, change: Change, onCommit: OnCommit): void {
+  /** @param isLazy - Whether the response is sent at once, so that the backups may get the write at the next tick. */
+  write(shard: Shard, change: Change, onCommit?: OnCommit, isLazy = false): void {
     const { id, latest: base, backups } = shard
     invariant(change.version >= base.version, 'the version of a shard never decreases')
     let awaited = backups.length
     const onStored = (): unknown => --awaited === 0 && this.#commit(shard, write)
-    const write: Write = { change, state: 'pending', callbacks: [onCommit], onStored }
-    ;(shard.pending ??= []).push(write)
+    let growth = 0
+    for (const [key, entry] of change.entries) growth += sizeOf(key, entry) - sizeOf(key, shard.get(key))
+    const callbacks = onCommit === undefined ? [] : [onCommit]
+    const write: Write = { change, state: 'pending', isLazy, bytes: shard.bytes + growth, growth, callbacks, onStored }
+    shard.push(write)
+    this.pending.writes++
+    this.pending.bytes += Math.max(0, growth)
     this.busy.add(shard)
     for (const link of backups) link.send({ type: 'change', shard: id, base, change }, write)
     if (awaited === 0) this.#commit(shard, write)
@@ -162,8 +179,7 @@ export class Primary {
     takeover.restoring.add(shard)
     if (isKept) return this.#restore(shard, takeover, shard.backups)
     // The backups may have the pending writes, so those become a part of the copy that replaces theirs.
-    for (const { change } of shard.pending ?? []) this.#table.apply(shard, change)
-    while (shard.pending !== undefined) this.#finish(shard, 'aborted')
+    this.#abortWrites(shard, true)
     shard.writer = undefined
     shard.enter('fetching')
     this.#fetch(shard, takeover)
@@ -217,7 +233,7 @@ export class Primary {
         for (const link of shard.backups) if (!kept.includes(link)) link.send({ type: 'drop', shard: shard.id })
         if (kept.length < shard.backups.length) {
           shard.backups = kept
-          if (shard.pending !== undefined) this.#mark(shard, () => {}) // or those writes would wait for a member that may fail
+          if (shard.pending !== undefined) this.#mark(shard) // or those writes would wait for a member that may fail
         }
       }
       yield view.members.length
@@ -282,7 +298,7 @@ export class Primary {
   }
 
   /** Writes an empty change. It commits the earlier writes, whichever members those were sent to. */
-  #mark(shard: Shard, onCommit: OnCommit): void {
+  #mark(shard: Shard, onCommit?: OnCommit): void {
     const view = shard.state === 'serving' ? shard.preparedIn : shard.copy.view
     const { writer, version } = shard.latest
     this.write(shard, { view, writer, version, entries: [], result: undefined }, onCommit)
@@ -290,16 +306,21 @@ export class Primary {
 
   /** The members that have a write also have all earlier ones, so it commits those that wait for a failed backup. */
   #commit(shard: Shard, write: Write): void {
+    shard.isCommitted ||= write.state === 'pending'
     while (write.state === 'pending') this.#finish(shard, 'committed')
   }
 
+  #abortWrites(shard: Shard, keepsChanges: boolean): void {
+    if (keepsChanges) for (const { change } of shard.pending ?? []) this.#table.apply(shard, change)
+    while (shard.pending !== undefined) this.#finish(shard, 'aborted')
+  }
+
   #finish(shard: Shard, state: 'committed' | 'aborted'): void {
-    const write = shard.pending?.shift()
+    const write = shard.shift()
     invariant(write?.state === 'pending', 'a write ends once, in the order of its shard')
-    if (shard.pending?.length === 0) {
-      shard.pending = undefined
-      this.busy.delete(shard)
-    }
+    if (shard.pending === undefined) this.busy.delete(shard)
+    this.pending.writes--
+    this.pending.bytes -= Math.max(0, write.growth)
     write.state = state
     if (state === 'committed') this.#table.apply(shard, write.change)
     for (const callback of write.callbacks) callback(state === 'committed')

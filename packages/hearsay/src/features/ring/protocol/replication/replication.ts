@@ -4,7 +4,7 @@ import { invariant } from '../../../../core/invariant.ts'
 import type { Ballot, ViewRecord, ViewRegister } from '../../../../core/ports.ts'
 import { digestOf, type Ownership, type RingContext } from '../ownership.ts'
 import { candidate, type Placement } from '../placement.ts'
-import { type BatchHeader, RING_TAGS, RING_TIMERS, type RingBatch } from '../protocol.ts'
+import { BATCH_KINDS, type BatchHeader, RING_TAGS, RING_TIMERS, type RingBatch } from '../protocol.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
 import { Link, type LinkOwner, type Participant } from './link.ts'
 import { Primary, type PrimaryOwner } from './primary.ts'
@@ -17,10 +17,11 @@ import { advance, until, type Work } from './work.ts'
 /** How long a tombstone is kept, and for how long after a failure deletions leave one. */
 export const TOMBSTONE_MS = 3_600_000
 const MINUTE_MS = 60_000
-const TICK_MS = 100
+/** A lazy write is sent within this time, so that a backup has it within 100 ms. */
+const TICK_MS = 80
 const SWEEP_MS = 1000
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
-const STALLED_TICKS = 20
+const STALLED_TICKS = 25
 /** How far the other members can raise the view number per tick. Without a limit, one message could exhaust it. */
 const MAX_NUMBER_STEP = 0x4000_0000
 /** A clock that is further ahead of this node's wall clock is not adopted. It is a year, in microseconds. */
@@ -29,7 +30,7 @@ const MAX_SKEW_US = 365 * 86_400e6
 /** The services that {@link Replication} needs from its plugin. */
 export interface ReplicationOwner extends Omit<Replica, 'id'>, Pick<PrimaryOwner, 'resolve'> {
   readonly instance: number
-  readonly maxBytes: number
+  maxBytes(): number
   /** The wall-clock time at which the ring was opened, in milliseconds. */
   readonly openedAt: number
   /** Set with `requireQuorum`. */
@@ -135,6 +136,10 @@ export class Replication {
     this.#linkOwner = {
       elapsed,
       wake: () => this.#wake(),
+      wakeLater: () => {
+        this.#setTimer(RING_TIMERS.tick, TICK_MS)
+        return this.#change.phase === 'settled'
+      },
       send: (to, header, records) => this.#send(to, header, records),
       // A write is aborted only with a view change, and a backup that has joined that serves no reads.
       isFinal: ({ state }) => state === 'committed' || (state === 'aborted' && this.#change.phase !== 'proposing'),
@@ -172,14 +177,19 @@ export class Replication {
   /**
    * Returns whether this node's backup of a shard has exactly the committed writes (Terrace and Freedman, "Object Storage on
    * CRAQ", 2009). No write commits without this node until it has joined another view change, or is declared failed.
+   * @param allowsPending - Whether the backup may also have writes that have not committed yet.
    */
-  isReadable(id: number): boolean {
+  isReadable(id: number, allowsPending: boolean): boolean {
     const { phase, outages, participants } = this.#change
-    const [owner, ...backups] = phase === 'settled' ? (this.primary.view?.holdersOf(id) ?? []) : []
-    if (!backups.some((backup) => backup.id === this.#self.id) || !this.#ownership.isInTerm) return false
-    const { copy, changedIn = 0 } = this.table.get(id) ?? {}
-    const isClean = participants.some(({ link }) => link.instance === owner?.instance && link.committed >= changedIn)
-    return isClean && outages?.isAwaited(id, copy?.view ?? 0) === false
+    const holders = phase === 'settled' ? (this.primary.view?.holdersOf(id) ?? []) : []
+    if (holders.findIndex((holder) => holder.id === this.#self.id) < 1 || !this.#ownership.isInTerm) return false
+    const shard = this.table.get(id)
+    const isClean =
+      allowsPending ||
+      participants.some(
+        ({ link }) => link.instance === holders[0]?.instance && link.committed >= (shard?.changedIn ?? 0),
+      )
+    return isClean && outages?.isAwaited(id, shard?.copy.view ?? 0) === false
   }
 
   /** Call it whenever the ownership may have changed, or a hold on another member's shard has ended. */
@@ -237,7 +247,7 @@ export class Replication {
     link.remoteId = header.from
     link.isFull = isFull
     link.onHeader(header)
-    this.#wake()
+    if (header.kind !== BATCH_KINDS.lazy || link.backlog > 0 || this.#change.phase !== 'settled') this.#wake()
     // A new link acknowledges nothing, and makes both members compare their copies again.
     for (const record of records) if (!this.#onRecord(link, record)) return void this.#replaceLink(link)
   }
@@ -259,7 +269,7 @@ export class Replication {
       if (advance(work, () => work === this.#work) || work !== this.#work) this.#setTimer(RING_TIMERS.step, 0)
     const wasFull = this.#isFull
     let isActive = this.#change.phase !== 'settled' || this.awaited.length > 0
-    this.#isFull = this.table.bytes >= this.#owner.maxBytes
+    this.#isFull = this.table.bytes >= this.#owner.maxBytes()
     for (const link of this.#links.values()) {
       if (wasFull !== this.#isFull) link.notify()
       link.flush()
@@ -271,6 +281,7 @@ export class Replication {
 
   close(): void {
     for (const link of this.#links.values()) {
+      link.onTick() // for the lazy writes
       link.flush()
       link.close()
     }
@@ -496,8 +507,8 @@ export class Replication {
     const availability = primary.availabilityOf(record.shard)
     if (availability !== 'foreign' && availability !== 'held') return false
     const shard = table.open(record.shard)
-    if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     if (shard.state !== 'backup') primary.demote(shard)
+    if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
     if (record.type === 'change') table.apply(shard, record.change)
     else if (record.type === 'copy') table.replace(shard, record.copy)
@@ -568,7 +579,7 @@ export class Replication {
       table.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
       if (keys.length > 0) {
         const entries = keys.map((key) => [key, undefined] as const)
-        primary.write(shard, { ...primary.nextStamp(shard), entries, result: undefined }, () => {})
+        primary.write(shard, { ...primary.nextStamp(shard), entries, result: undefined })
       }
       yield 1 + 8 * keys.length
     }

@@ -52,21 +52,26 @@ export class Entry implements Dot {
   readonly version: number
   /** When the owner removes the entry, on this member's monotonic clock. */
   readonly expiresAt: number
-  readonly #value: string | Uint8Array | undefined
+  readonly #value: string | Uint8Array | undefined | null
 
-  /** @param value - Undefined for a tombstone. It is copied. */
-  constructor({ writer, version }: Dot, value: Uint8Array | undefined, expiresAt: number) {
+  /** @param value - Undefined for a tombstone, and null for a final one. It is copied. */
+  constructor({ writer, version }: Dot, value: Uint8Array | undefined | null, expiresAt: number) {
     this.writer = writer
     this.version = version
     this.expiresAt = expiresAt
     this.#value =
-      value === undefined || value.length > MAX_PACKED_BYTES
+      value === undefined || value === null || value.length > MAX_PACKED_BYTES
         ? value && new Uint8Array(value)
         : (Reflect.apply(String.fromCharCode, undefined, value) as string)
   }
 
   get isTombstone(): boolean {
-    return this.#value === undefined
+    return this.#value === undefined || this.#value === null
+  }
+
+  /** Whether this is a tombstone that wins against any write on the other side of a partition, as a logout must. */
+  get isFinal(): boolean {
+    return this.#value === null
   }
 
   /** The length of the value, in bytes. */
@@ -77,7 +82,7 @@ export class Entry implements Dot {
   /** The value, which must not be modified. Undefined for a tombstone. */
   get value(): Uint8Array | undefined {
     const packed = this.#value
-    if (typeof packed !== 'string') return packed
+    if (typeof packed !== 'string') return packed ?? undefined
     const bytes = new Uint8Array(packed.length)
     for (let i = 0; i < bytes.length; i++) bytes[i] = packed.charCodeAt(i)
     return bytes
@@ -86,7 +91,7 @@ export class Entry implements Dot {
   /** Writes the value, without its length. */
   writeValue(into: ByteWriter): void {
     if (typeof this.#value === 'string') into.latin1(this.#value)
-    else if (this.#value !== undefined) into.raw(this.#value)
+    else if (this.#value) into.raw(this.#value)
   }
 }
 
@@ -139,6 +144,10 @@ export class ShardCopy implements Stamp {
   /** The version of the latest change, or 0 if there was none. */
   get version(): number {
     return this.#vector[this.#vector.length - 1] ?? 0
+  }
+
+  get tombstones(): number {
+    return (this.#entries?.size ?? 0) - this.size
   }
 
   get entries(): Iterable<[string, Entry]> {
@@ -273,7 +282,7 @@ export class ShardCopy implements Stamp {
 }
 
 /** Returns the approximate memory of an entry, in bytes. Tombstones have a limit of their own, so that a deletion makes room. */
-export function sizeOf(key: string, entry: Entry | undefined): number {
+export function sizeOf(key: string, entry: Pick<Entry, 'isTombstone' | 'length'> | undefined): number {
   return entry === undefined || entry.isTombstone ? 0 : ENTRY_BYTES + key.length + entry.length
 }
 
@@ -322,20 +331,23 @@ export function readChange(from: ByteReader, clock: Clock): Change {
   return { view: dot.view, writer: dot.writer, version: dot.version, entries, result }
 }
 
-/** Writes 0 for no entry, 1 for a tombstone, or else the length plus 2. An entry continues with its TTL plus 1, or 0. */
+/**
+ * Writes 0 for no entry, 1 for a tombstone, 2 for a final one, or else the length plus 3. An entry continues with its TTL
+ * plus 1, or 0.
+ */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
-  into.integer(entry === undefined || entry.isTombstone ? Number(entry !== undefined) : 2 + entry.length)
-  if (entry === undefined) return
+  if (entry === undefined) return into.integer(0)
+  into.integer(entry.isTombstone ? 1 + Number(entry.isFinal) : 3 + entry.length)
   const ttlMs = entry.expiresAt - now
   into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
   entry.writeValue(into)
 }
 
 function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
-  const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
+  const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 4)
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
-  const value = kind === 1 ? undefined : from.raw('a value', kind - 2)
+  const value = kind > 2 ? from.raw('a value', kind - 3) : kind === 2 ? null : undefined
   return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1)
 }
 

@@ -37,6 +37,9 @@ export type OnCommit = (isCommitted: boolean) => unknown
 export interface Write extends SentWrite {
   readonly change: Change
   readonly callbacks: OnCommit[]
+  /** The memory of the shard's entries after this write, and how much of it the write adds. */
+  readonly bytes: number
+  readonly growth: number
 }
 
 /** A member's copy of a shard, and what its owner knows of the other copies. */
@@ -54,8 +57,14 @@ export class Shard {
   /** On the owner: the other members that have a copy. Each gets every change, so no copy in a view is outdated. */
   backups: readonly Link[] = NO_LINKS
   pending: Write[] | undefined
+  /** On the owner: whether all holders have the copy. After a takeover, it may have writes that a crash can still undo. */
+  isCommitted = true
+  /** Orders the shards by their last use on this member, for eviction. */
+  usedAt = 0
   /** The id under which this member writes. It is valid for as long as the copy descends from those writes. */
   writer: number | undefined
+  /** The last pending write of each key, and of each client's slot. */
+  #lastWrites: Map<string | number, Write> | undefined
 
   constructor(id: number, view: number) {
     this.id = id
@@ -69,23 +78,42 @@ export class Shard {
 
   /** The memory of the entries with all pending writes, in bytes. */
   get bytes(): number {
-    let { bytes } = this.copy
-    if (this.pending === undefined) return bytes
-    for (const [key, entry] of new Map(this.pending.flatMap(({ change }) => change.entries)))
-      bytes += sizeOf(key, entry) - sizeOf(key, this.copy.get(key))
-    return bytes
+    return (this.pending?.at(-1) ?? this.copy).bytes
   }
 
   /** Returns a key's entry with all pending writes. */
   get(key: string): Entry | undefined {
-    for (let i = (this.pending?.length ?? 0) - 1; i >= 0; i--)
-      for (const [written, entry] of this.pending?.[i]?.change.entries ?? []) if (written === key) return entry
-    return this.copy.get(key)
+    const write = this.lastWrite(key)
+    return write === undefined ? this.copy.get(key) : write.change.entries.find(([written]) => written === key)?.[1]
+  }
+
+  /** Returns the last pending write of a key, or of a client's slot. */
+  lastWrite(of: string | number): Write | undefined {
+    return this.#lastWrites?.get(of)
+  }
+
+  push(write: Write): void {
+    const { entries, result } = write.change
+    const lastWrites = (this.#lastWrites ??= new Map())
+    ;(this.pending ??= []).push(write)
+    for (const [key] of entries) lastWrites.set(key, write)
+    if (result !== undefined) lastWrites.set(result.slot, write)
+  }
+
+  /** Removes the first pending write. */
+  shift(): Write | undefined {
+    const write = this.pending?.shift()
+    if (this.pending?.length === 0) this.pending = this.#lastWrites = undefined
+    else if (write !== undefined)
+      for (const of of [write.change.result?.slot ?? 0, ...write.change.entries.map(([key]) => key)])
+        if (this.#lastWrites?.get(of) === write) this.#lastWrites.delete(of)
+    return write
   }
 
   enter(state: Shard['state']): void {
     invariant(state === this.state || SHARD_TRANSITIONS[this.state].includes(state), 'a shard follows its transitions')
     this.state = state
+    if (state === 'fetching') this.isCommitted = false
   }
 
   afterPending(callback: OnCommit): void {
@@ -108,6 +136,7 @@ export class ShardTable {
   bytes = 0
   /** The number of entries that have a value. */
   keys = 0
+  tombstones = 0
   /** The number of the last view in which this member has offered its copies. */
   view = 0
   /** Whether an entry or a result that expires has been seen since the last sweep began. */
@@ -130,7 +159,7 @@ export class ShardTable {
     return this.#shards.keys()
   }
 
-  [Symbol.iterator](): Iterator<Shard> {
+  [Symbol.iterator](): Iterator<Shard, undefined> {
     return this.#shards.values()
   }
 
@@ -177,9 +206,7 @@ export class ShardTable {
 
   /** Returns the response to an operation that has run, or `'superseded'` if its client has moved on. */
   resultOf(id: number, slot: number, sequence: number): Uint8Array | 'superseded' | undefined {
-    const pending = this.get(id)
-      ?.pending?.filter(({ change }) => change.result?.slot === slot)
-      .at(-1)?.change.result
+    const pending = this.get(id)?.lastWrite(slot)?.change.result
     if (pending?.sequence === sequence) return pending.response
     const latest = Math.max(pending?.sequence ?? 0, this.#slots.get(slot)?.sequence ?? 0)
     if (latest !== sequence) return latest > sequence ? 'superseded' : undefined
@@ -223,6 +250,7 @@ export class ShardTable {
     invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
     this.bytes += sign * shard.copy.bytes
     this.keys += sign * shard.copy.size
+    this.tombstones += sign * shard.copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
   }
 

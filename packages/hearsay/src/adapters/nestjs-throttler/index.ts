@@ -1,0 +1,45 @@
+/** hearsay/nestjs-throttler: a storage for `@nestjs/throttler` 6, without Redis. */
+import { Limiter, type LimiterOptions, type ShardedMap } from '../../features/sharded-map/index.ts'
+
+export type { LimiterOptions } from '../../features/sharded-map/index.ts'
+
+/** A client's requests in its current window. The times are in seconds. */
+export interface ThrottlerRecord {
+  totalHits: number
+  timeToExpire: number
+  isBlocked: boolean
+  timeToBlockExpire: number
+}
+
+/**
+ * Counts each client's requests across all members, for the option `storage` of `ThrottlerModule`. As with Redis, a window
+ * starts with the client's first request. A crash forgets at most the last 100 ms of counts, and while a key's owner is
+ * slow, each process counts by itself.
+ *
+ * @example
+ * const { ThrottlerModule } = await import('@nestjs/throttler')
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * const storage = new ThrottlerStore(node.shardedMap('limits'))
+ * const throttler = ThrottlerModule.forRoot({ storage, throttlers: [{ ttl: 60_000, limit: 100 }] })
+ */
+export class ThrottlerStore {
+  readonly #limiter: Limiter
+
+  /**
+   * @param map - A map for rate limiters only.
+   * @param options - `prefix` defaults to `'nestjs'`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  constructor(map: ShardedMap, options: LimiterOptions = {}) {
+    this.#limiter = new Limiter(map, options, 'nestjs')
+  }
+
+  /** Counts a request. The first one over the limit blocks the client for `blockMs`, and then a new window starts. */
+  async increment(key: string, ttlMs: number, limit: number, blockMs: number, name: string): Promise<ThrottlerRecord> {
+    const penalty = blockMs > 0 ? { limit, blockMs, factor: 0 } : undefined
+    const sum = await this.#limiter.add(`${name.length}:${name}:${key}`, 1, ttlMs, penalty)
+    const seconds = Math.ceil(sum.ttlMs / 1000)
+    const isBlocked = sum.value > limit
+    return { totalHits: sum.value, timeToExpire: seconds, isBlocked, timeToBlockExpire: isBlocked ? seconds : 0 }
+  }
+}

@@ -1,0 +1,463 @@
+import { HearsayError, randomUint48, Slab } from 'hearsay-common'
+import { Waiters, type WaitOptions } from 'hearsay-common/io'
+import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
+import {
+  DEFAULT_TIMEOUT_MS,
+  emptyRing,
+  MAX_COPIED_BYTES,
+  NO_MAJORITY,
+  NOT_JOINED,
+  type OpenRing,
+  REQUESTS,
+  RESULT_MS,
+  shardOf,
+} from '../ring/index.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+import type { Attempt, Connections, Ticket } from './connections.ts'
+import type { MapService } from './map-service.ts'
+import {
+  type Batch,
+  encodeBatch,
+  isLazy,
+  isRead,
+  MAX_BATCH,
+  OPERATIONS,
+  type Operation,
+  type Reply,
+  RETRY,
+  readOutcomes,
+  STATUSES,
+} from './wire.ts'
+
+/** An owner must still know the result of a write at its last attempt. */
+export const MAX_TIMEOUT_MS: number = RESULT_MS / 2
+/** A member that has not answered for this long is slow. */
+export const SLOW_MS = 150
+/** How long a call with a fallback waits for members that answer, but are still moving its key. */
+export const MOVING_MS = 1000
+/** How long a `peek` waits for this node's earlier writes of its key. */
+const ORDER_MS = 25
+/** A node that has no cluster or no quorum after this time is cut off, and no longer just starting. */
+const STARTING_MS = 5000
+const BACKOFF_MS = { min: 2, max: 500 } as const
+/** The most operations that wait behind another one on their key. */
+const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
+/** An operation on this node's own keys needs no I/O, so a loop of them would keep timers and sockets from ever running. */
+const LOCAL_PER_TURN = 256
+const SLAB = new Slab()
+
+/** How an operation waits. */
+export interface CallOptions extends RequestOptions {
+  /** Whether it fails at once while this node knows that it is cut off. */
+  readonly failsFast?: boolean
+  /** Runs once if the key's owner has been silent for `afterMs`. The operation goes on. */
+  readonly fallback?: { readonly afterMs: number; run(): void }
+}
+
+/** One operation of the application. */
+class Call {
+  readonly key: string
+  readonly operation: Operation
+  readonly options: CallOptions
+  readonly trace: TraceContext | undefined
+  readonly promise: Promise<Uint8Array>
+  readonly startedAt: number
+  resolve!: (response: Uint8Array) => void
+  reject!: (error: Error) => void
+  fallback: CallOptions['fallback']
+  /** The calls that have had to wait for an earlier one on the key. A call stays there until it has ended. */
+  queue: Set<Call> | undefined
+  request: Request | undefined
+  timer: Ticket = 0
+  onAbort: (() => void) | undefined
+  hasEnded = false
+
+  constructor(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined, now: number) {
+    // A codec may return the caller's own buffer.
+    const { argument } = operation
+    this.key = key
+    this.operation = typeof argument === 'object' ? { ...operation, argument: SLAB.copy(argument) } : operation
+    this.options = options
+    this.trace = trace
+    this.startedAt = now
+    this.fallback = options.fallback
+    this.promise = new Promise((resolve, reject) => {
+      this.resolve = resolve
+      this.reject = reject
+    })
+  }
+}
+
+/** Some calls on one key, which take effect together and once. */
+class Request implements Batch {
+  readonly key: string
+  readonly shard: number
+  /** The calls of each operation. Consecutive reads share one. */
+  readonly groups: readonly (readonly Call[])[]
+  readonly operations: readonly Operation[]
+  slot = 0
+  sequence = 0
+  isRetry = false
+  /** The number of calls that have not ended. */
+  calls = 0
+  queue: Set<Call> | undefined
+  /** The members that have the request. Only a read is with several. */
+  attempts: (Attempt & { readonly member: string; ticket: Ticket })[] = []
+  /** The members that have not served it since the last backoff. */
+  refusals: string[] = []
+  backoffMs: number = BACKOFF_MS.min
+  timer: Ticket = 0
+  hasEnded = false
+
+  constructor(groups: readonly (readonly Call[])[], queue: Set<Call> | undefined) {
+    this.groups = groups
+    this.operations = groups.map((group) => (group[0] as Call).operation)
+    this.key = this.first.key
+    this.shard = shardOf(this.key)
+    this.queue = queue
+    for (const group of groups) for (const call of group) call.request = (this.calls++, this)
+  }
+
+  get first(): Call {
+    return this.groups[0]?.[0] as Call
+  }
+}
+
+/**
+ * Sends a map's operations to the holders of their keys. A key has one request in flight, and all operations that arrive
+ * meanwhile form the next one, so no retry can reorder them. A member never keeps a request waiting for a key that is
+ * moving: the client asks again, and can therefore tell a slow member from a slow move.
+ */
+export class MapClient {
+  readonly #ring: OpenRing
+  readonly #service: MapService
+  readonly #connections: Connections
+  readonly #byKey = new Map<string, Request>()
+  readonly #requests = new Set<Request>()
+  /** The requests that wait for their next attempt. */
+  readonly #backingOff = new Set<Request>()
+  readonly #freeIds: Pick<Batch, 'slot' | 'sequence'>[] = []
+  readonly #waiters: Waiters
+  readonly #openedAt: number
+  #queued = 0
+  #local = 0
+  #isWatching = false
+
+  constructor(ring: OpenRing, service: MapService, connections: Connections) {
+    this.#ring = ring
+    this.#service = service
+    this.#connections = connections
+    this.#waiters = new Waiters(ring.context.host)
+    this.#openedAt = ring.context.host.now()
+  }
+
+  /** Returns the response to an operation, at once if it is a read of this node's copy. */
+  run(key: string, operation: Operation, options: CallOptions): Uint8Array | Promise<Uint8Array> {
+    const { node, settings, counters } = this.#ring.context
+    counters.requests++
+    if (REQUESTS.hasSubscribers)
+      return REQUESTS.trace({ node, ring: settings.name, key: '' }, ({ traceContext }) =>
+        this.#start(key, operation, options, traceContext),
+      )
+    const mayRead = isRead(operation) && options.signal === undefined && !this.#byKey.has(key) && !this.#ring.isCutOff
+    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.read(key, operation) : undefined
+    return response ?? this.#start(key, operation, options)
+  }
+
+  /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */
+  checkReachable(): HearsayError | undefined {
+    const { host, ownership, hasQuorum } = this.#ring.context
+    if (ownership.hasJoined && hasQuorum()) return undefined
+    if (!this.#ring.isCutOff && host.now() - this.#openedAt < STARTING_MS) return undefined
+    return this.#error('ERR_EMPTY_RING', ownership.hasJoined ? `was not sent, because ${NO_MAJORITY}` : NOT_JOINED)
+  }
+
+  /** Waits for the operations that have been started so far, awaited or not. Resolves with whether they have ended. */
+  async flush(limits: WaitOptions): Promise<boolean> {
+    const calls = Array.from(this.#byKey.values(), ({ groups, queue = [] }) => [...groups.flat(), ...queue]).flat()
+    const haveEnded = (): boolean => {
+      while (calls.at(-1)?.hasEnded === true) calls.pop()
+      return calls.length === 0
+    }
+    return (await this.#waiters.wait(haveEnded, limits).catch(() => false)) === true
+  }
+
+  close(): void {
+    const error = new HearsayError('ERR_CLOSED', `${this.#service.subject} is closed`)
+    for (const { queue = [] } of this.#byKey.values()) for (const call of queue) this.#end(call, error)
+    for (const request of this.#requests) this.#fail(request, error)
+  }
+
+  #start(key: string, operation: Operation, options: CallOptions, trace?: TraceContext): Promise<Uint8Array> {
+    const call = new Call(key, operation, options, trace, this.#ring.context.host.now())
+    const { signal } = options
+    const current = this.#byKey.get(key)
+    const refusal = options.failsFast === true ? this.checkReachable() : undefined
+    if (refusal !== undefined || signal?.aborted === true) this.#end(call, refusal ?? aborted(signal))
+    else if (current === undefined) this.#send(new Request([[call]], undefined), operation.type !== OPERATIONS.peek)
+    else if ((current.queue?.size ?? 0) >= MAX_QUEUED.perKey || this.#queued >= MAX_QUEUED.total)
+      this.#end(call, this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'))
+    else {
+      call.queue = (current.queue ??= new Set()).add(call)
+      this.#queued++
+    }
+    if (call.hasEnded) return call.promise
+    signal?.addEventListener('abort', (call.onAbort = () => this.#cancel(call, aborted(signal))))
+    this.#review(call, call.startedAt)
+    return call.promise
+  }
+
+  /** Does what is due for a call that is still waiting, and sets its timer. */
+  #review(call: Call, now: number): void {
+    const { operation, fallback, options } = call
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
+    const ageMs = now - call.startedAt
+    let waitMs = timeoutMs - ageMs
+    if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
+    if (fallback !== undefined) {
+      const owner = this.#ring.context.ownership.placement.owner(call.request?.shard ?? shardOf(call.key))?.name
+      const silentMs = owner === undefined ? 0 : this.#connections.silentMs(owner)
+      const leftMs = Math.min(fallback.afterMs - silentMs, Math.max(fallback.afterMs, MOVING_MS) - ageMs)
+      if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
+      else {
+        call.fallback = undefined
+        fallback.run()
+      }
+    } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call, ageMs))
+    if (call.hasEnded) return
+    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#ring.context.host.now()))
+  }
+
+  /** Sends a read to another holder if those that have it are slow. Returns when to check again. */
+  #hurry(call: Call, ageMs: number): number {
+    if (call.request === undefined) {
+      if (call.operation.type !== OPERATIONS.peek) return SLOW_MS
+      if (ageMs < ORDER_MS) return ORDER_MS - ageMs
+      this.#dequeue(call)
+      this.#send(new Request([[call]], undefined), false)
+    }
+    const request = call.request as unknown as Request
+    const leftMs = (): number =>
+      request.attempts.reduce((max, { member }) => Math.max(max, SLOW_MS - this.#connections.silentMs(member)), 0)
+    if (!request.hasEnded && request.timer === 0 && leftMs() === 0) this.#dispatch(request)
+    return leftMs() || SLOW_MS
+  }
+
+  #send(request: Request, isOrdered: boolean): void {
+    if (!isRead(request.first.operation)) {
+      const id = this.#freeIds.pop()
+      request.slot = id?.slot ?? randomUint48(() => this.#ring.context.host.random())
+      request.sequence = (id?.sequence ?? 0) + 1
+    }
+    if (isOrdered) this.#byKey.set(request.key, request)
+    this.#requests.add(request)
+    this.#dispatch(request)
+  }
+
+  /** Starts the next attempt, or waits if no member is left to ask. */
+  #dispatch(request: Request): void {
+    const { context, isCutOff } = this.#ring
+    const { ownership, hasQuorum } = context
+    const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
+    const isEmpty = ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum()
+    const refusal = (failsFast ? this.checkReachable() : undefined) ?? (isEmpty ? emptyRing(context) : undefined)
+    if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
+    const member = ownership.hasJoined && !isCutOff ? this.#choose(request) : undefined
+    if (member === undefined)
+      return void (request.attempts.every(({ member: one }) => this.#isSlow(one)) && this.#backOff(request))
+    const attempt = { member, ticket: 0, onReply: (reply: Reply) => this.#onReply(request, attempt, reply) }
+    const { key, first, operations } = request
+    request.attempts.push(attempt)
+    if (member === ownership.self.name) return this.#serveLocally(request, attempt)
+    const trace = packTraceContext(first.trace) ?? ''
+    const message = { map: this.#service.name, key, trace, batch: encodeBatch(request) }
+    attempt.ticket = this.#connections.send(
+      member,
+      message,
+      request.sequence === 0 || operations.every(isLazy),
+      attempt,
+    )
+    if (attempt.ticket === 0) attempt.onReply(RETRY)
+  }
+
+  /** Returns the owner for a write. A read prefers this node, and then the holders that are not slow. */
+  #choose({ shard, sequence, attempts, refusals }: Request): string | undefined {
+    const { context, backups } = this.#ring
+    const owner = context.ownership.placement.owner(shard)?.name
+    if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
+    const self = context.ownership.self.name
+    const holders = backups?.replication.primary.view?.holdersOf(shard).map(({ name }) => name) ?? []
+    const left = [holders.includes(self) ? self : owner, owner, ...holders].filter(
+      (name): name is string =>
+        name !== undefined && !refusals.includes(name) && !attempts.some(({ member }) => member === name),
+    )
+    return left.find((name) => !this.#isSlow(name)) ?? left[0]
+  }
+
+  #isSlow(member: string): boolean {
+    return this.#connections.silentMs(member) >= SLOW_MS
+  }
+
+  #serveLocally(request: Request, attempt: Attempt): void {
+    const { host, node } = this.#ring.context
+    const serve = (): void => {
+      if (request.hasEnded) return
+      // The later reply comes from within the replication protocol, which must not be entered again.
+      const later = (reply: Reply): void => host.afterCallback(() => attempt.onReply(reply))
+      const reply = this.#service.serve(request.key, request, node.name, request.first.trace, later)
+      if (reply !== undefined) attempt.onReply(reply)
+    }
+    if (++this.#local < LOCAL_PER_TURN) return serve()
+    this.#local = 0
+    host.defer(serve)
+  }
+
+  #onReply(request: Request, attempt: Request['attempts'][number], reply: Reply): void {
+    if (request.hasEnded) return
+    request.attempts = request.attempts.filter((other) => other !== attempt)
+    if (reply.status === STATUSES.retry || reply.status === STATUSES.interrupted) {
+      request.isRetry ||= reply.status === STATUSES.interrupted && request.sequence > 0
+      request.refusals.push(attempt.member)
+      return void (request.timer === 0 && this.#dispatch(request))
+    }
+    let outcomes: (Uint8Array | Error)[]
+    try {
+      outcomes = readOutcomes(reply, request)
+    } catch (cause) {
+      return this.#fail(request, this.#error('ERR_MEMBER_LOST', `got a malformed reply from ${attempt.member}`, cause))
+    }
+    if (reply.status === STATUSES.failed) return this.#fail(request, this.#definite(request, outcomes[0] as Error))
+    for (let i = 0; i < outcomes.length; i++)
+      for (const call of request.groups[i] ?? []) this.#end(call, outcomes[i] as Uint8Array | Error)
+    this.#finish(request)
+  }
+
+  #backOff(request: Request): void {
+    request.timer = this.#connections.setTimer(request.backoffMs, () => this.#retry(request))
+    request.backoffMs = Math.min(2 * request.backoffMs, BACKOFF_MS.max)
+    this.#backingOff.add(request)
+    if (!this.#isWatching) void this.#watchRing()
+  }
+
+  #retry(request: Request): void {
+    this.#connections.clearTimer(request.timer)
+    this.#backingOff.delete(request)
+    request.timer = 0
+    request.refusals = []
+    this.#dispatch(request)
+  }
+
+  /** Ends the backoffs whenever a key may have got an owner that serves it. */
+  async #watchRing(): Promise<void> {
+    const ring = this.#ring
+    const { ownership } = ring.context
+    const state = (): unknown[] => [
+      ownership.hasJoined,
+      ownership.placement,
+      ring.isCutOff,
+      ring.backups?.replication.primary.view,
+    ]
+    this.#isWatching = true
+    while (this.#backingOff.size > 0) {
+      const before = state()
+      await ring.nextChange({})
+      if (state().every((part, i) => part === before[i])) continue
+      for (const request of [...this.#backingOff]) {
+        request.backoffMs = BACKOFF_MS.min
+        if (!request.hasEnded) this.#retry(request)
+      }
+    }
+    this.#isWatching = false
+  }
+
+  #cancel(call: Call, error: Error): void {
+    const { request } = call
+    this.#end(call, error)
+    if (request?.calls === 0) this.#finish(request)
+    else this.#waiters.notify()
+  }
+
+  #fail(request: Request, error: Error): void {
+    for (const group of request.groups) for (const call of group) this.#end(call, error)
+    this.#finish(request)
+  }
+
+  #end(call: Call, outcome: Uint8Array | Error): void {
+    if (call.hasEnded) return
+    call.hasEnded = true
+    this.#dequeue(call)
+    this.#connections.clearTimer(call.timer)
+    if (call.request !== undefined) call.request.calls--
+    if (call.onAbort !== undefined) call.options.signal?.removeEventListener('abort', call.onAbort)
+    if (!(outcome instanceof Error)) return call.resolve(outcome)
+    this.#ring.context.counters.failed++
+    call.reject(outcome)
+  }
+
+  #dequeue(call: Call): void {
+    if (call.queue?.delete(call) === true) this.#queued--
+  }
+
+  /** Forgets a request, and sends the next one of its key. */
+  #finish(request: Request): void {
+    const { key, slot, sequence, queue, groups } = request
+    request.hasEnded = true
+    this.#requests.delete(request)
+    if (request.timer !== 0) this.#backingOff.delete(request)
+    this.#connections.clearTimer(request.timer)
+    for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
+    if (sequence > 0) this.#freeIds.push({ slot, sequence })
+    if (request.calls > 0) for (const group of groups) for (const call of group) call.request = undefined
+    if (queue !== undefined && queue.size > 0) this.#send(new Request(nextBatch(queue), queue), true)
+    else if (this.#byKey.get(key) === request) this.#byKey.delete(key)
+    if (this.#waiters.size > 0) this.#waiters.notify()
+  }
+
+  #timeout({ request }: Call, timeoutMs: number): Error {
+    const { context, isCutOff } = this.#ring
+    const { ownership } = context
+    const [asked] = request?.attempts ?? []
+    if (request?.calls === 1 && asked === undefined) {
+      if (!ownership.hasJoined) return this.#error('ERR_EMPTY_RING', NOT_JOINED)
+      if (ownership.placement.candidates.length === 0 && ownership.isReady)
+        return this.#definite(request, emptyRing(context))
+    }
+    const obstacle = isCutOff ? NO_MAJORITY : 'its owner is unavailable, or the key is moving'
+    const problem =
+      asked === undefined
+        ? `was not served within ${timeoutMs} ms: ${request === undefined ? 'it has waited for earlier ones' : obstacle}`
+        : `got no response from ${asked.member} within ${timeoutMs} ms`
+    return this.#error('ERR_TIMEOUT', `${problem}; it may or may not have run`)
+  }
+
+  /** Returns an error which says that nothing has changed, unless an earlier attempt may have run. */
+  #definite({ isRetry }: Request, error: Error): Error {
+    return isRetry
+      ? this.#error('ERR_MEMBER_LOST', `may have run, and cannot be retried: ${error.message}`, error)
+      : error
+  }
+
+  #error(code: HearsayError['code'], problem: string, cause?: unknown): HearsayError {
+    return new HearsayError(code, `the request for a key in ${this.#service.subject} ${problem}`, { cause })
+  }
+}
+
+/** Takes operations from the front of a queue. Consecutive reads of one kind share one, and a read at the front goes alone. */
+function nextBatch(queue: ReadonlySet<Call>): Call[][] {
+  const groups: [Call, ...Call[]][] = []
+  let bytes = 0
+  for (const call of queue) {
+    const { operation } = call
+    const last = groups.at(-1)
+    const followsRead = last !== undefined && isRead(last[0].operation)
+    if (followsRead && operation.type === last[0].operation.type) last.push(call)
+    else if ((followsRead && groups.length === 1) || groups.length === MAX_BATCH || bytes > MAX_COPIED_BYTES) break
+    else groups.push([call])
+    if (typeof operation.argument === 'object') bytes += operation.argument.length
+  }
+  return groups
+}
+
+function aborted(signal: AbortSignal | undefined): HearsayError {
+  return new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal?.reason })
+}

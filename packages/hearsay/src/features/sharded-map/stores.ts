@@ -1,0 +1,141 @@
+/** What the adapters for sessions, rate limits and caches share. */
+import { badOption, checkOptions, hasLoneSurrogate, numbers, type Rule, toHex } from 'hearsay-common'
+import { sha256 } from '../../core/sha256.ts'
+import type { ShardedMap } from './api.ts'
+import { MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
+import type { Sum } from './counters.ts'
+import type { OpenShardedMap } from './sharded-map.ts'
+import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
+
+/** The rule for a store's option `timeoutMs`. */
+export const STORE_TIMEOUT: Rule = numbers(1, MAX_TIMEOUT_MS)
+/** Starts the key that stands for one which does not fit in a map. */
+export const HASHED = 'sha256:'
+
+/** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
+const MAX_LENGTH = { prefix: 100, key: 230 } as const
+const SEPARATOR = '|'
+/** How many keys {@link forEachKey} works on at once. */
+const BATCH = 100
+/** Holds the kind of store that uses a map. The CommonJS and the ESM build share this symbol. */
+const USED_BY = Symbol.for('hearsay.usedBy')
+
+/** The options of the stores for rate limiters. */
+export interface LimiterOptions {
+  /** Separates this limiter's counts from those of other limiters on the same map. */
+  readonly prefix?: string | undefined
+  /**
+   * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
+   * While a deploy moves the key, it waits for up to a second. Default: 150.
+   */
+  readonly timeoutMs?: number | undefined
+}
+
+/** Reserves a map for the stores of one kind. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function reserveMap(
+  map: ShardedMap,
+  kind: 'rate limiter' | 'session store' | 'Keyv store that evicts' | 'Keyv store that keeps its keys',
+): OpenShardedMap<unknown> {
+  if (typeof Reflect.get(Object(map), 'getEntry') !== 'function')
+    throw badOption('the first argument must be a sharded map: pass the result of "node.shardedMap(name)"')
+  const user = Reflect.get(map, USED_BY) as typeof kind | undefined
+  if (user === undefined) Object.defineProperty(map, USED_BY, { value: kind })
+  else if (user !== kind)
+    throw badOption(`a ${user} already uses the map "${map.name}": open a map with another name for this ${kind}`)
+  return map as OpenShardedMap<unknown>
+}
+
+/** Returns a key that fits in a map. A client may have chosen any string, so different ones never give the same key. */
+export function fitKey(key: string): string {
+  return key.length > MAX_LENGTH.key || key.startsWith(HASHED) || hasLoneSurrogate(key) ? hashOf(key) : key
+}
+
+/** Like {@link fitKey}, for a text that goes before a key. */
+export function fitPrefix(prefix: string): string {
+  return prefix.length > MAX_LENGTH.prefix ? hashOf(prefix) : fitKey(prefix)
+}
+
+/** Runs an action on each key of a map, for several keys at once. */
+export async function forEachKey(map: OpenShardedMap<unknown>, action: (key: string) => unknown): Promise<void> {
+  const keys: string[] = []
+  map.assertReachable()
+  for await (const key of map.keys()) if (keys.push(key) === BATCH) await Promise.all(keys.splice(0).map(action))
+  await Promise.all(keys.map(action))
+}
+
+/** The counts of one rate limiter, under `PREFIX|KEY`. A client's window starts with its first request. */
+export class Limiter {
+  readonly prefix: string
+  readonly #map: OpenShardedMap<unknown>
+  readonly #start: string
+  readonly #timeoutMs: number
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(map: ShardedMap, options: LimiterOptions, defaultPrefix = '') {
+    const rules = { prefix: 'string', timeoutMs: STORE_TIMEOUT } as const
+    const { prefix = defaultPrefix, timeoutMs = SLOW_MS } = checkOptions(options, rules)
+    this.prefix = prefix
+    this.#map = reserveMap(map, 'rate limiter')
+    this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
+    this.#timeoutMs = timeoutMs
+  }
+
+  add(key: unknown, amount: number, windowMs: number, penalty?: Penalty): Promise<Sum> {
+    return this.#run(key, COUNTS.add, amount, windowMs, penalty) as Promise<Sum>
+  }
+
+  /** Takes one request back. The count stays at 0, and a window that has ended does not start again. */
+  refund(key: unknown): Promise<Sum | undefined> {
+    return this.#run(key, COUNTS.refund, -1)
+  }
+
+  get(key: unknown): Promise<Sum | undefined> {
+    return this.#run(key, COUNTS.read)
+  }
+
+  set(key: unknown, value: number, windowMs: number): Promise<Sum> {
+    return this.#run(key, COUNTS.set, value, windowMs) as Promise<Sum>
+  }
+
+  /** Resolves with the count that the key had. */
+  reset(key: unknown): Promise<Sum | undefined> {
+    return this.#run(key, COUNTS.reset)
+  }
+
+  resetAll(): Promise<void> {
+    const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
+    const isOwn = (key: string): boolean => key.slice(0, key.lastIndexOf(SEPARATOR) + 1) === this.#start
+    return forEachKey(this.#map, (key) => isOwn(key) && this.#map.count(key, operation, this.#timeoutMs))
+  }
+
+  /** A key generator may return a user's number, or any string that a client has sent. */
+  #run(key: unknown, condition: number, argument = 0, windowMs = Infinity, given?: Penalty): Promise<Sum | undefined> {
+    const text = String(key)
+    const ttlMs = toTtl(windowMs)
+    const penalty = given && { ...given, blockMs: toTtl(given.blockMs) }
+    if (!Number.isFinite(argument) || Number.isNaN(ttlMs + (penalty?.blockMs ?? 0)))
+      return Promise.reject(
+        badOption(`a rate limiter needs numbers, but adds ${argument} in a window of ${windowMs} ms`),
+      )
+    const operation = { type: OPERATIONS.count, condition, ttlMs, argument, penalty }
+    return this.#map.count(
+      this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text)),
+      operation,
+      this.#timeoutMs,
+    )
+  }
+}
+
+function toTtl(ms: number): number {
+  return ms > MAX_TTL_MS ? Infinity : Math.max(1, Math.ceil(ms))
+}
+
+function hashOf(text: string): string {
+  const bytes = new Uint8Array(2 * text.length)
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i)
+    bytes[2 * i] = unit
+    bytes[2 * i + 1] = unit >> 8
+  }
+  return HASHED + toHex(sha256(bytes))
+}
