@@ -35,6 +35,7 @@ import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/features/partitio
 import { PAYLOADS_TAGS } from '../../packages/hearsay/src/features/payloads/protocol/messages.ts'
 import { PAYLOADS_PROTOCOL } from '../../packages/hearsay/src/features/payloads/protocol/protocol.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
+import { MAP_PROTOCOL, MAP_TAGS } from '../../packages/hearsay/src/features/sharded-map/protocol.ts'
 import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
 import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
 import { STORES_TAGS } from '../../packages/hearsay/src/features/store/protocol/messages.ts'
@@ -470,6 +471,10 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     records: bytes,
   }),
   ...[RING_TAGS.ping, RING_TAGS.pong, RING_TAGS.unreachable].map((tag) => of(RING_PROTOCOL, tag, {})),
+  of(MAP_PROTOCOL, MAP_TAGS.exchange, {
+    requests: few(fc.record({ id: uint, map: topic, key: topic, trace: topic, batch: bytes })),
+    replies: few(fc.record({ id: uint, status: uint, body: bytes })),
+  }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),

@@ -82,7 +82,7 @@ export function encodeUtf8(text: string): Uint8Array {
 
 /** Returns whether `text` contains an unpaired surrogate. Such a string may change when it is encoded and decoded. */
 export function hasLoneSurrogate(text: string): boolean {
-  return /\p{Surrogate}/u.test(text)
+  return /[\ud800-\udfff]/.test(text) && /\p{Surrogate}/u.test(text) // the first test is several times faster
 }
 
 function isEscapedByte(unit: number): boolean {

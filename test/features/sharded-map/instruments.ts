@@ -50,13 +50,8 @@ export async function instrumented<R>(seed: number, run: () => Promise<R>): Prom
       const availability = availabilityOf(id)
       return note(availability, `owner: ${availability}`)
     }),
-    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit, isLazy) =>
-      write(
-        shard,
-        change,
-        (isDone) => note(onCommit?.(isDone), isDone ? 'write: committed' : 'write: aborted'),
-        isLazy,
-      ),
+    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit, mode) =>
+      write(shard, change, (isDone) => note(onCommit?.(isDone), isDone ? 'write: committed' : 'write: aborted'), mode),
     ),
     wrap(Link.prototype, 'onHeader', (_, onHeader, header) =>
       note(onHeader(header), `link: ${['plain', 'probe', 'resend', 'lazy'][header.kind]}`),

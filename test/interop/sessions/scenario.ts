@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { PeerServer } from '../../support/peer-server.ts'
 import { builtScript } from '../../support/project.ts'
 import { tracked } from '../../support/tracked-child.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import type { Started } from './server-process.ts'
 
 /** What the clients have seen. */
@@ -13,6 +14,8 @@ export interface Observations {
   readonly problems: string[]
   /** The longest that a request to a living process took. */
   slowestMs: number
+  /** The sessions that the anonymous client has created. */
+  anonymous: number
 }
 
 interface Server extends Started {
@@ -25,17 +28,31 @@ interface Server extends Started {
 /** The result of a request whose server was killed, so that it may have taken effect or not. */
 const UNKNOWN = Symbol('unknown')
 const USERS = 50
+const FLOOD = 2000
+/** The anonymous client's sessions need several times the memory that a map gets on such a heap. */
+const ANONYMOUS = { count: 6000, url: 'x'.repeat(1800), heapMiB: 64 }
+/** The limit of 100 ms is checked in virtual time. This one only tells a late backup from none. */
+const FORGOTTEN_MS = 2000
 
-/** Runs three servers under load. Each round replaces each server gracefully, and then kills each in turn. */
+/**
+ * Runs three servers under load. Each round replaces each server gracefully, and then kills each in turn. Then come the
+ * hostile clients, and a server that blocks.
+ */
 export async function runScenario(backend: 'hearsay' | 'redis', rounds: number): Promise<Observations> {
   await using redis = backend === 'redis' ? await PeerServer.start('redis-server') : undefined
-  const seen: Observations = { requests: 0, logouts: 0, problems: [], slowestMs: 0 }
+  const seen: Observations = { requests: 0, logouts: 0, problems: [], slowestMs: 0, anonymous: 0 }
   const children: ChildProcess[] = []
   const servers: Server[] = []
+  let killedAt = -Infinity
+  let deployedAt = 0
+  let isDeploying = false
   const start = async (): Promise<void> => {
     const address = redis?.address ?? servers.map((server) => server.address).join()
     const child = tracked(
-      fork(builtScript('test/interop/sessions/server-process.js'), [backend, address], { silent: true }),
+      fork(builtScript('test/interop/sessions/server-process.js'), [backend, address], {
+        silent: true,
+        execArgv: [`--max-old-space-size=${ANONYMOUS.heapMiB}`],
+      }),
     )
     children.push(child)
     const [started] = (await once(child, 'message', { signal: AbortSignal.timeout(60_000) })) as [Started]
@@ -48,6 +65,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     try {
       const response = await fetch(`http://127.0.0.1:${server.port}${path}`, { headers: { cookie: user.cookie ?? '' } })
       const body = await response.text()
+      if (response.status === 429) return 'limited'
       if (!response.ok) throw new Error(`${response.status} ${body.slice(0, 400)}`)
       user.cookie ??= response.headers.get('set-cookie')?.split(';')[0]
       seen.slowestMs = Math.max(seen.slowestMs, performance.now() - startedAt)
@@ -75,17 +93,81 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     seen.logouts = loggedOut.push(user)
     await expectUser(user, null, 'a logout was undone')
   }
-  /** Counts for one client, whose only uncertain requests are those to a killed server. */
+  /** Counts for one client. A kill may forget its latest requests, or leave one of them uncertain. */
   const counter = (client: string): (() => Promise<void>) => {
-    let last = 0
+    let answers: { readonly at: number; readonly count: number }[] = []
     let uncertain = 0
     return async () => {
+      const sentAt = performance.now()
       const count = await get(`/count?client=${client}`)
       if (typeof count !== 'number') return void uncertain++
-      if (count <= last || count > last + 1 + uncertain) seen.problems.push(`a count went from ${last} to ${count}`)
-      uncertain -= count - last - 1
-      last = count
+      const last = answers.at(-1)?.count ?? 0
+      const mayHaveForgotten = !isDeploying || sentAt < deployedAt
+      const lowest =
+        (mayHaveForgotten ? answers.findLast(({ at }) => at < killedAt - FORGOTTEN_MS) : answers.at(-1))?.count ?? 0
+      if (count <= lowest || count > last + 1 + uncertain) seen.problems.push(`a count went from ${last} to ${count}`)
+      uncertain -= Math.max(0, count - last - 1)
+      answers = [...answers.filter((answer) => answer.count < count), { at: performance.now(), count }]
     }
+  }
+  /** With the default timeout, a server may count by itself for a moment. The total must be exact all the same. */
+  const deploy = async (client: string, replaceServers: () => Promise<void>): Promise<void> => {
+    let sent = 0
+    const count = async (): Promise<void> => {
+      for (; isDeploying; await sleep(10)) {
+        const shown = await get(`/usual?client=${client}`)
+        if (Number(shown) > ++sent + 1) seen.problems.push(`${sent} requests were counted as ${String(shown)}`)
+      }
+    }
+    isDeploying = true
+    deployedAt = performance.now()
+    await Promise.all([count(), replaceServers().finally(() => (isDeploying = false))])
+    await waitUntil(`a deploy has kept all ${sent} counts`, async () => (await get(`/total?client=${client}`)) === sent)
+  }
+  const replace = async (isKill: boolean): Promise<void> => {
+    for (let i = 0; i < 3; i++) {
+      if (!isKill) await start()
+      const server = servers.shift() as Server
+      if (!isKill) while (server.running > 0) await sleep(5) // as a load balancer drains it
+      server.isKilled = isKill
+      if (isKill) killedAt = performance.now()
+      server.child.kill(isKill ? 'SIGKILL' : 'SIGTERM')
+      const [code] = (await once(server.child, 'exit')) as [number | null]
+      if (isKill) await start()
+      else if (code !== 0) seen.problems.push(`a graceful stop exited with ${code}`)
+    }
+  }
+  const inParallel = async (width: number, count: number, action: () => Promise<unknown>): Promise<unknown[]> => {
+    const results: unknown[] = []
+    let started = 0
+    const work = async (): Promise<void> => {
+      while (started++ < count) results.push(await action())
+    }
+    await Promise.all(Array.from({ length: width }, work))
+    return results
+  }
+  const attack = async (): Promise<void> => {
+    const passed = (await inParallel(100, FLOOD, () => get('/limited?client=flood'))).filter((one) => one !== 'limited')
+    // A server that a busy machine has made slow leaves each of the others its own limit.
+    if (passed.length < 100 || passed.length > 300)
+      seen.problems.push(`${passed.length} requests passed a limit of 100`)
+    await inParallel(100, 300, () => stayLoggedIn(0))
+    await get('/block')
+  }
+  /** A full map refuses new sessions, so the other users are those who have one. */
+  const fill = async (): Promise<void> => {
+    const change = async (i: number): Promise<void> => {
+      const code = await get(`/remember?url=${'y'.repeat(i % 500)}`, loggedIn[i % USERS])
+      if (code !== null) seen.problems.push(`a user could not change a session: ${String(code)}`)
+    }
+    const codes = new Set<unknown>([null, 'ERR_STORE_FULL'])
+    let i = 0
+    await inParallel(20, ANONYMOUS.count, async () => {
+      const code = await get(`/remember?url=${ANONYMOUS.url}`)
+      if (code === null) seen.anonymous++
+      if (!codes.has(code)) seen.problems.push(`a new session failed with ${String(code)}`)
+      if (++i % 20 === 0) await Promise.all([change(i / 20), stayLoggedIn(i / 20)])
+    })
   }
   const stop = new AbortController()
   const repeat = async (action: (i: number) => Promise<void>): Promise<void> => {
@@ -97,19 +179,16 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     const load = Promise.all(
       [stayLoggedIn, stayLoggedIn, logOut, logOut, ...'abcdef'.split('').map(counter)].map(repeat),
     )
-    for (let step = 0; step < 6 * rounds; step++) {
-      const isKill = step % 6 >= 3
-      if (!isKill) await start()
-      const server = servers.shift() as Server
-      if (!isKill) while (server.running > 0) await sleep(5) // as a load balancer drains it
-      server.isKilled = isKill
-      server.child.kill(isKill ? 'SIGKILL' : 'SIGTERM')
-      const [code] = (await once(server.child, 'exit')) as [number | null]
-      if (isKill) await start()
-      else if (code !== 0) seen.problems.push(`a graceful stop exited with ${code}`)
+    for (let round = 0; round < rounds; round++) {
+      await deploy(`round-${round}`, () => replace(false))
+      await replace(true)
     }
+    await attack()
     stop.abort()
     await load
+    await fill()
+    if (servers.some(({ child }) => (child.exitCode ?? child.signalCode) !== null))
+      seen.problems.push('a server has died')
     for (let i = 0; i < USERS; i++) await stayLoggedIn(i)
     for (const user of loggedOut) await expectUser(user, null, 'a logout was undone later')
     return seen

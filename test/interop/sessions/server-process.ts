@@ -1,7 +1,7 @@
 /** A web server with sessions and a rate limit, set up as the guide says. Arguments: `hearsay` or `redis`, and an address. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
-import { callbackify } from 'node:util'
+import { RedisStore as RedisSessions } from 'connect-redis'
 import express from 'express'
 import { rateLimit, type Store } from 'express-rate-limit'
 import session from 'express-session'
@@ -9,7 +9,8 @@ import { createNode, handleShutdown } from 'hearsay'
 import { RateLimitStore } from 'hearsay/express-rate-limit'
 import { SessionStore } from 'hearsay/express-session'
 import { shardedMap } from 'hearsay/plugins'
-import { Redis } from 'ioredis'
+import { RedisStore as RedisLimits } from 'rate-limit-redis'
+import { createClient } from 'redis'
 
 /** The message that the server sends when it is ready. */
 export interface Started {
@@ -22,19 +23,35 @@ const [backend, address = ''] = process.argv.slice(2)
 const app = express()
 const server = app.listen(0, '127.0.0.1')
 await once(server, 'listening')
-const { sessions, limits, seed } = backend === 'redis' ? useRedis() : await useHearsay()
+const { sessions, limits, seed } = backend === 'redis' ? await useRedis() : await useHearsay()
 
-const limiter = rateLimit({
-  store: limits,
-  windowMs: HOUR_MS,
-  limit: 1e9,
-  keyGenerator: ({ query }) => query['client'] as string,
+/** Counts by the parameter `client`. */
+function limiter(store: Store, limit = 1e9): express.RequestHandler {
+  return rateLimit({ store, windowMs: HOUR_MS, limit, keyGenerator: ({ query }) => query['client'] as string })
+}
+
+const showCount: express.RequestHandler = (request, response) =>
+  void response.json(Reflect.get(request, 'rateLimit').used)
+const usual = limits('usual')
+app.get('/count', limiter(limits('patient', 60_000)), showCount)
+app.get('/usual', limiter(usual), showCount)
+app.get(
+  '/total',
+  async ({ query }, response) => void response.json((await usual.get?.(query['client'] as string))?.totalHits),
+)
+app.get('/limited', limiter(limits('limited'), 100), showCount)
+app.get('/block', (_, response) => {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000)
+  response.json(null)
 })
-app.get('/count', limiter, (request, response) => void response.json(Reflect.get(request, 'rateLimit').used))
 app.use(
   session({ store: sessions, secret: 'test', resave: false, saveUninitialized: false, cookie: { maxAge: HOUR_MS } }),
 )
 app.get('/login', (request, response) => void response.json(Object.assign(request.session, { user: 'asha' }).user))
+app.get('/remember', ({ query, session: current }, response) => {
+  Object.assign(current, { returnTo: query['url'] })
+  current.save((error?: { code: string }) => response.json(error?.code ?? null))
+})
 app.get('/logout', (request, response, next) =>
   request.session.destroy((error) => (error ? next(error) : response.json(null))),
 )
@@ -46,7 +63,7 @@ process.send?.({ port: (server.address() as AddressInfo).port, address: seed } s
 
 interface Stores {
   readonly sessions: session.Store
-  readonly limits: Store
+  readonly limits: (prefix: string, timeoutMs?: number) => Store
   readonly seed: string
 }
 
@@ -56,32 +73,20 @@ async function useHearsay(): Promise<Stores> {
   const maps = [node.shardedMap('sessions'), node.shardedMap('limits')] as const
   handleShutdown(node, { server })
   await Promise.all(maps.map((map) => map.ready()))
-  return { sessions: new SessionStore(maps[0]), limits: new RateLimitStore(maps[1]), seed: node.address }
+  return {
+    sessions: new SessionStore(maps[0]),
+    limits: (prefix, timeoutMs) => new RateLimitStore(maps[1], { prefix, timeoutMs }),
+    seed: node.address,
+  }
 }
 
-/** The commands that connect-redis and rate-limit-redis send. */
-function useRedis(): Stores {
-  const redis = new Redis(`redis://${address}`)
-  const reply = (work: Promise<unknown>, callback?: (error: unknown, result?: never) => void): void =>
-    callbackify(() => work as Promise<never>)(callback ?? (() => {}))
-  class RedisStore extends session.Store {
-    get: session.Store['get'] = (id, callback) =>
-      reply(
-        redis.get(id).then((json) => JSON.parse(json ?? 'null')),
-        callback,
-      )
-    set: session.Store['set'] = (id, data, callback) =>
-      reply(redis.set(id, JSON.stringify(data), 'PX', HOUR_MS), callback)
-    destroy: session.Store['destroy'] = (id, callback) => reply(redis.del(id), callback)
-    override touch(id: string, _: unknown, callback?: () => void): void {
-      reply(redis.pexpire(id, HOUR_MS), callback)
-    }
-  }
-  const counts: Store = {
-    increment: async (key) => ({ totalHits: await redis.incr(key), resetTime: undefined }),
-    decrement: () => {},
-    resetKey: () => {},
-  }
+async function useRedis(): Promise<Stores> {
+  const client = await createClient({ url: `redis://${address}` }).connect()
+  const sendCommand = (...command: string[]): Promise<string> => client.sendCommand(command)
   process.on('SIGTERM', () => server.close(() => process.exit()))
-  return { sessions: new RedisStore(), limits: counts, seed: address }
+  return {
+    sessions: new RedisSessions({ client }),
+    limits: (prefix) => new RedisLimits({ prefix, sendCommand }),
+    seed: address,
+  }
 }

@@ -1,22 +1,35 @@
 import { runScenario } from '../../interop/sessions/scenario.ts'
+import { runInVirtualTime } from '../../interop/sessions/virtual-time.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 
 const ROUNDS = { small: 1, full: 5 }
+const SEEDS = { small: 3, full: 30 }
+const MAX_WAIT_MS = 250
 
 /** Runs express-session and express-rate-limit on three processes. Redis is the control, and is never killed. */
 export const check: Check = {
   name: 'sessions',
-  title: 'sessions and rate limits are exact through a rolling deploy, and through kill -9 of each process in turn',
+  title: 'sessions and rate limits survive a rolling deploy, kill -9, hostile clients and a server that blocks',
   smallTimeoutMs: 600_000, // it starts 18 processes, which is slow beside other tests
   async run(size, report) {
+    let longestMs = 0
+    for (let seed = 1; seed <= SEEDS[size]; seed++) {
+      report.progress(`virtual time, seed ${seed}`)
+      const { slowestMs, problems } = await runInVirtualTime(seed)
+      longestMs = Math.max(longestMs, slowestMs)
+      report.expect(problems.size === 0, `seed ${seed}: ${[...problems].slice(0, 5).join('; ')}`)
+    }
+    report.figure('slowest unchanged session beside a blocked server, in virtual time', longestMs, 'ms')
+    report.expect(longestMs <= MAX_WAIT_MS, `a request that did not change its session took ${longestMs} ms`)
     if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
     for (const backend of ['redis', 'hearsay'] as const) {
       report.progress(backend)
-      const { requests, logouts, slowestMs, problems } = await runScenario(backend, ROUNDS[size])
+      const { requests, logouts, slowestMs, anonymous, problems } = await runScenario(backend, ROUNDS[size])
       report.figure(`requests (${backend})`, requests)
       report.figure(`logouts (${backend})`, logouts)
       report.figure(`slowest request (${backend})`, slowestMs, 'ms')
+      report.figure(`anonymous sessions (${backend})`, anonymous)
       report.expect(logouts > 0, `${backend}: no logout has run`)
       report.expect(
         problems.length === 0,

@@ -1,4 +1,6 @@
-import { cache, ring, store } from '../../../packages/hearsay/src/plugins.ts'
+import { RateLimitStore } from '../../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
+import { SessionStore } from '../../../packages/hearsay/src/adapters/express-session/index.ts'
+import { cache, ring, type ShardedMap, shardedMap, store } from '../../../packages/hearsay/src/plugins.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { VirtualHost } from '../../../packages/hearsay/src/testing/virtual-host.ts'
 import { VirtualSocket } from '../../../packages/hearsay/src/testing/virtual-tcp.ts'
@@ -23,9 +25,13 @@ const RECORDED = {
   'message of 1 KiB, every node publishing': { datagrams: 0, writes: 7.03, bytes: 7647, timers: 1.56 },
   'message of 1 KiB, one node publishing': { datagrams: 0.66, writes: 7.49, bytes: 7637, timers: 3.66 },
   'burst of 100 messages of 100 bytes': { datagrams: 1.26, writes: 9.38, bytes: 71_262, timers: 6.11 },
-  'request of 1 KiB': { datagrams: 0, writes: 2.02, bytes: 2116, timers: 3.11 },
-  'request of 1 MB': { datagrams: 0, writes: 34.98, bytes: 2_000_870, timers: 11.78 },
-  'ring request': { datagrams: 0, writes: 1.78, bytes: 101, timers: 1.75 },
+  'request of 1 KiB': { datagrams: 0, writes: 2.02, bytes: 2116, timers: 1.1 },
+  'request of 1 MB': { datagrams: 0, writes: 34.98, bytes: 2_000_870, timers: 9.8 },
+  'ring request': { datagrams: 0, writes: 1.78, bytes: 109, timers: 1.36 },
+  'map read': { datagrams: 0, writes: 1.55, bytes: 69, timers: 1.13 },
+  'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
+  'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 51.54 },
+  'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 341, timers: 3.63 },
   'cache invalidation': { datagrams: 14, writes: 0, bytes: 1051, timers: 2 },
   'store write of 1 KiB': { datagrams: 0, writes: 8.6, bytes: 7746, timers: 3.71 },
 } satisfies Record<string, Counts>
@@ -54,6 +60,31 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
       const counters = node.ring('counters', { handle: () => 1 })
       await counters.ready()
       return (index) => counters.request(`key ${index}`, 1)
+    },
+  },
+  'map read': { perSecond: 100, open: (node) => withMap(node, (map, index) => map.get(`key ${index}`)) },
+  'map write of 1 KiB': {
+    perSecond: 100,
+    open: (node) => withMap(node, (map, index) => map.set(`key ${index}`, PAYLOAD)),
+  },
+  'burst of 64 map reads': {
+    perSecond: 10,
+    open: (node) =>
+      withMap(node, (map, index) => Promise.all(Array.from({ length: 64 }, (_, i) => map.get(`${index} ${i}`)))),
+  },
+  'web request with a rate limit and a session': {
+    perSecond: 100,
+    async open(node) {
+      const maps = [node.shardedMap('limits'), node.shardedMap('sessions')] as const
+      const limits = new RateLimitStore(maps[0])
+      const sessions = new SessionStore(maps[1])
+      await Promise.all(maps.map((map) => map.ready()))
+      return async (index) => {
+        const user = `user ${index % 100}`
+        await limits.increment(user)
+        const session = await sessions.get(user)
+        await (session === null ? sessions.set(user, {}) : sessions.touch(user, session))
+      }
     },
   },
   'cache invalidation': {
@@ -97,12 +128,21 @@ export const check: Check = {
 }
 
 function createNetwork() {
-  return virtualNetwork({ seed: 1, trace: 'off', plugins: [cache(), ring(), store()] })
+  return virtualNetwork({ seed: 1, trace: 'off', plugins: [cache(), ring(), shardedMap(), store()] })
 }
 
 function publisher(node: Node, messages: number, bytes: number = PAYLOAD.length): () => unknown {
   const topic = node.topic('events').on('message', () => {})
   return () => Promise.all(Array.from({ length: messages }, () => topic.publish(PAYLOAD.subarray(0, bytes))))
+}
+
+async function withMap(
+  node: Node,
+  run: (map: ShardedMap, index: number) => unknown,
+): Promise<(index: number) => unknown> {
+  const map = node.shardedMap('map')
+  await map.ready()
+  return (index) => run(map, index)
 }
 
 function caller(node: Node, payload: Uint8Array): () => unknown {

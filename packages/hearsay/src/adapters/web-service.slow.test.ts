@@ -100,7 +100,7 @@ describe('the session store', () => {
     const map = node.shardedMap('sessions')
     const { host } = Reflect.get(map, 'ring').context
     expect(host).toBeInstanceOf(VirtualHost)
-    host.maxHeapBytes = 8_000_000
+    host.maxHeapBytes = 10_000_000
     node.shardedMap('limits')
     const store = new SessionStore(map)
     await net.settle(store.set('id', fresh()))

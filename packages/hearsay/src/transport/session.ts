@@ -24,6 +24,8 @@ export const TICKS_PER_TIMEOUT = 4
 const IDLE_MS = 60_000
 /** A connection counts as quiet after this long without a write. */
 const QUIET_MS = 20
+/** A connection counts as busy for this long after a write. Waiting for the next turn then saves more than it costs. */
+const BUSY_MS = 2
 /** How long to hold messages from an unknown or failed sender. The sender may become a live member in that time. */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
@@ -206,15 +208,15 @@ export class Session implements ConnectionListener, Recipient {
     this.#isFlushScheduled = false
     if (isFinal) this.#sending?.ignoreWindows()
     if (connection === undefined) return
-    const mayWrite = (): boolean => (connection.isWritable && !connection.socket.hasFailed) || isFinal
     const now = host.now()
-    while (mayWrite()) {
+    while ((connection.isWritable && !connection.socket.hasFailed) || isFinal) {
       const needsAck = this.#fillRecord(connection.socket.takeAck(now))
       if (record.length === 0) break
       counters.packetsSent++
       counters.connectionPacketsSent++
       connection.write(record.view())
       if (needsAck) connection.socket.expectAck()
+      if (!this.hasUnsent && !this.#mustCredit) break
     }
     this.#flushedAt = now
     this.#bytesSinceFlush = 0
@@ -533,9 +535,9 @@ export class Session implements ConnectionListener, Recipient {
   #flushSoon(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
-    const isQuiet = this.#pool.context.host.now() - this.#flushedAt > QUIET_MS
-    this.#mustCredit ||= isQuiet // saves an occasional exchange a record of its own
-    this.#pool.flushSoon(this, isQuiet)
+    const idleMs = this.#pool.context.host.now() - this.#flushedAt
+    this.#mustCredit ||= idleMs > QUIET_MS // saves an occasional exchange a record of its own
+    this.#pool.flushSoon(this, idleMs > BUSY_MS)
   }
 
   /**

@@ -5,6 +5,8 @@ import * as fastify from 'hearsay/fastify'
 import * as graphql from 'hearsay/graphql-subscriptions'
 import * as grpc from 'hearsay/grpc'
 import * as http from 'hearsay/http'
+import * as fastifyLimit from 'hearsay/fastify-rate-limit'
+import * as throttler from 'hearsay/nestjs-throttler'
 import * as keyv from 'hearsay/keyv'
 import * as unstable from 'hearsay/unstable'
 import * as reconcile from 'hearsay-extras/reconcile'
@@ -16,9 +18,20 @@ import { exercise } from './app.cjs'
 // No top-level await, so that this file can also be bundled as CommonJS.
 void exercise(hearsay, testing, plugins).then(() => {
   if (
-    [bentocache, rateLimit, fastify, graphql, grpc, http, keyv, unstable, reconcile, extras].every(
-      (module) => Object.keys(module).length > 0,
-    )
+    [
+      bentocache,
+      rateLimit,
+      fastifyLimit,
+      throttler,
+      fastify,
+      graphql,
+      grpc,
+      http,
+      keyv,
+      unstable,
+      reconcile,
+      extras,
+    ].every((module) => Object.keys(module).length > 0)
   )
     console.log('ok')
 })

@@ -115,7 +115,10 @@ class Request implements Batch {
     this.key = this.first.key
     this.shard = shardOf(this.key)
     this.queue = queue
-    for (const group of groups) for (const call of group) call.request = (this.calls++, this)
+    for (const group of groups) {
+      this.calls += group.length
+      for (const call of group) call.request = this
+    }
   }
 
   get first(): Call {
@@ -286,12 +289,18 @@ export class MapClient {
     const owner = context.ownership.placement.owner(shard)?.name
     if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
     const self = context.ownership.self.name
-    const holders = backups?.replication.primary.view?.holdersOf(shard).map(({ name }) => name) ?? []
-    const left = [holders.includes(self) ? self : owner, owner, ...holders].filter(
-      (name): name is string =>
-        name !== undefined && !refusals.includes(name) && !attempts.some(({ member }) => member === name),
-    )
-    return left.find((name) => !this.#isSlow(name)) ?? left[0]
+    const holders = backups?.replication.primary.view?.holdersOf(shard) ?? []
+    let best: string | undefined
+    let bestRank = 0
+    for (let i = -1; i < holders.length; i++) {
+      const name = i < 0 ? owner : holders[i]?.name
+      if (name === undefined || refusals.includes(name) || attempts.some(({ member }) => member === name)) continue
+      const rank = name === self ? 3 : this.#isSlow(name) ? 1 : 2
+      if (rank <= bestRank) continue
+      best = name
+      bestRank = rank
+    }
+    return best
   }
 
   #isSlow(member: string): boolean {

@@ -2,7 +2,7 @@ import type { OpenRing } from '../ring/index.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient, MOVING_MS } from './client.ts'
 import { applyCount, type Count, RecentCounts } from './count.ts'
 import type { MapService } from './map-service.ts'
-import { COUNTS, type Operation, readSum } from './wire.ts'
+import { COUNTS, type Operation, readSum, roundTtl } from './wire.ts'
 
 /** A count, and the time until its window ends. */
 export interface Sum {
@@ -97,7 +97,7 @@ export class Counters {
       backlog.addition = isReplacement ? undefined : combine(before && backlog.addition, operation)
     }
     const shown = kind === COUNTS.reset ? before : after
-    return shown && { value: shown.value, ttlMs: Math.ceil(shown.expiresAt - now) }
+    return shown && { value: shown.value, ttlMs: roundTtl(shown.expiresAt - now) }
   }
 
   /** Sends the rest of a key's backlog. Counts whose window has ended are left out. */

@@ -19,7 +19,7 @@ export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
 
 /** The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application. */
-const HEAP_SHARE = 1 / 4
+const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 const { weight, tags, requireQuorum, codec, backups, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = { codec, backups, maxBytes: integers(1), weight, tags, requireQuorum, signal }

@@ -45,8 +45,11 @@ import {
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
-/** By what share the sessions that exist may exceed `maxBytes`, so that new ones cannot keep them from changing. */
-const SESSION_EXCESS = 0.25
+/**
+ * By what share the sessions that exist may exceed `maxBytes`, so that new ones cannot keep them from changing. A failover
+ * among three members takes 0.5 of that.
+ */
+const SESSION_EXCESS = 0.6
 /** A longer value is not a number, and is not decoded to find that out. */
 const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
@@ -117,7 +120,7 @@ export class MapService implements Service {
     if (!isOwner && !backups.replication.isReadable(id, allowsPending)) return undefined
     const shard = backups.table.get(id)
     // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
-    const skipsPending = !allowsPending && shard?.pending !== undefined && shard.lastWrite(key)?.isLazy !== true
+    const skipsPending = !allowsPending && shard?.pending !== undefined && shard.lastWrite(key)?.mode !== 'lazy'
     const entry = skipsPending ? shard.copy.get(key) : shard?.get(key)
     const now = host.elapsed()
     const hasExpired = entry !== undefined && entry.expiresAt <= now
@@ -231,7 +234,8 @@ export class MapService implements Service {
     const { view, writer: author, version } = last ?? first
     const entries = entry === stored ? [] : [[key, entry] as const]
     const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
-    this.#ring.context.run(() => backups.replication.primary.write(shard, change, undefined, isLazyBatch))
+    const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
+    this.#ring.context.run(() => backups.replication.primary.write(shard, change, undefined, mode))
     return response
   }
 
@@ -258,7 +262,7 @@ export class MapService implements Service {
     const backups = this.#backups
     const { replication, awaited } = backups
     const { change } = replication
-    const lazy = [...replication.primary.busy].filter(({ pending }) => pending?.some((write) => write.isLazy))
+    const lazy = [...replication.primary.busy].filter(({ pending }) => pending?.some(({ mode }) => mode === 'lazy'))
     if (lazy.length > 0) await Promise.all(lazy.map(async ({ id }) => backups.committed(id))) // they have been answered
     if (replication.change !== change) return NOTHING
     if (!(change.isRestored || change.isBlocked) || !ownership.isReady || !ownership.isInTerm) return NOTHING
@@ -392,6 +396,11 @@ export class MapService implements Service {
   decode(bytes: Uint8Array): unknown {
     return decodeValue(this.codec, bytes, this.#valueName)
   }
+}
+
+/** Returns whether a write comes from a store, which reads with `peek`. */
+function isOfStore({ type }: Operation): boolean {
+  return type === OPERATIONS.save || type === OPERATIONS.renew || type === OPERATIONS.cache
 }
 
 function liveKeys(copy: ShardCopy, now: number): string[] {

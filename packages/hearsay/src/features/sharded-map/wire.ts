@@ -203,7 +203,12 @@ export function readOutcomes({ status, body }: Reply, { sequence, operations }: 
 
 /** Writes a time that is above 0, or infinite. */
 export function writeTtl(into: ByteWriter, ttlMs: number): void {
-  into.integer(ttlMs === Number.POSITIVE_INFINITY ? 0 : Math.ceil(ttlMs))
+  into.integer(ttlMs === Number.POSITIVE_INFINITY ? 0 : roundTtl(ttlMs))
+}
+
+/** Rounds up, but not the error of `now + ttlMs - now`, which would add a second to a `Retry-After`. */
+export function roundTtl(ttlMs: number): number {
+  return Math.max(1, Math.ceil(ttlMs - 0.01))
 }
 
 /** @throws {DecodeError} */

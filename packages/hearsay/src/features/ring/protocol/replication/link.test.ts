@@ -36,7 +36,7 @@ it('delivers each record once and in order, and confirms it only then, whichever
     }
     for (let tick = 0; tick < 200; tick++) {
       const record = records[tick]
-      if (record !== undefined) a.link.send(record, { state: 'pending', isLazy: false, onStored: () => confirmed++ })
+      if (record !== undefined) a.link.send(record, { state: 'pending', mode: 'normal', onStored: () => confirmed++ })
       deliver(a, b)
       deliver(b, a)
       expect(confirmed).toBeLessThanOrEqual(received.length)

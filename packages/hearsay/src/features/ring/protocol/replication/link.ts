@@ -17,11 +17,17 @@ export interface Participant extends Proposal {
   done: Phase
 }
 
+/**
+ * - `normal`: the backups get the write at once, and later hear that it has committed, which they need to serve reads.
+ * - `quiet`: they hear that only with the next write, because the readers do not wait for it.
+ * - `lazy`: the write has been answered already, and is also sent only at the next tick.
+ */
+export type WriteMode = 'normal' | 'quiet' | 'lazy'
+
 /** A write, as a link sees it. */
 export interface SentWrite {
   state: 'pending' | 'committed' | 'aborted'
-  /** Whether nobody waits for it. */
-  readonly isLazy: boolean
+  readonly mode: WriteMode
   /** Called when one more member has it. */
   onStored(): void
 }
@@ -121,7 +127,7 @@ export class Link {
       this.#copyBytes += records.length - length
     }
     if (write !== undefined && writes.push(write) === 1) this.#uncommitted.push({ sequence, writes })
-    this.#open.isLazy &&= write?.isLazy === true && this.#owner.wakeLater()
+    this.#open.isLazy &&= write?.mode === 'lazy' && this.#owner.wakeLater()
     if (!this.#open.isLazy) this.#owner.wake()
   }
 
@@ -207,7 +213,7 @@ export class Link {
     for (let first; (first = this.#uncommitted.first) !== undefined; this.#uncommitted.shift()) {
       if (first.sequence > this.acknowledged || !first.writes.every((write) => this.#owner.isFinal(write))) break
       this.#finalUpTo = first.sequence
-      isNews ||= first.writes.some(({ isLazy }) => !isLazy)
+      isNews ||= first.writes.some(({ mode }) => mode === 'normal')
     }
     return isNews
   }

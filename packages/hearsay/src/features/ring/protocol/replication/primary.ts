@@ -1,7 +1,7 @@
 import { invariant } from '../../../../core/invariant.ts'
 import type { Placement } from '../placement.ts'
 import type { Outages } from './history.ts'
-import type { Link, Participant } from './link.ts'
+import type { Link, Participant, WriteMode } from './link.ts'
 import {
   type Change,
   type Dot,
@@ -118,7 +118,7 @@ export class Primary {
 
   /** Gives a shard up. Its pending writes may still take effect, through a backup that has them. */
   demote(shard: Shard): void {
-    this.#abortWrites(shard, shard.pending?.some(({ isLazy }) => isLazy) === true) // those have been acknowledged
+    this.#abortWrites(shard, shard.pending?.some(({ mode }) => mode === 'lazy') === true) // those have been acknowledged
     shard.enter('backup')
     shard.backups = []
     shard.writer = undefined
@@ -145,8 +145,7 @@ export class Primary {
     return { view: shard.preparedIn, writer: shard.writer, version }
   }
 
-  /** @param isLazy - Whether the response is sent at once, so that the backups may get the write at the next tick. */
-  write(shard: Shard, change: Change, onCommit?: OnCommit, isLazy = false): void {
+  write(shard: Shard, change: Change, onCommit?: OnCommit, mode: WriteMode = 'normal'): void {
     const { id, latest: base, backups } = shard
     invariant(change.version >= base.version, 'the version of a shard never decreases')
     let awaited = backups.length
@@ -154,7 +153,7 @@ export class Primary {
     let growth = 0
     for (const [key, entry] of change.entries) growth += sizeOf(key, entry) - sizeOf(key, shard.get(key))
     const callbacks = onCommit === undefined ? [] : [onCommit]
-    const write: Write = { change, state: 'pending', isLazy, bytes: shard.bytes + growth, growth, callbacks, onStored }
+    const write: Write = { change, state: 'pending', mode, bytes: shard.bytes + growth, growth, callbacks, onStored }
     shard.push(write)
     this.pending.writes++
     this.pending.bytes += Math.max(0, growth)

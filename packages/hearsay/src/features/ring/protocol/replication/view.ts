@@ -28,6 +28,8 @@ export class View implements Ballot {
   readonly digest: number
   readonly members: readonly ViewMember[]
   readonly placement: Placement<ViewMember>
+  /** A request asks for the holders of its shard several times. */
+  #last: { readonly shard: number; readonly holders: readonly ViewMember[] } | undefined
 
   constructor({ number, digest }: Ballot, members: readonly ViewMember[]) {
     this.number = number
@@ -44,7 +46,8 @@ export class View implements Ballot {
    * Returns a shard's owner and its backups. Each backup is the highest-ranking member in another zone, or else on another
    * host, or else anywhere.
    */
-  holdersOf(shard: number): ViewMember[] {
+  holdersOf(shard: number): readonly ViewMember[] {
+    if (this.#last?.shard === shard) return this.#last.holders
     const owner = this.placement.owner(shard)
     if (owner === undefined) return []
     const chosen = [owner]
@@ -63,6 +66,7 @@ export class View implements Ballot {
       if (best === undefined) break
       chosen.push(best)
     }
+    this.#last = { shard, holders: chosen }
     return chosen
   }
 

@@ -1,0 +1,66 @@
+import type { ThrottlerStorage } from '@nestjs/throttler'
+import { expect, it } from 'vitest'
+import { start } from '../../../../test/features/sharded-map/cluster.ts'
+import { createStore, type FastifyStore } from './fastify-rate-limit/index.ts'
+import { ThrottlerStore } from './nestjs-throttler/index.ts'
+import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
+
+it("blocks a client of Nest's throttler for its block duration, and then starts a new window", async () => {
+  const { net, members } = await start(2)
+  const stores: ThrottlerStorage[] = members.map(({ map }) => new ThrottlerStore(map))
+  const seen = []
+  for (const [i, waitMs] of [0, 0, 0, 3500, 2000].entries()) {
+    await net.advance(waitMs)
+    const record = await net.settle((stores[i % 2] as ThrottlerStorage).increment('key', 60_000, 2, 5000, 'default'))
+    seen.push([record.totalHits, record.isBlocked, record.timeToBlockExpire])
+  }
+  expect(seen).toEqual([
+    [1, false, 0],
+    [2, false, 0],
+    [3, true, 5],
+    [4, true, 2],
+    [1, false, 0],
+  ])
+})
+
+it.each([
+  [{}, [1000, 900, 800, 700]],
+  [{ continueExceeding: true }, [1000, 1000, 1000, 1000]],
+  [{ exponentialBackoff: true }, [1000, 1000, 2000, 4000]],
+])("prolongs the window of Fastify's limiter with %o, and counts each route by itself", async (settings, expected) => {
+  const { net, members } = await start(1)
+  const root = new (createStore(members[0].map))({})
+  const route = (url: string): FastifyStore => root.child({ ...settings, routeInfo: { method: 'GET', url } })
+  const incr = (store: FastifyStore) =>
+    net.settle(
+      new Promise<{ current: number; ttl: number } | undefined>((resolve) =>
+        store.incr('ip', (_, result) => resolve(result), 1000, 1),
+      ),
+    )
+  for (const ttl of expected) {
+    expect((await incr(route('/a')))?.ttl).toBeCloseTo(ttl, -1)
+    await net.advance(100)
+  }
+  expect([(await incr(route('/b')))?.current, (await incr(root))?.current]).toEqual([1, 1])
+})
+
+it('gives rate-limiter-flexible all of its operations', async () => {
+  const { net, members } = await start(2)
+  const [a, b] = members.map(
+    ({ map }) => new RateLimiterHearsay({ storeClient: map, points: 3, duration: 10, blockDuration: 60 }),
+  ) as [RateLimiterHearsay, RateLimiterHearsay]
+  const steps = async (): Promise<void> => {
+    expect(await a.get('k')).toBeNull()
+    expect(await a.consume('k', 2)).toMatchObject({ remainingPoints: 1, msBeforeNext: 10_000, isFirstInDuration: true })
+    expect([(await b.reward('k')).consumedPoints, (await b.penalty('k', 2)).consumedPoints]).toEqual([1, 3])
+    await expect(a.consume('k')).rejects.toMatchObject({ consumedPoints: 4, msBeforeNext: 60_000 })
+    expect((await b.get('k'))?.msBeforeNext).toBeCloseTo(60_000, -2)
+    expect([await b.delete('k'), await a.delete('k')]).toEqual([true, false])
+    await a.block('k', 0)
+    await expect(b.consume('k')).rejects.toMatchObject({ msBeforeNext: -1 })
+    await b.set('k', 1, 1)
+    await net.sleep(1001)
+    expect(await a.get('k')).toBeNull()
+  }
+  await net.settle(steps())
+})
