@@ -46,6 +46,7 @@ it.each(['require', 'await import'])('names the version that each feature needs,
   const uses = {
     '@opentelemetry/api': `${load}('hearsay/opentelemetry')`,
     'express-session': `${load}('hearsay/express-session')`,
+    'rate-limiter-flexible': `${load}('hearsay/rate-limiter-flexible')`,
     'socket.io-adapter': `${load}('hearsay/socket.io')`,
     yjs: `${load}('hearsay/yjs')`,
     'prom-client': `(${load}('hearsay/prom-client')).prometheus()`,

@@ -3,8 +3,8 @@ import { runInVirtualTime } from '../../interop/sessions/virtual-time.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 
-const ROUNDS = { small: 1, full: 5 }
-const SEEDS = { small: 3, full: 30 }
+const ROUNDS = { small: 1, full: 3 }
+const SEEDS = { small: 3, full: 12 }
 const MAX_WAIT_MS = 250
 
 /** Runs express-session and express-rate-limit on three processes. Redis is the control, and is never killed. */

@@ -46,10 +46,10 @@ import {
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
 /**
- * By what share the sessions that exist may exceed `maxBytes`, so that new ones cannot keep them from changing. A failover
- * among three members takes 0.5 of that.
+ * In a full map, the sessions that exist may grow by `share` of `maxBytes` on each owner, so that new ones cannot keep them
+ * from changing. That also holds after a failover, until the map is over its limit by `maxExcess` times.
  */
-const SESSION_EXCESS = 0.6
+const RESERVE = { share: 0.25, maxExcess: 1.5 } as const
 /** A longer value is not a number, and is not decoded to find that out. */
 const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
@@ -73,6 +73,8 @@ export class MapService implements Service {
   /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
   readonly #overflow: RecentCounts
   #uses = 0
+  /** How much of the {@link RESERVE} is in use. */
+  #reserveBytes = 0
   #ring!: OpenRing
   #backups!: Backups
   #eviction!: Eviction
@@ -216,10 +218,10 @@ export class MapService implements Service {
             : this.#apply(operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
-          const excess = type === OPERATIONS.save && entry?.isTombstone === false ? SESSION_EXCESS : 0
           const isChecked = type === OPERATIONS.count || (type === OPERATIONS.cache && hasRoom)
-          const refusal = isChecked ? undefined : backups.checkRoom(shard, key, outcome.entry, excess)
-          if (refusal !== undefined) throw refusal
+          const refusal = isChecked ? undefined : backups.checkRoom(shard, key, outcome.entry)
+          if (type === OPERATIONS.save) this.#useReserve(shard, key, entry, outcome.entry, refusal)
+          else if (refusal !== undefined) throw refusal
           entry = outcome.entry
           last = stamp
         }
@@ -237,6 +239,19 @@ export class MapService implements Service {
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
     this.#ring.context.run(() => backups.replication.primary.write(shard, change, undefined, mode))
     return response
+  }
+
+  /** Lets a session that exists change in spite of a refusal. @throws {HearsayError} The refusal. */
+  #useReserve(shard: Shard, key: string, before: Entry | undefined, after: Entry | undefined, refusal?: Error): void {
+    const growth = sizeOf(key, after) - sizeOf(key, before)
+    const exists = before?.isTombstone === false
+    if (refusal === undefined) {
+      this.#reserveBytes = Math.max(0, this.#reserveBytes - Math.abs(growth)) // it has shrunk, or there is room again
+      return
+    }
+    if (!exists || this.#reserveBytes + growth > RESERVE.share * this.maxBytes()) throw refusal
+    if (this.#backups.checkRoom(shard, key, after, RESERVE.maxExcess) !== undefined) throw refusal
+    this.#reserveBytes += growth
   }
 
   /** Evicts what some operations need. Returns whether that has made room for the values of a cache. */
