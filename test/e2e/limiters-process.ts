@@ -48,7 +48,7 @@ const SERVERS: Readonly<Record<string, () => Promise<Server>>> = {
       limiter.consume('client').then(
         () => response.end('ok'),
         (result: { msBeforeNext: number }) =>
-          response.writeHead(429, { 'retry-after': Math.ceil(result.msBeforeNext / 1000) }).end(),
+          response.writeHead(429, { 'retry-after': String(Math.ceil(result.msBeforeNext / 1000)) }).end(),
       )
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')

@@ -89,3 +89,11 @@ export function parseDuration(text: string, unit: DurationUnit): number | undefi
   const value = suffix === undefined ? amount : (amount * UNIT_MS[suffix as keyof typeof UNIT_MS]) / UNIT_MS[unit]
   return Number.isFinite(value) ? value : undefined
 }
+
+/**
+ * Returns an equal string that refers to no longer one. V8 keeps all of a request's header in memory for as long as a part
+ * that was cut from it.
+ */
+export function copyString(text: string): string {
+  return ` ${text}`.slice(1)
+}

@@ -114,7 +114,8 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   const deploy = async (client: string, replaceServers: () => Promise<void>): Promise<void> => {
     let sent = 0
     const count = async (): Promise<void> => {
-      for (; isDeploying; await sleep(10)) {
+      for (; ; await sleep(10)) {
+        if (!isDeploying) return
         const shown = await get(`/usual?client=${client}`)
         if (Number(shown) > ++sent + 1) seen.problems.push(`${sent} requests were counted as ${String(shown)}`)
       }
@@ -158,7 +159,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   const fill = async (): Promise<void> => {
     const change = async (i: number): Promise<void> => {
       const code = await get(`/remember?url=${'y'.repeat(i % 500)}`, loggedIn[i % USERS])
-      if (code !== null) seen.problems.push(`a user could not change a session: ${String(code)}`)
+      if (code !== null) seen.problems.push(`a user could not change a session: ${JSON.stringify(code)}`)
     }
     const codes = new Set<unknown>([null, 'ERR_STORE_FULL'])
     let i = 0

@@ -1,5 +1,5 @@
 import type { ThrottlerStorage } from '@nestjs/throttler'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { start } from '../../../../test/features/sharded-map/cluster.ts'
 import { createStore, type FastifyStore } from './fastify-rate-limit/index.ts'
 import { ThrottlerStore } from './nestjs-throttler/index.ts'
@@ -63,4 +63,51 @@ it('gives rate-limiter-flexible all of its operations', async () => {
     expect(await a.get('k')).toBeNull()
   }
   await net.settle(steps())
+})
+
+it("keeps a client of Nest's throttler blocked when its limit changes", async () => {
+  const { net, members } = await start(1)
+  const store = new ThrottlerStore(members[0].map)
+  const blocks = []
+  for (const limit of [5, 5, 5, 1, 9])
+    blocks.push((await net.settle(store.increment('key', 1000, limit, 60_000, ''))).timeToBlockExpire)
+  expect(blocks).toEqual([0, 0, 0, 60, 60])
+})
+
+describe('rate-limiter-flexible beside a slow server', () => {
+  async function open() {
+    const cluster = await start(3)
+    const limiters = cluster.members.map(
+      ({ map }) => new RateLimiterHearsay({ storeClient: map, points: 3, duration: 10, blockDuration: 600 }),
+    )
+    return { ...cluster, a: limiters[1] as RateLimiterHearsay, b: limiters[2] as RateLimiterHearsay }
+  }
+  const passes = (limiter: RateLimiterHearsay, key: string): Promise<boolean> =>
+    limiter.consume(key).then(Boolean, () => false)
+
+  it('keeps enforcing a ban, and never shortens it', async () => {
+    const { net, members, all, a, b } = await open()
+    await all((key) => a.block(key, 0))
+    net.block(members[0].node, 1000)
+    for (let i = 0; i < 5; i++) expect(await all((key) => passes(b, key))).not.toContain(true)
+    await net.advance(2000)
+    expect(new Set(await all(async (key) => (await a.get(key))?.msBeforeNext))).toEqual(new Set([-1]))
+  })
+
+  it('starts a block if only the sum of the late points is over the limit', async () => {
+    const { net, members, all, a, b } = await open()
+    net.block(members[0].node, 1000)
+    for (const limiter of [a, b, a, b]) await all((key) => passes(limiter, key))
+    await net.advance(20_000)
+    expect(await all((key) => passes(a, key))).not.toContain(true)
+  })
+
+  it('confirms a ban only when it survives the crash of its process', async () => {
+    const { net, members, all, a, b } = await open()
+    net.block(members[0].node, 1000)
+    await all((key) => a.block(key, 3600))
+    net.crash(members[1].node)
+    await net.advance(8000)
+    expect(await all((key) => passes(b, key))).not.toContain(true)
+  })
 })

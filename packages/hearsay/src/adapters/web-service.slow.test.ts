@@ -33,6 +33,10 @@ async function request(store: SessionStore, id: string, how: 'touch' | 'set' = '
   return Reflect.get(data, 'user')
 }
 
+async function load(store: SessionStore, id: string): Promise<session.Session> {
+  return store.createSession({ sessionID: id } as never, (await store.get(id)) as session.SessionData)
+}
+
 /** Returns keys in the shard of `key`. The hash is not secret. */
 function neighborsOf(key: string, count: number, prefix = ''): string[] {
   const shard = shardOf(prefix + key)
@@ -78,6 +82,50 @@ describe('the session store', () => {
     const users = []
     for (const ms of [20_000, 9900, 200]) users.push(await net.advance(ms).then(() => net.settle(request(store, 'id'))))
     expect(users).toEqual(['asha', 'asha', null])
+  })
+
+  it.each([0.9, 1.1, 1.4, 2.1, 50])('does not let a request that ends after %d hours undo a logout', async (hours) => {
+    const { net, members } = await start(1)
+    const store = new SessionStore(members[0].map)
+    await net.settle(store.set('id', lasting(HOUR_MS)))
+    const stream = store.createSession({} as never, (await net.settle(store.get('id'))) as session.SessionData)
+    await net.settle(store.destroy('id'))
+    await net.fastForward(hours * HOUR_MS)
+    expect(await net.settle(store.set('id', Object.assign(stream, { seen: 1 })).then(() => store.get('id')))).toBeNull()
+  })
+
+  it('does not let a request during which its session has ended undo clear()', async () => {
+    const { net, members } = await start(1)
+    const store = new SessionStore(members[0].map)
+    const running = await net.settle(store.set('id', lasting(1000)).then(() => load(store, 'id')))
+    await net.advance(5000)
+    await net.settle(store.clear().then(() => store.set('id', Object.assign(running, { seen: 1 }))))
+    expect(await net.settle(store.get('id'))).toBeNull()
+  })
+
+  it('keeps the last of two saves, if it restores what was loaded while the first is under way', async () => {
+    const { net, members } = await start(2)
+    const store = new SessionStore(members[0].map)
+    const running = await net.settle(
+      store.set('id', { ...lasting(HOUR_MS), busy: false }).then(() => load(store, 'id')),
+    )
+    await net.settle(store.set('id', running))
+    await net.settle(Promise.all([true, false].map((busy) => store.set('id', Object.assign(running, { busy })))))
+    expect(await net.settle(store.get('id'))).toMatchObject({ busy: false })
+  })
+
+  it('lets a touch shorten a session, but not one that was prolonged after it was loaded', async () => {
+    const { net, members } = await start(2)
+    const store = new SessionStore(members[0].map)
+    const early = await net.settle(store.set('id', lasting(10_000)).then(() => load(store, 'id')))
+    await net.advance(1000)
+    await net.settle(store.set('id', lasting(HOUR_MS)).then(() => store.touch('id', early)))
+    await net.advance(20_000)
+    const late = await net.settle(load(store, 'id'))
+    late.cookie.maxAge = 1000
+    await net.settle(store.touch('id', late))
+    await net.advance(1100)
+    expect(await net.settle(store.get('id'))).toBeNull()
   })
 
   // regression: rotating-session-ids-fills-the-map
@@ -155,6 +203,43 @@ describe('a slow server', () => {
     }
   })
 
+  it('ends no session that is used just before its end, and delays no save that only renews it', async () => {
+    const { net, members, all } = await start(3)
+    const store = new SessionStore(members[1].map)
+    const cookie = { originalMaxAge: 60_000, expires: new Date(Date.now() + 50_000) }
+    await all((key) => store.set(key, { cookie }).then(async () => store.set(key, await load(store, key))))
+    await net.advance(58_500)
+    net.block(members[0].node, 3000)
+    const startedAt = net.now
+    await all(async (key) => {
+      const running = (await load(store, key)).touch() as unknown as session.Session
+      running.cookie.originalMaxAge = 59_999 // the clock has ticked within `touch()`
+      await store.set(key, running)
+    })
+    expect(net.now - startedAt).toBeLessThan(250)
+    await net.advance(10_000)
+    expect(await all((key) => store.get(key))).not.toContain(null)
+  })
+
+  it.each(['blocks', 'crashes'])('makes no client that stays below a limit exceed it, if it %s', async (fault) => {
+    const { net, members } = await start(3)
+    const stores = members.slice(1).map(({ map }) => new RateLimitStore(map))
+    for (const store of stores) store.init({ windowMs: 1000 })
+    const counts: Promise<number>[] = []
+    net.setInterval(
+      () =>
+        void counts.push(
+          ...KEYS.slice(0, 15).map((key, i) => hits(stores[(counts.length / 15 + i) % 2] as RateLimitStore, key)),
+        ),
+      100,
+    )
+    await net.advance(1450)
+    if (fault === 'blocks') net.block(members[0].node, 3000)
+    else net.crash(members[0].node)
+    await net.advance(8000)
+    expect(Math.max(...(await net.settle(Promise.all(counts))))).toBeLessThanOrEqual(12)
+  })
+
   it('leaves a limit in force, and gets the counts later', async () => {
     const { net, members, all } = await start(3, {}, 1, { latency: 0.5 })
     const [slow, store] = members.map(({ map }) => new RateLimitStore(map)) as [RateLimitStore, RateLimitStore]
@@ -170,7 +255,7 @@ describe('a slow server', () => {
     expect(members[1].warnings).toContain('ERR_TIMEOUT')
   })
 
-  it('gets a reset later, and no counts of a window that has ended', async () => {
+  it('gets a reset after the earlier counts, and no counts of a window that has ended', async () => {
     const { net, members, all } = await start(2)
     const [, { map }] = members
     const [long, short] = ['long', 'short'].map((prefix) => new RateLimitStore(map, { prefix })) as [
@@ -182,7 +267,6 @@ describe('a slow server', () => {
     net.block(members[0].node, 3000)
     for (let i = 0; i < 5; i++) await all((key) => Promise.all([hits(long, key), hits(short, key)]))
     await all((key) => long.resetKey(key).then(() => hits(long, key)))
-    await net.advance(3000)
     expect(new Set(await all((key) => hits(long, key)))).toEqual(new Set([2]))
     expect(Math.max(...(await all((key) => hits(short, key))))).toBeLessThanOrEqual(2)
   })
@@ -193,6 +277,7 @@ describe('a slow server', () => {
     net.block(members[0].node, 3000)
     const startedAt = net.now
     expect([await codeOf(sessions.set('id', fresh())), Math.round(net.now - startedAt)]).toEqual(['ERR_TIMEOUT', 500])
+    expect(await codeOf(sessions.all())).toBe('ERR_TIMEOUT')
   })
 })
 

@@ -209,15 +209,15 @@ export class Session implements ConnectionListener, Recipient {
     if (isFinal) this.#sending?.ignoreWindows()
     if (connection === undefined) return
     const now = host.now()
-    while ((connection.isWritable && !connection.socket.hasFailed) || isFinal) {
+    do {
+      if (!isFinal && !(connection.isWritable && !connection.socket.hasFailed)) break
       const needsAck = this.#fillRecord(connection.socket.takeAck(now))
       if (record.length === 0) break
       counters.packetsSent++
       counters.connectionPacketsSent++
       connection.write(record.view())
       if (needsAck) connection.socket.expectAck()
-      if (!this.hasUnsent && !this.#mustCredit) break
-    }
+    } while (this.hasUnsent || this.#mustCredit)
     this.#flushedAt = now
     this.#bytesSinceFlush = 0
   }

@@ -37,11 +37,13 @@ export type ListedSession = SessionData & { id: string }
 /** What the map had when a session was loaded or saved. */
 interface Stored {
   readonly key: string
+  /** Empty while a save is under way. */
   readonly text: string
-  /** The cookie's `expires` in that text. */
+  /** The cookie's fields in that text. */
   readonly expires: unknown
-  /** The earliest time at which the key expires, on the map's clock. */
-  readonly expiresAt: number
+  readonly maxAge: unknown
+  /** The earliest time at which the session ends, on the map's clock, or -Infinity if it may never have been saved. */
+  readonly endsAt: number
   /** The cookie's `expires` when it was loaded, by `Date.now()`. */
   readonly cookieExpiry?: number | undefined
 }
@@ -50,19 +52,23 @@ interface Stored {
 interface AnySession extends Partial<SessionData> {
   /** Only in express-session. */
   readonly req?: { readonly res?: { readonly headersSent?: boolean } }
-  /** Only in `@fastify/session`, whose version 11.2 regenerates a session under the same id, with a new generation. */
+  /** Only in `@fastify/session`. */
   isModified?(): boolean
-  readonly __fastifySessionMetadata?: { readonly generation?: string }
   [LONG_ID]?: string
 }
 
 const DAY_MS = 86_400_000
-/** A session is stored for this much longer than it must be, and renewed only when that is used up. */
+/** A session lasts this much longer than it must, and is renewed when half of that is used up. */
 const SLACK = { share: 0.01, maxMs: 60_000 } as const
 /** How long a request waits for a renewal, which then continues without it. */
 const RENEWAL_MS = 50
-/** How long after a session's expiry a request that is still running can renew it with `compareAndSet()`. */
+/**
+ * The key of a session that has ended stays for this long, and only requests that were already running can renew it. So a
+ * session that was loaded is saved only if its key exists, however long ago a logout has removed that.
+ */
 const GRACE_MS = 300_000
+/** express-session computes `originalMaxAge` anew from two readings of the clock. */
+const DRIFT_MS = 100
 /** The property in which a session is stored with an id that is too long for a key. */
 const LONG_ID = 'hearsay:id'
 const MAX_COOKIE_IDS = 4096
@@ -70,7 +76,7 @@ const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutM
 
 /**
  * Keeps sessions in a sharded map, as JSON. A request that only reads its session asks any member that has it, and renews
- * its TTL only once per 1% of its lifetime, or once a minute. A request that was running during a logout cannot save the
+ * its TTL at most twice per 1% of its lifetime, or twice a minute. A request that was running during a logout cannot save the
  * session again. Each method takes a callback, or else returns a promise.
  *
  * @example
@@ -109,7 +115,7 @@ export class SessionStore extends Store {
     if (stored === undefined) return session
     const { originalMaxAge } = session.cookie
     if (typeof originalMaxAge === 'number') {
-      session.cookie.maxAge = Math.min(originalMaxAge, Math.ceil(stored.expiresAt - this.#map.now())) // see `#load()`
+      session.cookie.maxAge = Math.min(originalMaxAge, Math.ceil(stored.endsAt - this.#map.now())) // see `#load()`
       session.cookie.originalMaxAge = originalMaxAge // the assignment above has overwritten it
     }
     this.#stored.set(session, { ...stored, cookieExpiry: undefined })
@@ -120,7 +126,7 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    return settle(this.#load(fitKey(String(id))), callback)
+    return settle(this.#load(keyOf(id)), callback)
   }
 
   /** Saves a session, unless it has been destroyed. */
@@ -150,22 +156,19 @@ export class SessionStore extends Store {
   destroy(id: string, callback?: SessionCallback): Promise<void> | undefined {
     const cookieId = this.#cookieIds.get(id)
     this.#cookieIds.delete(id)
-    const destroying = [id, ...(cookieId === undefined ? [] : [cookieId])].map((one) =>
-      this.#destroy(fitKey(String(one))),
-    )
+    const destroying = [id, ...(cookieId === undefined ? [] : [cookieId])].map((one) => this.#destroy(keyOf(one)))
     return settle(Promise.all(destroying).then(nothing), callback)
   }
 
-  /** Restarts a session's TTL, unless another request has given it a longer one meanwhile. */
+  /** Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded. */
   override touch(id: string, session: object): Promise<void>
   override touch(id: string, session: object, callback?: SessionCallback): void
   override touch(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
-    const key = fitKey(String(id))
-    const lifeMs = this.#lifetimeOf(session)
-    const work = lifeMs < 1 ? this.#destroy(key) : this.#disableTouch ? undefined : this.#renew(key, session, lifeMs)
+    const work = this.#touch(keyOf(id), session, session)
     // express-session can then send the response in one piece.
-    if (work === undefined && callback) return void callback(null)
-    return settle(work?.then(nothing) ?? Promise.resolve(), callback)
+    if (work !== undefined || !callback) return settle(Promise.resolve(work).then(nothing), callback)
+    callback(null)
+    return undefined
   }
 
   /** Lists all sessions, each with its `id`. */
@@ -187,7 +190,7 @@ export class SessionStore extends Store {
   override clear(): Promise<void>
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
-    const destroying = forEachKey(this.#map, (key) => this.#destroy(key))
+    const destroying = forEachKey(this.#map, this.#limits.timeoutMs, (key) => this.#destroy(key))
     return settle(destroying, callback)
   }
 
@@ -203,16 +206,20 @@ export class SessionStore extends Store {
       generate.call(this, request)
       if (cookieId && isUnknown) this.#cookieIds.set(request.sessionID as string, cookieId)
     }
-    Object.defineProperty(this, 'generate', { get: () => observed, set: (next: typeof generate) => (generate = next) })
+    Object.defineProperty(this, 'generate', {
+      get: () => observed,
+      set(next: typeof generate) {
+        generate = next
+      },
+    })
   }
 
   async #list(): Promise<ListedSession[]> {
     const sessions: ListedSession[] = []
-    await forEachKey(this.#map, async (key) => {
+    await forEachKey(this.#map, this.#limits.timeoutMs, async (key) => {
       const session = await this.#load(key)
       const text = session && this.#stored.get(session)?.text
-      if (text)
-        sessions.push({ ...(session as SessionData), id: (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key })
+      if (text) sessions.push({ ...session, id: (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key })
     })
     return sessions
   }
@@ -224,64 +231,77 @@ export class SessionStore extends Store {
     if (entry === undefined || text === GENERATION_MARK) return null
     const session = parse(text)
     const { cookie } = session
-    const expires = cookie?.expires
-    const leftMs = entry.ttlMs - graceOf(session)
+    const { expires, originalMaxAge: maxAge } = cookie ?? {}
+    const leftMs = entry.ttlMs - GRACE_MS
     if (leftMs <= 0) return null
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
     // A renewal changes only the TTL, and Fastify refuses a session whose `expires` has passed.
-    if (typeof cookie?.originalMaxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
+    if (cookie && typeof maxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    this.#stored.set(session, { key, text, expires, expiresAt: now + entry.ttlMs - 1, cookieExpiry })
+    this.#stored.set(session, { key, text, expires, maxAge, endsAt: now + leftMs - 1, cookieExpiry })
     return session as SessionData
   }
 
   /** @param expected - The generation that the stored session must have. */
   async #save(id: string, session: AnySession, expected?: string): Promise<void> {
-    const key = fitKey(String(id))
+    const key = keyOf(id)
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
     const json = JSON.stringify(key.startsWith(HASHED) ? { ...session, [LONG_ID]: id } : session)
     const text = markOf(id, generationOf(session)) + json
     // `resave` in express-session and `rolling` in Fastify save at every request, with only a later `expires`.
-    const mayRenew = lifeMs >= 1 && !this.#disableTouch && text.startsWith(prefix ?? '')
-    const isUnmodified = mayRenew && typeof session.isModified === 'function' && session.isModified() === false
+    const mayRenew =
+      lifeMs >= 1 && !this.#disableTouch && this.#stored.get(session)?.text !== '' && text.startsWith(prefix ?? '')
+    const isUnmodified = mayRenew && typeof session.isModified === 'function' && !session.isModified()
     const current = isUnmodified ? await this.#load(key) : mayRenew && 'req' in session ? session : null
     if (current !== null && isUnchanged(this.#storedFor(key, current), session, text))
-      if ((await this.#renew(key, current, lifeMs)) !== false) return
-    const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(key, session, text, lifeMs, prefix))
+      if ((await this.#renew(key, current, lifeMs, this.#ttlOf(session, lifeMs))) !== false) return
+    const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
     if (!isSaved && expected !== undefined)
       throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), {
         code: 'ENOENT',
       })
   }
 
-  async #write(key: string, session: AnySession, text: string, lifeMs: number, prefix?: string): Promise<boolean> {
+  async #write(id: string, session: AnySession, text: string, lifeMs: number, prefix?: string): Promise<boolean> {
+    const key = keyOf(id)
     const now = this.#map.now()
-    const stored = this.#storedFor(key, session)
+    const { endsAt = -Infinity } = this.#storedFor(key, session) ?? {}
+    const { expires, originalMaxAge: maxAge } = session.cookie ?? {}
+    const saving = { key, text: '', expires: expires?.toJSON?.(), maxAge, endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
     // `genid` may return the id of a destroyed session. But once the client has the new cookie, it can have logged out.
-    const isNew = stored === undefined && 'req' in session && session.req?.res?.headersSent !== true
-    const condition = isNew
-      ? CONDITIONS.always
-      : now < (stored?.expiresAt ?? 0)
-        ? CONDITIONS.present
-        : CONDITIONS.notDestroyed
+    const ifNew = 'req' in session && session.req?.res?.headersSent !== true ? 'always' : 'notDestroyed'
+    const condition = CONDITIONS[endsAt > -Infinity || isFromCookie(session, id) ? 'present' : ifNew]
     const operation = { type: OPERATIONS.save, condition, ttlMs, argument: this.#map.encode(text), prefix }
-    const expires = session.cookie?.expires?.toJSON?.()
+    this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
-    if (isSaved && 'req' in session) this.#stored.set(session, { key, text, expires, expiresAt: now + ttlMs - 1 })
+    const isFrameworks = 'req' in session || session.isModified !== undefined
+    if (isSaved && isFrameworks && this.#stored.get(session) === saving)
+      this.#stored.set(session, { ...saving, text, endsAt: now + ttlMs - GRACE_MS - 1 })
     return isSaved
   }
 
-  /** Returns undefined if the session lasts long enough. Resolves with false if it is known to be gone. */
-  #renew(key: string, session: object, lifeMs: number): Promise<boolean> | undefined {
-    const minTtlMs = lifeMs + graceOf(session)
-    if ((this.#storedFor(key, session)?.expiresAt ?? 0) - this.#map.now() >= minTtlMs) return undefined
+  /** Returns undefined if there is nothing to do. @param loaded - The object that the store has returned for the session. */
+  #touch(key: string, session: AnySession, loaded: object): Promise<unknown> | undefined {
+    const lifeMs = this.#lifetimeOf(session)
+    if (lifeMs < 1) return this.#destroy(key)
+    if (this.#disableTouch) return undefined
+    const { endsAt = -Infinity } = this.#storedFor(key, loaded) ?? {}
+    if (endsAt === -Infinity) return this.#load(key).then((found) => found && this.#touch(key, session, found))
     const ttlMs = this.#ttlOf(session, lifeMs)
+    if (endsAt - this.#map.now() < ttlMs - GRACE_MS + DRIFT_MS) return this.#renew(key, loaded, lifeMs, ttlMs)
+    return this.#map.change(key, { type: OPERATIONS.expire, condition: CONDITIONS.always, ttlMs }, this.#limits)
+  }
+
+  /** Returns undefined if the session lasts long enough. Resolves with false if it is known to be gone. */
+  #renew(key: string, loaded: object, lifeMs: number, ttlMs: number): Promise<boolean> | undefined {
+    const minTtlMs = (lifeMs + GRACE_MS + ttlMs) / 2
+    if ((this.#storedFor(key, loaded)?.endsAt ?? 0) + GRACE_MS - this.#map.now() >= minTtlMs) return undefined
     const operation = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
     let exists = true
     const renewal = this.#map
@@ -318,7 +338,7 @@ export class SessionStore extends Store {
     const isFixed =
       this.#disableTouch || (typeof session.cookie?.originalMaxAge !== 'number' && expiryOf(session) !== undefined)
     const slackMs = isFixed ? 0 : Math.min(SLACK.share * lifeMs, SLACK.maxMs)
-    const ttlMs = Math.min(Math.ceil(lifeMs + slackMs + graceOf(session)), MAX_TTL_MS)
+    const ttlMs = Math.min(Math.ceil(lifeMs + slackMs + GRACE_MS), MAX_TTL_MS)
     if (ttlMs > this.#longestTtlMs) this.#longestTtlMs = ttlMs
     return ttlMs
   }
@@ -331,10 +351,25 @@ function parse(text: string): AnySession {
 /** Returns whether the text of a session differs from the stored one by no more than a renewal. */
 function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: string): boolean {
   if (stored === undefined) return false
-  const before = stored.expires
-  const after = cookie?.expires?.toJSON?.() ?? ''
-  const isLater = typeof cookie?.originalMaxAge === 'number' && typeof before === 'string' && after > before
-  return text === (isLater ? stored.text.replace(`"expires":"${before}"`, `"expires":"${after}"`) : stored.text)
+  const { text: before, expires, maxAge } = stored
+  const later = cookie?.expires?.toJSON?.() ?? ''
+  if (typeof maxAge !== 'number' || typeof expires !== 'string' || later < expires) return text === before
+  if (!(Math.abs(maxAge - (cookie?.originalMaxAge ?? Number.NaN)) <= DRIFT_MS)) return false
+  const renewed = before.replace(`"expires":"${expires}"`, `"expires":"${later}"`)
+  return text === renewed.replace(`"originalMaxAge":${maxAge},`, `"originalMaxAge":${cookie?.originalMaxAge},`)
+}
+
+/** `@fastify/session` 11.1 copies a loaded session into a new object, so only its request shows that it is not new. */
+function isFromCookie(session: AnySession, id: string): boolean {
+  if (session.isModified === undefined) return false
+  const field = Object.getOwnPropertySymbols(session).find(({ description }) => description === 'request')
+  const { cookies } = (field && (Reflect.get(session, field) as { cookies?: Record<string, string> | null })) ?? {}
+  return Object.values(cookies ?? {}).some((value) => value.includes(`${id}.`))
+}
+
+/** An application that calls the store itself may pass a number. */
+function keyOf(id: string | number): string {
+  return fitKey(String(id))
 }
 
 function nothing(): void {}
@@ -343,17 +378,14 @@ function expiryOf({ cookie }: AnySession): number | undefined {
   return cookie?.expires ? new Date(cookie.expires).getTime() : undefined
 }
 
+/** `@fastify/session` 11.2 regenerates a session under the same id, with a new generation. */
 function generationOf(session: AnySession): string | undefined {
-  return session.__fastifySessionMetadata?.generation
+  return (Reflect.get(session, '__fastifySessionMetadata') as { generation?: string } | undefined)?.generation
 }
 
 /** Returns the text before the JSON of a session. Its first generation is its id. */
 function markOf(id: string, generation: string = id): string {
   return generation === id ? '' : GENERATION_MARK + encodeURIComponent(fitKey(generation))
-}
-
-function graceOf(session: AnySession): number {
-  return generationOf(session) !== undefined && session.cookie?.expires ? GRACE_MS : 0
 }
 
 /**

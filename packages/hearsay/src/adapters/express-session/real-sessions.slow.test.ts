@@ -16,6 +16,7 @@ import { SessionStore } from './index.ts'
 
 const SECRET = 'x'.repeat(32)
 const HOUR_MS = 3_600_000
+const GRACE_MS = 300_000
 const node = await createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
 const closers: (() => unknown)[] = [() => node.close()]
 afterAll(() => Promise.all(closers.map(async (close) => close())))
@@ -85,7 +86,7 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     expect(await get('/')).toBe('asha')
     const [id = ''] = (await store.all()).map((one) => one.id)
     expect((await map.getEntry(id))?.ttlMs).toBeGreaterThan(HOUR_MS / 2)
-    expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(1.01 * HOUR_MS + 1)
+    expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(1.01 * HOUR_MS + GRACE_MS + 1)
   })
 
   it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
@@ -93,6 +94,16 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     duringSlow = () => (end === 'clear()' ? promisify(store.clear.bind(store))() : get('/logout'))
     expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
     if (end === 'clear()') expect(await promisify(store.length.bind(store))()).toBe(0)
+  })
+
+  it('does not let a running request undo a logout whose tombstone anonymous logouts have evicted', async () => {
+    const small = new SessionStore(node.shardedMap(`${name}-small`, { maxBytes: 8192 }))
+    const get = await logIn(await SERVERS[name](small))
+    duringSlow = async () => {
+      await get('/logout')
+      for (let i = 0; i < 200; i++) await small.destroy(`anonymous-${i}`)
+    }
+    expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
   })
 
   it('does not let a running request undo regenerate()', async () => {
@@ -155,17 +166,13 @@ it('refuses anything but a sharded map', () => {
   expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
 })
 
-it('keeps a session whose cookie ends with the browser, and lets no touch shorten it or bring it back', async () => {
+it('keeps a session whose cookie ends with the browser, and lets no touch bring it back', async () => {
   const map = node.shardedMap('direct')
   const store = new SessionStore(map)
-  await promisify<string, object, void>(store.set.bind(store))('id', {
-    cookie: { expires: false, originalMaxAge: false },
-  })
+  await store.set('id', { cookie: { expires: false, originalMaxAge: false } })
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
-  await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
-  expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
-  await promisify(store.destroy.bind(store))('id')
-  await promisify<string, object, void>(store.touch.bind(store))('id', { cookie: { originalMaxAge: 500 } })
+  await store.destroy('id')
+  await store.touch('id', { cookie: { originalMaxAge: 500 } })
   await store.set('id', { cookie: {} })
   expect(await store.get('id')).toBeNull()
 })

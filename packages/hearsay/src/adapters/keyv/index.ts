@@ -123,7 +123,11 @@ export class KeyvStore {
       this.#map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)
     }
-    return forEachKey(this.#map, (key) => key.startsWith(this.#prefix) && this.#map.change(key, DELETE, this.#limits))
+    return forEachKey(
+      this.#map,
+      this.#limits.timeoutMs,
+      (key) => key.startsWith(this.#prefix) && this.#map.change(key, DELETE, this.#limits),
+    )
   }
 
   /** Lists the keys and values of this adapter's namespace. */

@@ -39,7 +39,7 @@ export class ThrottlerStore {
     const penalty = blockMs > 0 ? { limit, blockMs, factor: 0 } : undefined
     const sum = await this.#limiter.add(`${name.length}:${name}:${key}`, 1, ttlMs, penalty)
     const seconds = Math.ceil(sum.ttlMs / 1000)
-    const isBlocked = sum.value > limit
+    const isBlocked = sum.isBlocked || sum.value > limit
     return { totalHits: sum.value, timeToExpire: seconds, isBlocked, timeToBlockExpire: isBlocked ? seconds : 0 }
   }
 }

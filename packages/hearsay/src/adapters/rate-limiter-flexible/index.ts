@@ -1,5 +1,9 @@
 /** hearsay/rate-limiter-flexible: a limiter for rate-limiter-flexible, without Redis. */
-import flexible, { type IRateLimiterStoreOptions, type RateLimiterStoreAbstract } from 'rate-limiter-flexible'
+import flexible, {
+  type IRateLimiterStoreOptions,
+  type RateLimiterRes,
+  type RateLimiterStoreAbstract,
+} from 'rate-limiter-flexible'
 import { Limiter, type ShardedMap, type Sum } from '../../features/sharded-map/index.ts'
 
 /** The options of rate-limiter-flexible's limiters. Those with the same `keyPrefix` share their counts. */
@@ -27,6 +31,8 @@ const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(flex
  */
 export class RateLimiterHearsay extends StoreLimiter {
   readonly #limiter: Limiter
+  /** Whether the base class is in a step of `consume()`. */
+  #isConsuming = false
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(options: RateLimiterHearsayOptions) {
@@ -34,9 +40,34 @@ export class RateLimiterHearsay extends StoreLimiter {
     this.#limiter = new Limiter(options.storeClient, { prefix: 'flexible', timeoutMs: options.timeoutMs })
   }
 
-  /** @internal A duration of 0 means that the points never expire. */
-  _upsert(key: string, points: number | string, durationMs: number, isReplacement = false): Promise<Sum> {
-    return this.#limiter[isReplacement ? 'set' : 'add'](key, Number(points), durationMs > 0 ? durationMs : Infinity)
+  override consume(...args: Parameters<RateLimiterStoreAbstract['consume']>): Promise<RateLimiterRes> {
+    return this.#whileConsuming(() => super.consume(...args))
+  }
+
+  /** @internal */
+  _afterConsume(...args: unknown[]): void {
+    this.#whileConsuming(() =>
+      Reflect.apply(Reflect.get(StoreLimiter.prototype, '_afterConsume') as () => void, this, args),
+    )
+  }
+
+  /**
+   * @internal A duration of 0 means that the points never expire. The key's owner applies `blockDuration`, because only it
+   * knows when the points cross the limit, and whether a longer block is in force.
+   */
+  async _upsert(
+    key: string,
+    points: number | string,
+    durationMs: number,
+    isReplacement = false,
+  ): Promise<Sum | undefined> {
+    const windowMs = durationMs > 0 ? durationMs : Infinity
+    if (isReplacement)
+      return this.#isConsuming ? undefined : this.#limiter.set(key, Number(points), windowMs, this.points)
+    const limit = Math.max(this.points, (this.blockOnConsumed || 0) - 1)
+    const penalty =
+      this.#isConsuming && this.blockDuration > 0 ? { limit, blockMs: 1000 * this.blockDuration, factor: 0 } : undefined
+    return this.#limiter.add(key, Number(points), windowMs, penalty)
   }
 
   /** @internal */
@@ -53,5 +84,14 @@ export class RateLimiterHearsay extends StoreLimiter {
   _getRateLimiterRes(_key: string, points: number | string, { value, ttlMs }: Sum): unknown {
     const remaining = Math.max(this.points - value, 0)
     return new flexible.RateLimiterRes(remaining, ttlMs < Infinity ? ttlMs : -1, value, value === Number(points))
+  }
+
+  #whileConsuming<T>(action: () => T): T {
+    this.#isConsuming = true
+    try {
+      return action()
+    } finally {
+      this.#isConsuming = false
+    }
   }
 }

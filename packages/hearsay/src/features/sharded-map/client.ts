@@ -1,4 +1,4 @@
-import { HearsayError, randomUint48, Slab } from 'hearsay-common'
+import { copyString, HearsayError, randomUint48, Slab } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import {
@@ -50,6 +50,8 @@ const SLAB = new Slab()
 export interface CallOptions extends RequestOptions {
   /** Whether it fails at once while this node knows that it is cut off. */
   readonly failsFast?: boolean
+  /** Whether a `peek` overtakes this node's earlier operations on its key at once. */
+  readonly isUnordered?: boolean
   /** Runs once if the key's owner has been silent for `afterMs`. The operation goes on. */
   readonly fallback?: { readonly afterMs: number; run(): void }
 }
@@ -75,7 +77,7 @@ class Call {
   constructor(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined, now: number) {
     // A codec may return the caller's own buffer.
     const { argument } = operation
-    this.key = key
+    this.key = isRead(operation) ? key : copyString(key) // this node may store it
     this.operation = typeof argument === 'object' ? { ...operation, argument: SLAB.copy(argument) } : operation
     this.options = options
     this.trace = trace
@@ -194,7 +196,7 @@ export class MapClient {
   #start(key: string, operation: Operation, options: CallOptions, trace?: TraceContext): Promise<Uint8Array> {
     const call = new Call(key, operation, options, trace, this.#ring.context.host.now())
     const { signal } = options
-    const current = this.#byKey.get(key)
+    const current = options.isUnordered === true ? undefined : this.#byKey.get(key)
     const refusal = options.failsFast === true ? this.checkReachable() : undefined
     if (refusal !== undefined || signal?.aborted === true) this.#end(call, refusal ?? aborted(signal))
     else if (current === undefined) this.#send(new Request([[call]], undefined), operation.type !== OPERATIONS.peek)

@@ -221,10 +221,12 @@ export class Connections {
       connection.burstBytes += message.bytes
       this.#mounted.layer.send(peer, message)
     }
-    if (outbox.length === 0) return
-    void this.#mounted.drained({ to: peer }).then(() => {
-      connection.burstBytes = 0
-      if (!this.#context.node.isClosed) this.#context.run(() => this.#transmit(connection))
-    })
+    if (outbox.length > 0) void this.#resume(connection)
+  }
+
+  async #resume(connection: Connection): Promise<void> {
+    await this.#mounted.drained({ to: connection.peer })
+    connection.burstBytes = 0
+    if (!this.#context.node.isClosed) this.#context.run(() => this.#transmit(connection))
   }
 }

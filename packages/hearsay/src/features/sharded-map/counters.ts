@@ -1,27 +1,35 @@
-import type { OpenRing } from '../ring/index.ts'
-import { type CallOptions, MAX_TIMEOUT_MS, type MapClient, MOVING_MS } from './client.ts'
-import { applyCount, type Count, RecentCounts } from './count.ts'
+import { ByteReader, copyString } from 'hearsay-common'
+import type { Backups, OpenRing } from '../ring/index.ts'
+import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
+import { applyCount, type Count, RecentCounts, readSum, type Sum, sumOf } from './count.ts'
 import type { MapService } from './map-service.ts'
-import { COUNTS, type Operation, readSum, roundTtl } from './wire.ts'
+import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
-/** A count, and the time until its window ends. */
-export interface Sum {
-  readonly value: number
-  readonly ttlMs: number
+/** How a process asks a key's backup for the count from which it continues. */
+const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
+
+/** How long a limiter's operations wait, in milliseconds. */
+export interface CountLimits {
+  /** For a silent owner, before this node counts by itself. */
+  readonly silenceMs: number
+  /** For `set` and `reset`, which are ordinary writes. */
+  readonly writeMs: number | undefined
 }
 
-/** The changes of a key that this node has answered itself. */
+/** The requests of a key that this node has counted itself. */
 interface Backlog {
+  /** Resolves when the backup has been asked. */
+  readonly ready: Promise<void>
   /** How many of them are on their way to the owner. */
   sent: number
-  /** The later ones, as one `set` or `reset`, and one `add` or `refund`. */
-  replacement?: Operation | undefined
-  addition?: Operation | undefined
+  /** The sum of the later ones in the current window. */
+  unsent: Operation | undefined
 }
 
 /**
- * The counters of the rate limiters. While a key's owner is slow, this node continues from the last count that it has seen,
- * and sends the sum of its changes when the owner answers again.
+ * The counters of the rate limiters. While a key's owner is slow, this node continues from the backup's count or its own last
+ * one, and sends the sum of its changes when the owner answers again. A request counts only in the window in which it was
+ * answered, so each has a deadline on the ring's clock.
  */
 export class Counters {
   readonly #ring: OpenRing
@@ -37,84 +45,102 @@ export class Counters {
     this.#known = new RecentCounts(service.maxBytes)
   }
 
-  /**
-   * Runs a `count` operation. Resolves with the new count, or for `reset` with the old one.
-   * @param afterMs - How long a silent owner is awaited.
-   */
-  run(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
+  /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
+  run(given: string, operation: Operation, { silenceMs, writeMs }: CountLimits): Promise<Sum | undefined> {
+    const key = copyString(given)
+    const backlog = this.#backlogs.get(key)
+    if (!isLazy(operation)) {
+      if (backlog !== undefined) backlog.unsent = undefined
+      this.#countLocally(key, operation)
+      return this.#send(key, operation, { timeoutMs: writeMs, failsFast: true }).then(readSum)
+    }
+    if (backlog === undefined && this.#backlogs.size < this.#known.capacity) return this.#ask(key, operation, silenceMs)
+    const refusal = this.#client.checkReachable()
+    if (refusal !== undefined) return Promise.reject(refusal)
+    if (backlog === undefined) return Promise.resolve(this.#countLocally(key, operation))
+    backlog.sent++ // so that the backlog lasts until it has this request
+    return backlog.ready
+      .then(() => this.#countLocally(key, operation, backlog))
+      .finally(() => this.#release(key, backlog))
+  }
+
+  #ask(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
     return new Promise((resolve, reject) => {
-      const backlog = this.#backlogs.get(key)
-      if (backlog !== undefined || this.#backlogs.size >= this.#known.capacity) {
-        const refusal = this.#client.checkReachable()
-        return refusal === undefined ? resolve(this.#countLocally(key, operation, backlog)) : reject(refusal)
-      }
-      let late: Backlog | undefined
+      let backlog: Backlog | undefined
       const run = (): void => {
-        late = this.#backlogs.get(key) ?? { sent: 0 }
-        late.sent++
-        this.#backlogs.set(key, late)
+        backlog = this.#backlogs.get(key) ?? { ready: this.#askBackup(key), sent: 0, unsent: undefined }
+        backlog.sent++
+        this.#backlogs.set(key, backlog)
         this.#ring.context.warn('ERR_TIMEOUT', 'the owner of a count is slow, so this process counts alone meanwhile')
-        resolve(this.#countLocally(key, operation, undefined))
+        resolve(backlog.ready.then(() => this.#countLocally(key, operation)))
       }
-      const timeoutMs = Math.min(Math.max(operation.ttlMs, 2 * afterMs, 2 * MOVING_MS), MAX_TIMEOUT_MS)
-      this.#send(key, operation, { timeoutMs, failsFast: true, fallback: { afterMs, run } }).then(
-        (response) => {
-          if (late !== undefined) return this.#onLateReply(key, late)
-          try {
-            resolve(this.#learn(key, operation, response))
-          } catch (error) {
-            reject(error as Error)
-          }
-        },
-        (error: Error) => (late === undefined ? reject(error) : this.#onLateReply(key, late)),
-      )
+      const options = { timeoutMs: MAX_TIMEOUT_MS, failsFast: true, fallback: { afterMs, run } }
+      const onResponse = (response: Uint8Array): void => {
+        if (backlog !== undefined) return this.#release(key, backlog)
+        if (response.length === 1) return send(operation) // it has missed its deadline, and belongs to the next window
+        const sum = readSum(response)
+        this.#known.set(key, sum && { ...sum, expiresAt: this.#now() + sum.ttlMs })
+        resolve(sum)
+      }
+      const onError = (error: Error): void => (backlog === undefined ? reject(error) : this.#release(key, backlog))
+      const send = (next: Operation): void => void this.#send(key, next, options).then(onResponse).catch(onError)
+      send(this.#until(operation, Math.max(afterMs, this.#leftMs(key) ?? operation.ttlMs)))
     })
+  }
+
+  async #askBackup(key: string): Promise<void> {
+    try {
+      const reader = new ByteReader(await this.#send(key, plain(OPERATIONS.peek), ASK_BACKUP))
+      if (reader.isAtEnd) return
+      reader.integer('a version')
+      const count = this.#service.decodeCount(this.#now() + readTtl(reader), reader.rest())
+      const known = this.#known.get(key, this.#now())
+      if (known === undefined || count.isBlocked || count.value > known.value) this.#known.set(key, count)
+    } catch {
+      // this node's last count remains
+    }
+  }
+
+  /** @param backlog - Takes the operation, if that has not been sent. */
+  #countLocally(key: string, operation: Operation, backlog?: Backlog): Sum | undefined {
+    const now = this.#now()
+    const before = this.#known.get(key, now)
+    const after = applyCount(before, operation, now)
+    this.#known.set(key, after)
+    if (backlog !== undefined && operation.condition !== COUNTS.read)
+      backlog.unsent = combine(before && backlog.unsent, operation)
+    return after && sumOf(after, now)
+  }
+
+  /** Sends the rest of a key's backlog once the owner has answered the earlier requests. */
+  #release(key: string, backlog: Backlog): void {
+    if (--backlog.sent > 0) return
+    const { unsent } = backlog
+    const leftMs = this.#leftMs(key)
+    this.#backlogs.delete(key)
+    if (unsent === undefined || leftMs === undefined || this.#ring.isClosed) return
+    const late = { ...unsent, condition: unsent.condition === COUNTS.add ? COUNTS.addLate : unsent.condition }
+    // The warning about the slow owner covers a failure.
+    this.#send(key, this.#until(late, leftMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+  }
+
+  #until({ type, condition, ttlMs, argument, penalty }: Operation, leftMs: number): Operation {
+    const { time } = (this.#ring.backups as Backups).replication
+    return { type, condition, ttlMs, argument, penalty, deadline: time + 1000 * leftMs }
+  }
+
+  #leftMs(key: string): number | undefined {
+    const now = this.#now()
+    const count = this.#known.get(key, now)
+    return count && count.expiresAt - now
+  }
+
+  #now(): number {
+    return this.#ring.context.host.elapsed()
   }
 
   #send(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {
     return Promise.resolve(this.#client.run(key, operation, options))
-  }
-
-  #learn(key: string, { condition }: Operation, response: Uint8Array): Sum | undefined {
-    const sum = response.length === 0 ? undefined : readSum(response)
-    const expiresAt = this.#ring.context.host.elapsed() + (sum?.ttlMs ?? 0)
-    this.#known.set(key, sum === undefined || condition === COUNTS.reset ? undefined : { value: sum.value, expiresAt })
-    return sum
-  }
-
-  /** @param backlog - Takes the operation, if that has not been sent. */
-  #countLocally(key: string, operation: Operation, backlog: Backlog | undefined): Sum | undefined {
-    const now = this.#ring.context.host.elapsed()
-    const { condition: kind } = operation
-    const known = this.#known.get(key, now)
-    const copy = backlog === undefined ? this.#service.copyOfCount(key) : undefined
-    const before: Count | undefined = (copy?.value ?? -Infinity) > (known?.value ?? -Infinity) ? copy : known
-    const after = applyCount(before, operation, now)
-    this.#known.set(key, after)
-    if (backlog !== undefined && kind !== COUNTS.read) {
-      const isReplacement = kind === COUNTS.set || kind === COUNTS.reset
-      if (isReplacement) backlog.replacement = operation
-      backlog.addition = isReplacement ? undefined : combine(before && backlog.addition, operation)
-    }
-    const shown = kind === COUNTS.reset ? before : after
-    return shown && { value: shown.value, ttlMs: roundTtl(shown.expiresAt - now) }
-  }
-
-  /** Sends the rest of a key's backlog. Counts whose window has ended are left out. */
-  #onLateReply(key: string, backlog: Backlog): void {
-    if (--backlog.sent > 0) return
-    const now = this.#ring.context.host.elapsed()
-    const ttlMs = (this.#known.get(key, now)?.expiresAt ?? now) - now
-    const { replacement, addition } = backlog
-    this.#backlogs.delete(key)
-    for (const operation of [replacement, addition]) {
-      if (operation === undefined || this.#ring.isClosed) continue
-      const due =
-        ttlMs > 0 ? { ...operation, ttlMs } : operation === replacement && { ...operation, condition: COUNTS.reset }
-      if (due === false) continue
-      const timeoutMs = Math.min(Math.max(due.ttlMs, MOVING_MS), MAX_TIMEOUT_MS)
-      this.#send(key, due, { timeoutMs }).catch(() => {}) // the warning about the slow owner covers this
-    }
   }
 }
 

@@ -13,7 +13,7 @@ import { type Batch, KEY_METHOD, NOTHING, RETRY, type Reply, RING_PREFIX, readBa
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS } from './client.ts'
-export type { Sum } from './counters.ts'
+export type { Sum } from './count.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'

@@ -18,13 +18,12 @@ import {
   sizeOf,
   writerFor,
 } from '../ring/index.ts'
-import { applyCount, type Count, RecentCounts } from './count.ts'
+import { applyCount, type Count, encodeSum, RecentCounts } from './count.ts'
 import { Eviction } from './eviction.ts'
 import {
   type Batch,
   CONDITIONS,
   COUNTS,
-  encodeSum,
   failure,
   GENERATION_MARK,
   INTERRUPTED,
@@ -132,13 +131,12 @@ export class MapService implements Service {
     return this.#describe(hasExpired ? undefined : entry, now, operation)
   }
 
-  /** Returns this node's copy of a count, however old it is. */
-  copyOfCount(key: string): Count | undefined {
-    try {
-      return this.#countOf(this.#backups.get(key), this.#now)
-    } catch {
-      return undefined // the owner reports that it is not a number
-    }
+  /** A count is stored as a number, unless it is blocked. @throws {HearsayError} */
+  decodeCount(expiresAt: number, bytes: Uint8Array): Count {
+    const stored = bytes.length > MAX_NUMBER_BYTES ? undefined : this.decode(bytes)
+    const value: unknown = typeof stored === 'object' ? Reflect.get(stored ?? {}, 'blockedCount') : stored
+    if (typeof value === 'number') return { value, expiresAt, isBlocked: typeof stored === 'object' }
+    throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
   }
 
   /** Serves a request. Unless it returns the reply, it passes the reply to `later`. */
@@ -184,7 +182,8 @@ export class MapService implements Service {
     shard.usedAt = ++this.#uses
     counters.served++
     if (isLazyBatch || shard.pending === undefined) return reply
-    return void shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
+    shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
+    return undefined
   }
 
   /** Answers a `get`. An expired key is removed first, or a backup with a later deadline could revive it. */
@@ -346,9 +345,9 @@ export class MapService implements Service {
     if (!this.#holds(operation, current, stored)) return { response: NO }
     if (type <= OPERATIONS.save) return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs) }
     if (type === OPERATIONS.increment) {
-      const count = this.#countOf(current, now)
-      const sum = { value: (count?.value ?? 0) + (argument as number), expiresAt: count?.expiresAt ?? now + ttlMs }
-      return { response: encodeSum(sum.value, sum.expiresAt - now), entry: this.#entryOf(sum, dot) }
+      const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}
+      const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
+      return { response: encodeSum(sum, now), entry: this.#entryOf(sum, dot) }
     }
     if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
       const isNeeded =
@@ -357,8 +356,8 @@ export class MapService implements Service {
     }
     if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.hasSessions)) {
       // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
-      const isUnknown = stored === undefined && type === OPERATIONS.destroy && this.#backups.replication.mayBeSplit
-      const expiresAt = Math.max(stored?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
+      const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#backups.replication.mayBeSplit
+      const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
       return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
     }
     const entry = stored?.isFinal === true ? undefined : this.#backups.tombstone(dot) // the other side may have the key
@@ -375,12 +374,14 @@ export class MapService implements Service {
   }
 
   #count(key: string, shard: Shard, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+    const leftMs = ((operation.deadline ?? Infinity) - this.#backups.replication.time) / 1000
+    if (!(leftMs > 0)) return { response: NO }
     const inMap = this.#countOf(stored, now)
     const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined
     const before = inMap ?? overflow
-    const after = applyCount(before, operation, now)
+    const after = applyCount(before, operation, now, leftMs)
     const shown = operation.condition === COUNTS.reset ? before : after
-    const response = shown === undefined ? NOTHING : encodeSum(shown.value, shown.expiresAt - now)
+    const response = shown === undefined ? NOTHING : encodeSum(shown, now)
     if (after === before) return { response }
     if (overflow !== undefined) this.#overflow.set(key, undefined)
     if (after === undefined) return { response, entry: this.#backups.tombstone(dot) }
@@ -397,13 +398,12 @@ export class MapService implements Service {
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
     if (entry === undefined || entry.isTombstone || entry.expiresAt <= now) return undefined
-    const value = entry.length > MAX_NUMBER_BYTES ? undefined : this.decode(entry.value as Uint8Array)
-    if (typeof value === 'number') return { value, expiresAt: entry.expiresAt }
-    throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
+    return this.decodeCount(entry.expiresAt, entry.value as Uint8Array)
   }
 
-  #entryOf({ value, expiresAt }: Count, dot: Dot): Entry {
-    if (Number.isFinite(value)) return new Entry(dot, encodeValue(this.codec, value), expiresAt)
+  #entryOf({ value, expiresAt, isBlocked }: Count, dot: Dot): Entry {
+    if (Number.isFinite(value))
+      return new Entry(dot, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value), expiresAt)
     throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${value}`)
   }
 

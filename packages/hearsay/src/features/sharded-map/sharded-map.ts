@@ -32,7 +32,8 @@ import { RemoteError, type RequestOptions } from '../rpc/index.ts'
 import type { ShardedMap, ShardedMapEntry, ShardedMapEvents, ShardedMapSetOptions } from './api.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, MapClient } from './client.ts'
 import type { Connections } from './connections.ts'
-import { Counters, type Sum } from './counters.ts'
+import { readSum, type Sum } from './count.ts'
+import { type CountLimits, Counters } from './counters.ts'
 import type { MapService } from './map-service.ts'
 import {
   CONDITIONS,
@@ -41,7 +42,6 @@ import {
   OPERATIONS,
   type Operation,
   plain,
-  readSum,
   readTtl,
   SCAN_METHOD,
   SCANS,
@@ -127,7 +127,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   ): Promise<Omit<ShardedMapEntry<number>, 'version'>> {
     this.#check(key, options, RULES.increment)
     checkValue('amount', amount, { expected: 'a finite number', test: Number.isFinite })
-    return readSum(await this.#write(key, OPERATIONS.increment, options, amount))
+    const { value = Number.NaN, ttlMs = 0 } =
+      readSum(await this.#write(key, OPERATIONS.increment, options, amount)) ?? {}
+    return { value, ttlMs }
   }
 
   /** @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one. */
@@ -144,8 +146,8 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   /** @internal See {@link Counters.run}. */
-  count(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
-    return this.isClosed ? Promise.reject(this.closedError()) : this.#counters.run(key, operation, afterMs)
+  count(key: string, operation: Operation, limits: CountLimits): Promise<Sum | undefined> {
+    return this.isClosed ? Promise.reject(this.closedError()) : this.#counters.run(key, operation, limits)
   }
 
   /** @internal The result is valid until the next call. @throws {HearsayError} */

@@ -2,8 +2,9 @@
 import { badOption, checkOptions, hasLoneSurrogate, numbers, type Rule, toHex } from 'hearsay-common'
 import { sha256 } from '../../core/sha256.ts'
 import type { ShardedMap } from './api.ts'
-import { MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
-import type { Sum } from './counters.ts'
+import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
+import type { Sum } from './count.ts'
+import type { CountLimits } from './counters.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
 
@@ -26,7 +27,8 @@ export interface LimiterOptions {
   readonly prefix?: string | undefined
   /**
    * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * While a deploy moves the key, it waits for up to a second. Default: 150.
+   * While a deploy moves the key, it waits for up to a second. Default: 150. Setting and deleting a count wait
+   * for the key's holders instead, and fail after this time or a second, whichever is longer, or by default 30 seconds.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -56,10 +58,15 @@ export function fitPrefix(prefix: string): string {
 }
 
 /** Runs an action on each key of a map, for several keys at once. */
-export async function forEachKey(map: OpenShardedMap<unknown>, action: (key: string) => unknown): Promise<void> {
+export async function forEachKey(
+  map: OpenShardedMap<unknown>,
+  timeoutMs: number | undefined,
+  action: (key: string) => unknown,
+): Promise<void> {
   const keys: string[] = []
   map.assertReachable()
-  for await (const key of map.keys()) if (keys.push(key) === BATCH) await Promise.all(keys.splice(0).map(action))
+  for await (const key of map.keys({ timeoutMs }))
+    if (keys.push(key) === BATCH) await Promise.all(keys.splice(0).map(action))
   await Promise.all(keys.map(action))
 }
 
@@ -68,16 +75,16 @@ export class Limiter {
   readonly prefix: string
   readonly #map: OpenShardedMap<unknown>
   readonly #start: string
-  readonly #timeoutMs: number
+  readonly #limits: CountLimits
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMap, options: LimiterOptions, defaultPrefix = '') {
     const rules = { prefix: 'string', timeoutMs: STORE_TIMEOUT } as const
-    const { prefix = defaultPrefix, timeoutMs = SLOW_MS } = checkOptions(options, rules)
+    const { prefix = defaultPrefix, timeoutMs } = checkOptions(options, rules)
     this.prefix = prefix
     this.#map = reserveMap(map, 'rate limiter')
     this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
-    this.#timeoutMs = timeoutMs
+    this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs && Math.max(timeoutMs, MOVING_MS) }
   }
 
   add(key: unknown, amount: number, windowMs: number, penalty?: Penalty): Promise<Sum> {
@@ -93,8 +100,9 @@ export class Limiter {
     return this.#run(key, COUNTS.read)
   }
 
-  set(key: unknown, value: number, windowMs: number): Promise<Sum> {
-    return this.#run(key, COUNTS.set, value, windowMs) as Promise<Sum>
+  /** A count above `limit` is a ban, which no penalty replaces. */
+  set(key: unknown, value: number, windowMs: number, limit: number): Promise<Sum> {
+    return this.#run(key, COUNTS.set, value, windowMs, { limit, blockMs: windowMs, factor: 0 }) as Promise<Sum>
   }
 
   /** Resolves with the count that the key had. */
@@ -105,7 +113,11 @@ export class Limiter {
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
     const isOwn = (key: string): boolean => key.slice(0, key.lastIndexOf(SEPARATOR) + 1) === this.#start
-    return forEachKey(this.#map, (key) => isOwn(key) && this.#map.count(key, operation, this.#timeoutMs))
+    return forEachKey(
+      this.#map,
+      this.#limits.writeMs,
+      (key) => isOwn(key) && this.#map.count(key, operation, this.#limits),
+    )
   }
 
   /** A key generator may return a user's number, or any string that a client has sent. */
@@ -121,7 +133,7 @@ export class Limiter {
     return this.#map.count(
       this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text)),
       operation,
-      this.#timeoutMs,
+      this.#limits,
     )
   }
 }

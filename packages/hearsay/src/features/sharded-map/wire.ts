@@ -35,7 +35,7 @@ export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** What `count` does with its amount. It has one of these in place of a condition. */
-export const COUNTS = { read: 0, add: 1, refund: 2, set: 3, reset: 4 } as const
+export const COUNTS = { read: 0, add: 1, addLate: 2, refund: 3, set: 4, reset: 5 } as const
 /** The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. */
 export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3 } as const
 
@@ -76,6 +76,8 @@ export interface Operation {
   readonly prefix?: string | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
+  /** For `count`: the time on the ring's clock after which it has no effect. */
+  readonly deadline?: number | undefined
 }
 
 /** The operations of one request: a single read, or a list that starts with a write. */
@@ -111,8 +113,8 @@ export function isRead({ type }: Operation): boolean {
 }
 
 /** Returns whether an operation is answered before the backups have it. */
-export function isLazy({ type }: Operation): boolean {
-  return type === OPERATIONS.count
+export function isLazy({ type, condition }: Operation): boolean {
+  return type === OPERATIONS.count && condition < COUNTS.set
 }
 
 /** Encodes a request. */
@@ -141,7 +143,8 @@ export function readBatch(from: ByteReader): Batch {
   return { slot, sequence, operations, isRetry }
 }
 
-function writeOperation(into: ByteWriter, { type, condition, ttlMs, argument, prefix = '', penalty }: Operation): void {
+function writeOperation(into: ByteWriter, operation: Operation): void {
+  const { type, condition, ttlMs, argument, prefix = '', penalty, deadline = Infinity } = operation
   into.integer(type)
   into.integer(condition)
   writeTtl(into, ttlMs)
@@ -149,6 +152,7 @@ function writeOperation(into: ByteWriter, { type, condition, ttlMs, argument, pr
   else if (argument !== undefined) into.bytes(argument as Uint8Array)
   if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
   if (type !== OPERATIONS.count) return
+  into.double(deadline)
   into.integer(penalty === undefined ? 0 : 1 + penalty.factor)
   if (penalty === undefined) return
   into.double(penalty.limit)
@@ -163,9 +167,10 @@ function readOperation(from: ByteReader): Operation {
   const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
   const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
+  const deadline = type === OPERATIONS.count ? from.double('a deadline') : undefined
   const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
   const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
-  return { type, condition, ttlMs, argument, prefix, penalty }
+  return { type, condition, ttlMs, argument, prefix, penalty, deadline }
 }
 
 /** Writes the response to one operation, or its error. */
@@ -214,20 +219,6 @@ export function roundTtl(ttlMs: number): number {
 /** @throws {DecodeError} */
 export function readTtl(from: ByteReader): number {
   return from.integer('a TTL', 0, MAX_TTL_MS + 1) || Number.POSITIVE_INFINITY
-}
-
-/** Returns the response to `increment` or `count`. */
-export function encodeSum(value: number, ttlMs: number): Uint8Array {
-  const writer = writerFor()
-  writer.double(value)
-  writeTtl(writer, ttlMs)
-  return writer.toBytes()
-}
-
-/** @throws {DecodeError} */
-export function readSum(response: Uint8Array): { value: number; ttlMs: number } {
-  const reader = new ByteReader(response)
-  return { value: reader.double('a sum'), ttlMs: readTtl(reader) }
 }
 
 /** Reads the response to a conditional write. */

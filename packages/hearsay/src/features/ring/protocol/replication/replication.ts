@@ -129,7 +129,7 @@ export class Replication {
       name: context.self,
       isExclusive: owner.register !== undefined,
       random,
-      time: () => this.#time,
+      time: () => this.time,
       resolve: (...conflict) => owner.resolve(...conflict),
       onProgress: () => this.#emit('replicated'),
     })
@@ -164,7 +164,8 @@ export class Replication {
     return this.#owner.elapsed() < this.#tombstonesUntil
   }
 
-  get #time(): number {
+  /** The ring's clock, in microseconds. */
+  get time(): number {
     return Math.floor(1000 * this.#owner.elapsed() + this.#clockOffsetUs)
   }
 
@@ -236,13 +237,13 @@ export class Replication {
     const now = this.#owner.elapsed()
     let records: LinkRecord[]
     try {
-      const clock = { now, maxVersion: MAX_TIME_US + this.#time, maxView: this.#change.number }
+      const clock = { now, maxVersion: MAX_TIME_US + this.time, maxView: this.#change.number }
       records = link.isNext(header) ? readRecords(bytes, clock) : []
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       return this.#emit('rejected')
     }
-    if (time - 1000 * now <= this.#maxClockOffsetUs) this.#clockOffsetUs += Math.max(0, time - this.#time)
+    if (time - 1000 * now <= this.#maxClockOffsetUs) this.#clockOffsetUs += Math.max(0, time - this.time)
     this.keepTombstones(Math.min(tombstoneMinutes * MINUTE_MS, TOMBSTONE_MS))
     link.remoteId = header.from
     link.isFull = isFull
@@ -543,7 +544,7 @@ export class Replication {
     const { ring } = this.#ownership
     const tombstoneMinutes = Math.max(0, Math.floor((this.#tombstonesUntil - this.#owner.elapsed()) / MINUTE_MS))
     const isFull = this.#isFull
-    const batch = { tag: RING_TAGS.batch, ring, header, time: this.#time, isFull, tombstoneMinutes, records }
+    const batch = { tag: RING_TAGS.batch, ring, header, time: this.time, isFull, tombstoneMinutes, records }
     this.#context.env.send(to, batch, 'connection')
   }
 
