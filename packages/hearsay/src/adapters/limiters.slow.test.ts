@@ -105,7 +105,7 @@ describe('rate-limiter-flexible beside a slow server', () => {
   it('confirms a ban only when it survives the crash of its process', async () => {
     const { net, members, all, a, b } = await open()
     net.block(members[0].node, 1000)
-    await all((key) => a.block(key, 3600))
+    await all((key) => passes(a, key).then(() => a.block(key, 3600)))
     net.crash(members[1].node)
     await net.advance(8000)
     expect(await all((key) => passes(b, key))).not.toContain(true)

@@ -1,7 +1,14 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
 import { start } from '../../../../test/features/sharded-map/cluster.ts'
-import { canCollect, heapInUse } from '../../../../test/support/heap.ts'
 import { RateLimitStore } from './express-rate-limit/index.ts'
+
+function heapInUse(): number {
+  setFlagsFromString('--expose-gc')
+  ;(runInNewContext('gc') as () => void)()
+  return process.memoryUsage().heapUsed
+}
 
 it.each(['limiter', 'map'])('keeps no header in memory for a key of a %s that was cut from it', async (user) => {
   const { net, members } = await start(1)
@@ -14,6 +21,6 @@ it.each(['limiter', 'map'])('keeps no header in memory for a key of a %s that wa
       .slice(0, 40)
     await net.settle<unknown>(user === 'map' ? map.set(key, 1) : store.increment(key))
   }
-  expect([canCollect(), await net.settle(map.size())]).toEqual([true, 1000])
+  expect(await net.settle(map.size())).toBe(1000)
   expect(heapInUse() - before).toBeLessThan(30e6)
 })

@@ -237,7 +237,7 @@ describe('a slow server', () => {
     if (fault === 'blocks') net.block(members[0].node, 3000)
     else net.crash(members[0].node)
     await net.advance(8000)
-    expect(Math.max(...(await net.settle(Promise.all(counts))))).toBeLessThanOrEqual(12)
+    expect(Math.max(...(await net.settle(Promise.all(counts))))).toBeLessThanOrEqual(11)
   })
 
   it('leaves a limit in force, and gets the counts later', async () => {

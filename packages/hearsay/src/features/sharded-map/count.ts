@@ -22,9 +22,14 @@ export interface Sum extends Omit<Count, 'expiresAt'> {
 
 /**
  * Returns a count after a `count` operation. The owner and a member that counts locally both use this.
- * @param leftMs - For `addLate`: what is left of the window in which the requests were answered.
+ * @param leftMs - For a late operation: what is left of the window in which the requests were answered.
  */
-export function applyCount(count: Count | undefined, operation: Operation, now: number, leftMs = 0): Count | undefined {
+export function applyCount(
+  count: Count | undefined,
+  operation: Operation,
+  now: number,
+  leftMs = Infinity,
+): Count | undefined {
   const { condition: kind, ttlMs, penalty } = operation
   const amount = (operation.argument as number | undefined) ?? 0
   if (kind === COUNTS.read) return count
@@ -40,7 +45,7 @@ export function applyCount(count: Count | undefined, operation: Operation, now: 
   }
   const expiresAt = count?.expiresAt ?? now + ttlMs
   // A window starts with its first request, which may be a late one.
-  const startsEarlier = kind === COUNTS.addLate && !isBlocked && expiresAt <= now + ttlMs
+  const startsEarlier = !isBlocked && expiresAt <= now + ttlMs
   return { value, expiresAt: startsEarlier ? Math.min(expiresAt, now + leftMs) : expiresAt, isBlocked }
 }
 

@@ -84,7 +84,7 @@ export class Counters {
       }
       const onError = (error: Error): void => (backlog === undefined ? reject(error) : this.#release(key, backlog))
       const send = (next: Operation): void => void this.#send(key, next, options).then(onResponse).catch(onError)
-      send(this.#until(operation, Math.max(afterMs, this.#leftMs(key) ?? operation.ttlMs)))
+      send(this.#until(operation, afterMs, Math.max(afterMs, this.#leftMs(key) ?? operation.ttlMs)))
     })
   }
 
@@ -119,14 +119,13 @@ export class Counters {
     const leftMs = this.#leftMs(key)
     this.#backlogs.delete(key)
     if (unsent === undefined || leftMs === undefined || this.#ring.isClosed) return
-    const late = { ...unsent, condition: unsent.condition === COUNTS.add ? COUNTS.addLate : unsent.condition }
     // The warning about the slow owner covers a failure.
-    this.#send(key, this.#until(late, leftMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+    this.#send(key, this.#until(unsent, -Infinity, leftMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
   }
 
-  #until({ type, condition, ttlMs, argument, penalty }: Operation, leftMs: number): Operation {
+  #until({ type, condition, ttlMs, argument, penalty }: Operation, lateMs: number, leftMs: number): Operation {
     const { time } = (this.#ring.backups as Backups).replication
-    return { type, condition, ttlMs, argument, penalty, deadline: time + 1000 * leftMs }
+    return { type, condition, ttlMs, argument, penalty, lateAt: time + 1000 * lateMs, deadline: time + 1000 * leftMs }
   }
 
   #leftMs(key: string): number | undefined {

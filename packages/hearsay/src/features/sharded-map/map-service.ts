@@ -374,7 +374,9 @@ export class MapService implements Service {
   }
 
   #count(key: string, shard: Shard, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
-    const leftMs = ((operation.deadline ?? Infinity) - this.#backups.replication.time) / 1000
+    const { lateAt = Infinity, deadline = Infinity } = operation
+    const { time } = this.#backups.replication
+    const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
     if (!(leftMs > 0)) return { response: NO }
     const inMap = this.#countOf(stored, now)
     const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined

@@ -35,7 +35,7 @@ export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** What `count` does with its amount. It has one of these in place of a condition. */
-export const COUNTS = { read: 0, add: 1, addLate: 2, refund: 3, set: 4, reset: 5 } as const
+export const COUNTS = { read: 0, add: 1, refund: 2, set: 3, reset: 4 } as const
 /** The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. */
 export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3 } as const
 
@@ -76,7 +76,8 @@ export interface Operation {
   readonly prefix?: string | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
-  /** For `count`: the time on the ring's clock after which it has no effect. */
+  /** For `count`: the times on the ring's clock after which it is late, and after which it has no effect. */
+  readonly lateAt?: number | undefined
   readonly deadline?: number | undefined
 }
 
@@ -144,7 +145,7 @@ export function readBatch(from: ByteReader): Batch {
 }
 
 function writeOperation(into: ByteWriter, operation: Operation): void {
-  const { type, condition, ttlMs, argument, prefix = '', penalty, deadline = Infinity } = operation
+  const { type, condition, ttlMs, argument, prefix = '', penalty, lateAt = Infinity, deadline = Infinity } = operation
   into.integer(type)
   into.integer(condition)
   writeTtl(into, ttlMs)
@@ -152,6 +153,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
   else if (argument !== undefined) into.bytes(argument as Uint8Array)
   if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
   if (type !== OPERATIONS.count) return
+  into.double(lateAt)
   into.double(deadline)
   into.integer(penalty === undefined ? 0 : 1 + penalty.factor)
   if (penalty === undefined) return
@@ -167,10 +169,11 @@ function readOperation(from: ByteReader): Operation {
   const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
   const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
+  const lateAt = type === OPERATIONS.count ? from.double('a time') : undefined
   const deadline = type === OPERATIONS.count ? from.double('a deadline') : undefined
   const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
   const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
-  return { type, condition, ttlMs, argument, prefix, penalty, deadline }
+  return { type, condition, ttlMs, argument, prefix, penalty, lateAt, deadline }
 }
 
 /** Writes the response to one operation, or its error. */
