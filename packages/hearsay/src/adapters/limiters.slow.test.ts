@@ -1,6 +1,6 @@
 import type { ThrottlerStorage } from '@nestjs/throttler'
 import { describe, expect, it } from 'vitest'
-import { start } from '../../../../test/features/sharded-map/cluster.ts'
+import { KEYS, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { createStore, type FastifyStore } from './fastify-rate-limit/index.ts'
 import { ThrottlerStore } from './nestjs-throttler/index.ts'
 import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
@@ -75,10 +75,10 @@ it("keeps a client of Nest's throttler blocked when its limit changes", async ()
 })
 
 describe('rate-limiter-flexible beside a slow server', () => {
-  async function open() {
+  async function open(duration = 10) {
     const cluster = await start(3)
     const limiters = cluster.members.map(
-      ({ map }) => new RateLimiterHearsay({ storeClient: map, points: 3, duration: 10, blockDuration: 600 }),
+      ({ map }) => new RateLimiterHearsay({ storeClient: map, points: 3, duration, blockDuration: 600 }),
     )
     return { ...cluster, a: limiters[1] as RateLimiterHearsay, b: limiters[2] as RateLimiterHearsay }
   }
@@ -102,6 +102,27 @@ describe('rate-limiter-flexible beside a slow server', () => {
     expect(await all((key) => passes(a, key))).not.toContain(true)
   })
 
+  it('keeps a block that has started during the wait, although its window has ended', async () => {
+    const { net, members, all, a, b } = await open(1)
+    await all((key) => passes(a, key).then(() => passes(b, key)))
+    await net.advance(100)
+    net.block(members[0].node, 2500)
+    for (let i = 0; i < 2; i++) await all((key) => passes(a, key))
+    await net.advance(15_000)
+    expect(await all((key) => passes(b, key))).not.toContain(true)
+  })
+
+  it('lets no earlier points undo a deletion, neither late ones nor those that a process remembers', async () => {
+    const { net, members, all, a, b } = await open()
+    net.block(members[0].node, 500)
+    for (let i = 0; i < 5; i++) await all((key) => passes(a, key))
+    await all((key) => b.delete(key))
+    await net.advance(3000)
+    expect(new Set(await all((key) => b.get(key)))).toEqual(new Set([null]))
+    net.block(members[0].node, 500)
+    expect(await all((key) => passes(a, key))).not.toContain(false)
+  })
+
   it('confirms a ban only when it survives the crash of its process', async () => {
     const { net, members, all, a, b } = await open()
     net.block(members[0].node, 1000)
@@ -110,4 +131,14 @@ describe('rate-limiter-flexible beside a slow server', () => {
     await net.advance(8000)
     expect(await all((key) => passes(b, key))).not.toContain(true)
   })
+})
+
+it('stores a ban of rate-limiter-flexible in a map that a client has filled, or refuses it', async () => {
+  const { net, members, all, codeOf } = await start(2, { maxBytes: 20_000 })
+  const limiter = new RateLimiterHearsay({ storeClient: members[0].map, points: 3, duration: 600 })
+  await all((key) => limiter.consume(key))
+  await net.settle(limiter.block('banned', 0))
+  for (let i = 0; i < 15; i++) await all((key) => limiter.consume(`${i} ${key}`))
+  expect((await net.settle(limiter.get('banned')))?.msBeforeNext).toBe(-1)
+  expect(await codeOf(Promise.all(KEYS.map((key) => limiter.block(`other ${key}`, 0))))).toBe('ERR_STORE_FULL')
 })

@@ -212,7 +212,7 @@ describe('a slow server', () => {
     net.block(members[0].node, 3000)
     const startedAt = net.now
     await all(async (key) => {
-      const running = (await load(store, key)).touch() as unknown as session.Session
+      const running = (await load(store, key)).touch()
       running.cookie.originalMaxAge = 59_999 // the clock has ticked within `touch()`
       await store.set(key, running)
     })

@@ -233,7 +233,12 @@ export class SessionStore extends Store {
     const { cookie } = session
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs - GRACE_MS
-    if (leftMs <= 0) return null
+    if (leftMs <= 0) {
+      // The client now counts as logged out, so no request that is still running may renew the session.
+      const deletion = { type: OPERATIONS.delete, condition: entry.version, ttlMs: Infinity }
+      this.#map.change(key, deletion, this.#limits).catch(() => {}) // the key also expires by itself
+      return null
+    }
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
     // A renewal changes only the TTL, and Fastify refuses a session whose `expires` has passed.

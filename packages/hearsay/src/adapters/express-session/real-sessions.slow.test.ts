@@ -266,12 +266,15 @@ describe('compareAndSet', () => {
     cookie: { originalMaxAge: 1000, expires: new Date(Date.now() + inMs) },
   })
 
-  it('lets a running request renew a session that has just expired, but not one that was ended', async () => {
+  it('lets a running request renew a session that has just expired, but not one that was ended or reported as gone', async () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     const store = new SessionStore((await net.createNode()).shardedMap('sessions'))
-    await net.settle(store.set('a', expiring(-1)))
+    await net.settle(Promise.all(['a', 'seen'].map((id) => store.set(id, expiring(-1)))))
     await net.advance(10_000)
-    expect(await net.settle(store.get('a'))).toBeNull()
+    expect(await net.settle(store.get('seen'))).toBeNull()
+    await expect(net.settle(store.compareAndSet('seen', 'a', expiring(HOUR_MS)))).rejects.toMatchObject({
+      code: 'ENOENT',
+    })
     await net.settle(store.compareAndSet('a', 'a', expiring(HOUR_MS)))
     expect(await net.settle(store.length())).toBe(1)
     await net.settle(store.compareAndSet('a', 'a', expiring(-1)))

@@ -177,6 +177,12 @@ export class MapClient {
     return this.#error('ERR_EMPTY_RING', ownership.hasJoined ? `was not sent, because ${NO_MAJORITY}` : NOT_JOINED)
   }
 
+  /** Returns for how long a shard's owner has failed to answer, in milliseconds. */
+  silentMs(shard: number): number {
+    const owner = this.#ring.context.ownership.placement.owner(shard)
+    return owner === undefined ? 0 : this.#connections.silentMs(owner.name)
+  }
+
   /** Waits for the operations that have been started so far, awaited or not. Resolves with whether they have ended. */
   async flush(limits: WaitOptions): Promise<boolean> {
     const calls = Array.from(this.#byKey.values(), ({ groups, queue = [] }) => [...groups.flat(), ...queue]).flat()
@@ -220,8 +226,7 @@ export class MapClient {
     let waitMs = timeoutMs - ageMs
     if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
     if (fallback !== undefined) {
-      const owner = this.#ring.context.ownership.placement.owner(call.request?.shard ?? shardOf(call.key))?.name
-      const silentMs = owner === undefined ? 0 : this.#connections.silentMs(owner)
+      const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
       const leftMs = Math.min(fallback.afterMs - silentMs, Math.max(fallback.afterMs, MOVING_MS) - ageMs)
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
       else {

@@ -28,13 +28,17 @@ export function applyCount(
   count: Count | undefined,
   operation: Operation,
   now: number,
-  leftMs = Infinity,
+  leftMs: number = Infinity,
 ): Count | undefined {
   const { condition: kind, ttlMs, penalty } = operation
   const amount = (operation.argument as number | undefined) ?? 0
   if (kind === COUNTS.read) return count
   if (kind === COUNTS.reset) return undefined
   if (kind === COUNTS.refund) return count && { ...count, value: Math.max(0, count.value + amount) }
+  if (kind === COUNTS.block) {
+    const expiresAt = Math.max(count?.isBlocked === true ? count.expiresAt : 0, now + Math.min(ttlMs, leftMs))
+    return { value: Math.max(count?.value ?? 0, amount), expiresAt, isBlocked: true }
+  }
   const value = kind === COUNTS.set ? amount : (count?.value ?? 0) + amount
   const isOver = penalty !== undefined && value > penalty.limit
   if (kind === COUNTS.set) return { value, expiresAt: now + ttlMs, isBlocked: isOver }
@@ -71,10 +75,10 @@ export function readSum(response: Uint8Array): Sum | undefined {
 }
 
 /** The most recently used counts, in two generations. */
-export class RecentCounts {
+export class RecentCounts<C extends Pick<Count, 'expiresAt'> = Count> {
   readonly #maxBytes: () => number
-  #young = new Map<string, Count>()
-  #old = new Map<string, Count>()
+  #young = new Map<string, C>()
+  #old = new Map<string, C>()
 
   constructor(maxBytes: () => number) {
     this.#maxBytes = maxBytes
@@ -85,12 +89,12 @@ export class RecentCounts {
   }
 
   /** Returns a count whose window has not ended. */
-  get(key: string, now: number): Count | undefined {
+  get(key: string, now: number): C | undefined {
     const count = this.#young.get(key) ?? this.#old.get(key)
     return count !== undefined && count.expiresAt > now ? count : undefined
   }
 
-  set(key: string, count: Count | undefined): void {
+  set(key: string, count: C | undefined): void {
     if (count === undefined) for (const generation of [this.#young, this.#old]) generation.delete(key)
     else if (this.#young.set(key, count).size > this.capacity / 2) {
       this.#old = this.#young

@@ -1,5 +1,5 @@
 import { ByteReader, copyString } from 'hearsay-common'
-import type { Backups, OpenRing } from '../ring/index.ts'
+import { type Backups, type OpenRing, shardOf } from '../ring/index.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readSum, type Sum, sumOf } from './count.ts'
 import type { MapService } from './map-service.ts'
@@ -7,6 +7,8 @@ import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wi
 
 /** How a process asks a key's backup for the count from which it continues. */
 const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
+/** A backup may lack the counts of this many milliseconds before its owner fell silent. */
+const BACKUP_LAG_MS = 200
 
 /** How long a limiter's operations wait, in milliseconds. */
 export interface CountLimits {
@@ -20,6 +22,10 @@ export interface CountLimits {
 interface Backlog {
   /** Resolves when the backup has been asked. */
   readonly ready: Promise<void>
+  /** The ring's clock at the first of them. */
+  readonly since: number
+  /** Whether they have caused a penalty. */
+  hasBlocked: boolean
   /** How many of them are on their way to the owner. */
   sent: number
   /** The sum of the later ones in the current window. */
@@ -35,7 +41,7 @@ export class Counters {
   readonly #ring: OpenRing
   readonly #client: MapClient
   readonly #service: MapService
-  readonly #known: RecentCounts
+  readonly #known: RecentCounts<Count & { readonly at: number }>
   readonly #backlogs = new Map<string, Backlog>()
 
   constructor(ring: OpenRing, client: MapClient, service: MapService) {
@@ -50,7 +56,6 @@ export class Counters {
     const key = copyString(given)
     const backlog = this.#backlogs.get(key)
     if (!isLazy(operation)) {
-      if (backlog !== undefined) backlog.unsent = undefined
       this.#countLocally(key, operation)
       return this.#send(key, operation, { timeoutMs: writeMs, failsFast: true }).then(readSum)
     }
@@ -58,80 +63,103 @@ export class Counters {
     const refusal = this.#client.checkReachable()
     if (refusal !== undefined) return Promise.reject(refusal)
     if (backlog === undefined) return Promise.resolve(this.#countLocally(key, operation))
+    return this.#countWhenReady(key, operation, backlog, false)
+  }
+
+  async #countWhenReady(
+    key: string,
+    operation: Operation,
+    backlog: Backlog,
+    isSent: boolean,
+  ): Promise<Sum | undefined> {
     backlog.sent++ // so that the backlog lasts until it has this request
-    return backlog.ready
-      .then(() => this.#countLocally(key, operation, backlog))
-      .finally(() => this.#release(key, backlog))
+    await backlog.ready
+    const sum = this.#countLocally(key, operation, backlog, isSent)
+    this.#release(key, backlog)
+    return sum
   }
 
   #ask(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
     return new Promise((resolve, reject) => {
       let backlog: Backlog | undefined
       const run = (): void => {
-        backlog = this.#backlogs.get(key) ?? { ready: this.#askBackup(key), sent: 0, unsent: undefined }
+        backlog = this.#backlogs.get(key) ?? {
+          ready: this.#askBackup(key),
+          since: this.#time(),
+          hasBlocked: false,
+          sent: 0,
+          unsent: undefined,
+        }
         backlog.sent++
         this.#backlogs.set(key, backlog)
         this.#ring.context.warn('ERR_TIMEOUT', 'the owner of a count is slow, so this process counts alone meanwhile')
-        resolve(backlog.ready.then(() => this.#countLocally(key, operation)))
+        resolve(this.#countWhenReady(key, operation, backlog, true))
       }
       const options = { timeoutMs: MAX_TIMEOUT_MS, failsFast: true, fallback: { afterMs, run } }
       const onResponse = (response: Uint8Array): void => {
         if (backlog !== undefined) return this.#release(key, backlog)
         if (response.length === 1) return send(operation) // it has missed its deadline, and belongs to the next window
         const sum = readSum(response)
-        this.#known.set(key, sum && { ...sum, expiresAt: this.#now() + sum.ttlMs })
+        const at = this.#now()
+        this.#known.set(key, sum && { value: sum.value, expiresAt: at + sum.ttlMs, isBlocked: sum.isBlocked, at })
         resolve(sum)
       }
       const onError = (error: Error): void => (backlog === undefined ? reject(error) : this.#release(key, backlog))
       const send = (next: Operation): void => void this.#send(key, next, options).then(onResponse).catch(onError)
-      send(this.#until(operation, afterMs, Math.max(afterMs, this.#leftMs(key) ?? operation.ttlMs)))
+      const now = this.#now()
+      const leftMs = (this.#known.get(key, now)?.expiresAt ?? now + operation.ttlMs) - now
+      send(this.#until(operation, this.#time() + 1000 * afterMs, Math.max(afterMs, leftMs)))
     })
   }
 
   async #askBackup(key: string): Promise<void> {
     try {
       const reader = new ByteReader(await this.#send(key, plain(OPERATIONS.peek), ASK_BACKUP))
-      if (reader.isAtEnd) return
-      reader.integer('a version')
-      const count = this.#service.decodeCount(this.#now() + readTtl(reader), reader.rest())
-      const known = this.#known.get(key, this.#now())
-      if (known === undefined || count.isBlocked || count.value > known.value) this.#known.set(key, count)
+      const at = this.#now()
+      const known = this.#known.get(key, at)
+      const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
+      if (!reader.isAtEnd) reader.integer('a version')
+      const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
+      if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value)
+        this.#known.set(key, count && { ...count, at })
     } catch {
       // this node's last count remains
     }
   }
 
-  /** @param backlog - Takes the operation, if that has not been sent. */
-  #countLocally(key: string, operation: Operation, backlog?: Backlog): Sum | undefined {
+  #countLocally(key: string, operation: Operation, backlog?: Backlog, isSent = true): Sum | undefined {
     const now = this.#now()
     const before = this.#known.get(key, now)
     const after = applyCount(before, operation, now)
-    this.#known.set(key, after)
-    if (backlog !== undefined && operation.condition !== COUNTS.read)
-      backlog.unsent = combine(before && backlog.unsent, operation)
+    this.#known.set(key, after && { ...after, at: now })
+    if (backlog !== undefined) {
+      backlog.hasBlocked ||= after?.isBlocked === true && before?.isBlocked !== true
+      if (before === undefined) backlog.unsent = undefined
+      if (!isSent && operation.condition !== COUNTS.read) backlog.unsent = combine(backlog.unsent, operation)
+    }
     return after && sumOf(after, now)
   }
 
   /** Sends the rest of a key's backlog once the owner has answered the earlier requests. */
   #release(key: string, backlog: Backlog): void {
     if (--backlog.sent > 0) return
-    const { unsent } = backlog
-    const leftMs = this.#leftMs(key)
-    this.#backlogs.delete(key)
-    if (unsent === undefined || leftMs === undefined || this.#ring.isClosed) return
-    // The warning about the slow owner covers a failure.
-    this.#send(key, this.#until(unsent, -Infinity, leftMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
-  }
-
-  #until({ type, condition, ttlMs, argument, penalty }: Operation, lateMs: number, leftMs: number): Operation {
-    const { time } = (this.#ring.backups as Backups).replication
-    return { type, condition, ttlMs, argument, penalty, lateAt: time + 1000 * lateMs, deadline: time + 1000 * leftMs }
-  }
-
-  #leftMs(key: string): number | undefined {
     const now = this.#now()
     const count = this.#known.get(key, now)
-    return count && count.expiresAt - now
+    this.#backlogs.delete(key)
+    if (count === undefined || this.#ring.isClosed) return
+    const ttlMs = count.expiresAt - now
+    const block = { type: OPERATIONS.count, condition: COUNTS.block, ttlMs, argument: count.value }
+    const late = backlog.hasBlocked && count.isBlocked ? block : backlog.unsent
+    // The warning about the slow owner covers a failure.
+    if (late) this.#send(key, this.#until(late, backlog.since, ttlMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+  }
+
+  #until({ type, condition, ttlMs, argument, penalty }: Operation, lateAt: number, leftMs: number): Operation {
+    return { type, condition, ttlMs, argument, penalty, lateAt, deadline: this.#time() + 1000 * leftMs }
+  }
+
+  #time(): number {
+    return (this.#ring.backups as Backups).replication.time
   }
 
   #now(): number {

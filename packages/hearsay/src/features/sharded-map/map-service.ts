@@ -9,6 +9,7 @@ import {
   MAX_RESULT_BYTES,
   MAX_SHARD_BYTES,
   type OpenRing,
+  RESULT_MS,
   type Service,
   SHARD_COUNT,
   type Shard,
@@ -46,7 +47,8 @@ const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
 /**
  * In a full map, the sessions that exist may grow by `share` of `maxBytes` on each owner, so that new ones cannot keep them
- * from changing. That also holds after a failover, until the map is over its limit by `maxExcess` times.
+ * from changing. That also holds after a failover, until the map is over its limit by `maxExcess` times. A
+ * limiter's bans get the same share.
  */
 const RESERVE = { share: 0.25, maxExcess: 1.5 } as const
 /** A longer value is not a number, and is not decoded to find that out. */
@@ -71,6 +73,8 @@ export class MapService implements Service {
   readonly #valueName: string
   /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
   readonly #overflow: RecentCounts
+  /** When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count. */
+  readonly #replacements: RecentCounts<{ readonly time: number; readonly expiresAt: number }>
   #uses = 0
   /** How much of the {@link RESERVE} is in use. */
   #reserveBytes = 0
@@ -86,6 +90,7 @@ export class MapService implements Service {
     this.codec = codec
     this.#valueName = `a value of ${this.subject}`
     this.#overflow = new RecentCounts(maxBytes)
+    this.#replacements = new RecentCounts(maxBytes)
   }
 
   get #now(): number {
@@ -377,7 +382,10 @@ export class MapService implements Service {
     const { lateAt = Infinity, deadline = Infinity } = operation
     const { time } = this.#backups.replication
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
-    if (!(leftMs > 0)) return { response: NO }
+    const isReplacement = !isLazy(operation)
+    if (!(leftMs > 0) || (time > lateAt && lateAt <= (this.#replacements.get(key, now)?.time ?? -Infinity)))
+      return { response: NO }
+    if (isReplacement) this.#replacements.set(key, { time, expiresAt: now + RESULT_MS })
     const inMap = this.#countOf(stored, now)
     const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined
     const before = inMap ?? overflow
@@ -388,8 +396,10 @@ export class MapService implements Service {
     if (overflow !== undefined) this.#overflow.set(key, undefined)
     if (after === undefined) return { response, entry: this.#backups.tombstone(dot) }
     const entry = this.#entryOf(after, dot)
-    const refusal = inMap === undefined ? this.#backups.checkRoom(shard, key, entry) : undefined
+    const excess = isReplacement || after.isBlocked ? RESERVE.share : 0
+    const refusal = inMap === undefined ? this.#backups.checkRoom(shard, key, entry, excess) : undefined
     if (refusal === undefined) return { response, entry }
+    if (isReplacement) throw refusal
     this.#overflow.set(key, after)
     this.#ring.context.warn(
       'ERR_STORE_FULL',
