@@ -123,6 +123,17 @@ describe('rate-limiter-flexible beside a slow server', () => {
     expect(await all((key) => passes(a, key))).not.toContain(false)
   })
 
+  it('bans no client for a count that was reset, if a process reaches neither holder for a moment', async () => {
+    const { net, members, all, a, b } = await open(900)
+    for (let i = 0; i < 3; i++) await all((key) => passes(a, key))
+    await all((key) => b.delete(key))
+    await net.advance(30_000)
+    for (const i of [0, 2] as const) net.block(members[i].node, 400)
+    await all((key) => passes(a, key))
+    await net.advance(5000)
+    expect(await all((key) => passes(b, key))).not.toContain(false)
+  })
+
   it('confirms a ban only when it survives the crash of its process', async () => {
     const { net, members, all, a, b } = await open()
     net.block(members[0].node, 1000)

@@ -128,6 +128,19 @@ describe('the session store', () => {
     expect(await net.settle(store.get('id'))).toBeNull()
   })
 
+  it("renews a session for a request of Fastify that changes nothing, and outlasts the session's end", async () => {
+    const { net, members } = await start(2)
+    const store = new SessionStore(members[0].map)
+    await net.settle(store.set('id', lasting(60_000)))
+    await net.advance(65_000)
+    const restored = {
+      ...lasting(60_000),
+      isModified: () => false,
+      [Symbol('request')]: { cookies: { sessionId: 'id.signature' } },
+    }
+    expect(await net.settle(store.set('id', restored).then(() => store.get('id')))).toMatchObject({ user: 'asha' })
+  })
+
   // regression: rotating-session-ids-fills-the-map
   it('has room after any number of logouts, and remembers the latest', async () => {
     const { net, members } = await start(3, { maxBytes: 131_072 })
@@ -219,6 +232,19 @@ describe('a slow server', () => {
     expect(net.now - startedAt).toBeLessThan(250)
     await net.advance(10_000)
     expect(await all((key) => store.get(key))).not.toContain(null)
+  })
+
+  it('keeps a session that was renewed in time, although another request has found it ended meanwhile', async () => {
+    const { net, members, all } = await start(3)
+    const [a, b] = members.slice(1).map(({ map }) => new SessionStore(map)) as [SessionStore, SessionStore]
+    await all((key) => a.set(key, lasting(60_000)))
+    await net.advance(59_000)
+    net.cutPower(members[0].node)
+    await all((key) => request(a, key))
+    await net.advance(2000)
+    await all((key) => b.get(key))
+    await net.advance(15_000)
+    expect(await all((key) => b.get(key))).not.toContain(null)
   })
 
   it.each(['blocks', 'crashes'])('makes no client that stays below a limit exceed it, if it %s', async (fault) => {

@@ -15,6 +15,7 @@ import {
   type OpenShardedMap,
   reserveMap,
   type ShardedMap,
+  SLOW_MS,
   STORE_TIMEOUT,
 } from '../../features/sharded-map/index.ts'
 
@@ -34,7 +35,7 @@ export type SessionCallback<T = void> = (error: unknown, result?: T) => void
 /** A session in the result of {@link SessionStore.all}. */
 export type ListedSession = SessionData & { id: string }
 
-/** What the map had when a session was loaded or saved. */
+/** The state of a session in the map when it was loaded or saved. */
 interface Stored {
   readonly key: string
   /** Empty while a save is under way. */
@@ -67,7 +68,7 @@ const RENEWAL_MS = 50
  * session that was loaded is saved only if its key exists, however long ago a logout has removed that.
  */
 const GRACE_MS = 300_000
-/** express-session computes `originalMaxAge` anew from two readings of the clock. */
+/** express-session computes `originalMaxAge` again from two readings of the clock. */
 const DRIFT_MS = 100
 /** The property in which a session is stored with an id that is too long for a key. */
 const LONG_ID = 'hearsay:id'
@@ -126,7 +127,7 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    return settle(this.#load(keyOf(id)), callback)
+    return settle(this.#load(keyOf(id), true), callback)
   }
 
   /** Saves a session, unless it has been destroyed. */
@@ -224,7 +225,7 @@ export class SessionStore extends Store {
     return sessions
   }
 
-  async #load(key: string): Promise<SessionData | null> {
+  async #load(key: string, isForClient = false): Promise<SessionData | null> {
     const now = this.#map.now()
     const entry = await this.#map.peek(key, this.#limits)
     const text = entry?.value as string
@@ -234,9 +235,7 @@ export class SessionStore extends Store {
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs - GRACE_MS
     if (leftMs <= 0) {
-      // The client now counts as logged out, so no request that is still running may renew the session.
-      const deletion = { type: OPERATIONS.delete, condition: entry.version, ttlMs: Infinity }
-      this.#map.change(key, deletion, this.#limits).catch(() => {}) // the key also expires by itself
+      if (isForClient) this.#expire(key, entry.version).catch(() => {}) // the key also expires by itself
       return null
     }
     if (key.startsWith(HASHED)) delete session[LONG_ID]
@@ -248,6 +247,16 @@ export class SessionStore extends Store {
     }
     this.#stored.set(session, { key, text, expires, maxAge, endsAt: now + leftMs - 1, cookieExpiry })
     return session as SessionData
+  }
+
+  /**
+   * Keeps running requests from renewing a session that its client has been shown as ended. If a holder is slow, a renewal
+   * from before the end may still be on its way, and must win.
+   */
+  async #expire(key: string, version: number): Promise<void> {
+    const unchanged = { condition: version, ttlMs: Infinity }
+    await this.#map.change(key, { ...unchanged, type: OPERATIONS.renew, argument: 0 }, { timeoutMs: SLOW_MS })
+    await this.#map.change(key, { ...unchanged, type: OPERATIONS.delete }, this.#limits)
   }
 
   /** @param expected - The generation that the stored session must have. */
@@ -328,7 +337,7 @@ export class SessionStore extends Store {
     return stored?.key === key ? stored : undefined
   }
 
-  /** Prefers `maxAge`, because a renewal does not update the stored `expires`. Fastify sets that anew for each request. */
+  /** Prefers `maxAge`, because a renewal does not update the stored `expires`. Fastify sets that for each request. */
   #lifetimeOf(session: AnySession): number {
     const { cookie } = session
     const maxAge = typeof cookie?.originalMaxAge === 'number' ? cookie.originalMaxAge : undefined // it can be `false`

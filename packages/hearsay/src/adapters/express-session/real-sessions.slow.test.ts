@@ -272,6 +272,7 @@ describe('compareAndSet', () => {
     await net.settle(Promise.all(['a', 'seen'].map((id) => store.set(id, expiring(-1)))))
     await net.advance(10_000)
     expect(await net.settle(store.get('seen'))).toBeNull()
+    await net.advance(10)
     await expect(net.settle(store.compareAndSet('seen', 'a', expiring(HOUR_MS)))).rejects.toMatchObject({
       code: 'ENOENT',
     })

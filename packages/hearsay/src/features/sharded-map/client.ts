@@ -131,7 +131,7 @@ class Request implements Batch {
 /**
  * Sends a map's operations to the holders of their keys. A key has one request in flight, and all operations that arrive
  * meanwhile form the next one, so no retry can reorder them. A member never keeps a request waiting for a key that is
- * moving: the client asks again, and can therefore tell a slow member from a slow move.
+ * moving: the client asks again, and can therefore distinguish a slow member from a slow move.
  */
 export class MapClient {
   readonly #ring: OpenRing

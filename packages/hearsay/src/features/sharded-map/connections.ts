@@ -38,7 +38,7 @@ interface Outgoing extends MapMessage {
   bytes: number
 }
 
-/** What the maps of a node know of one member. */
+/** The requests and replies that are under way to one member. */
 class Connection {
   readonly peer: PeerId
   readonly name: string

@@ -20,11 +20,11 @@ export interface CountLimits {
 
 /** The requests of a key that this node has counted itself. */
 interface Backlog {
-  /** Resolves when the backup has been asked. */
-  readonly ready: Promise<void>
+  /** Resolves when the backup has been asked, with whether the count from which this node continues is current. */
+  readonly ready: Promise<boolean>
   /** The ring's clock at the first of them. */
   readonly since: number
-  /** Whether they have caused a penalty. */
+  /** Whether they have caused a penalty, from a count that was current. */
   hasBlocked: boolean
   /** How many of them are on their way to the owner. */
   sent: number
@@ -73,8 +73,9 @@ export class Counters {
     isSent: boolean,
   ): Promise<Sum | undefined> {
     backlog.sent++ // so that the backlog lasts until it has this request
-    await backlog.ready
+    const isCurrent = await backlog.ready
     const sum = this.#countLocally(key, operation, backlog, isSent)
+    backlog.hasBlocked &&= isCurrent
     this.#release(key, backlog)
     return sum
   }
@@ -112,18 +113,19 @@ export class Counters {
     })
   }
 
-  async #askBackup(key: string): Promise<void> {
+  async #askBackup(key: string): Promise<boolean> {
+    const at = this.#now()
+    const known = this.#known.get(key, at)
+    const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
       const reader = new ByteReader(await this.#send(key, plain(OPERATIONS.peek), ASK_BACKUP))
-      const at = this.#now()
-      const known = this.#known.get(key, at)
-      const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
       if (!reader.isAtEnd) reader.integer('a version')
       const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
       if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value)
         this.#known.set(key, count && { ...count, at })
+      return true
     } catch {
-      // this node's last count remains
+      return isFresh || known === undefined // another process may have reset an older count
     }
   }
 

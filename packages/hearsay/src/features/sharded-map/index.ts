@@ -12,7 +12,7 @@ import { OpenShardedMap } from './sharded-map.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, type Reply, RING_PREFIX, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
-export { type CallOptions, MAX_TIMEOUT_MS } from './client.ts'
+export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export type { Sum } from './count.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'

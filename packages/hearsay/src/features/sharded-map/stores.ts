@@ -1,4 +1,4 @@
-/** What the adapters for sessions, rate limits and caches share. */
+/** Helpers for the stores of sessions, rate limits and caches. */
 import { badOption, checkOptions, hasLoneSurrogate, numbers, type Rule, toHex } from 'hearsay-common'
 import { sha256 } from '../../core/sha256.ts'
 import type { ShardedMap } from './api.ts'

@@ -16,7 +16,7 @@ export const RING_TAGS = { status: 0, load: 1, batch: 2, ping: 3, pong: 4, unrea
 /** The kinds of the ring layer's timers. */
 export const RING_TIMERS = { status: 0, ping: 1, tick: 2, step: 3, sweep: 4 } as const
 /**
- * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. Nobody waits for the
+ * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for the
  * acknowledgment of a `lazy` batch.
  */
 export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
