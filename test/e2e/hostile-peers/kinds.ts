@@ -173,7 +173,7 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
   ],
   /** Only applications and visitors send these, or they are not requests. The check fails if an agent sends one. */
   notSent: [
-    ...'nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
+    ...'request nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
     'hearsay.map.scan',
     'hearsay.node.describe',
     '_hearsay_find_payloads',

@@ -331,7 +331,12 @@ export class MapClient {
   #onReply(request: Request, attempt: Request['attempts'][number], reply: Reply): void {
     if (request.hasEnded) return
     request.attempts = request.attempts.filter((other) => other !== attempt)
-    if (reply.status === STATUSES.retry || reply.status === STATUSES.interrupted) {
+    if (reply.status === STATUSES.superseded && request.sequence > 0) {
+      request.slot = randomUint48(() => this.#ring.context.host.random()) // a faulty member has used the old one
+      request.sequence = 1
+      if (request.isRetry) return this.#fail(request, this.#definite(request, new Error('its result is unknown')))
+    }
+    if (reply.status !== STATUSES.served && reply.status !== STATUSES.failed) {
       request.isRetry ||= reply.status === STATUSES.interrupted && request.sequence > 0
       request.refusals.push(attempt.member)
       return void (request.timer === 0 && this.#dispatch(request))

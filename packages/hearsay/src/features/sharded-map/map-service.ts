@@ -178,7 +178,7 @@ export class MapService implements Service {
     if (availability !== 'serving') return availability === 'unavailable' ? failure(backups.unavailable(key)) : RETRY
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? backups.table.resultOf(id, slot, sequence) : undefined
-    if (recorded === 'superseded') return RETRY
+    if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
     if (isLazyBatch && backups.replication.primary.pending.writes > this.#overflow.capacity) return RETRY
     const shard = backups.open(id) as Shard
     const body =

@@ -36,8 +36,11 @@ export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** What `count` does with its amount. It has one of these in place of a condition. */
 export const COUNTS = { read: 0, add: 1, refund: 2, block: 3, set: 4, reset: 5 } as const
-/** The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. */
-export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3 } as const
+/**
+ * The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. After
+ * `superseded`, the owner has seen a higher sequence number in its slot.
+ */
+export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3, superseded: 4 } as const
 
 /** The most operations in one request. */
 export const MAX_BATCH = 1024
