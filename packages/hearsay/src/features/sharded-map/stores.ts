@@ -19,7 +19,7 @@ const SEPARATOR = '|'
 /** How many keys {@link forEachKey} works on at once. */
 const BATCH = 100
 /** Holds the kind of store that uses a map. The CommonJS and the ESM build share this symbol. */
-const USED_BY = Symbol.for('hearsay.usedBy')
+const USED_BY = Symbol.for('hearsay:usedBy')
 
 /** The options of the stores for rate limiters. */
 export interface LimiterOptions {
