@@ -105,13 +105,15 @@ for (const count of integers('processes', values.processes, 1, 64)) {
     console.error(`  … warming ${system} up`)
     services.push(await new Service().start(system, count, warmUp))
   }
-  for (const rate of integers('rate', values.rate, 1, 100_000)) {
-    const results: number[][][] = []
-    for (let round = 0; round < rounds; round++) {
+  const byRate = new Map(integers('rate', values.rate, 1, 100_000).map((rate) => [rate, [] as number[][][]]))
+  for (let round = 0; round < rounds; round++) {
+    for (const [rate, results] of byRate) {
       const row: number[][] = []
       for (const service of services) row.push(await service.measure(rate))
       results.push(row)
     }
+  }
+  for (const [rate, results] of byRate) {
     console.log(`${count} processes, ${rate} requests/s`)
     for (const [figure, title] of FIGURES.entries()) {
       const at = (row: number[][], system: number): number => row[system]?.[figure] ?? 0
