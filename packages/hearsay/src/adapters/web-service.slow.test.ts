@@ -330,7 +330,7 @@ describe('a rate limiter', () => {
     const { net, members } = await start(4, {}, 1, { latency: 0.5 })
     const store = new RateLimitStore(members[3].map)
     const counts: Promise<number>[] = []
-    const stop = net.setInterval(() => void counts.push(...KEYS.slice(0, 5).map(() => hits(store, 'flood'))), 1)
+    const stop = net.setInterval(() => void counts.push(...KEYS.slice(0, 9).map(() => hits(store, 'flood'))), 1)
     await net.advance(10)
     net.block((members[blocked] as Member).node, 1500)
     await net.advance(2000)
