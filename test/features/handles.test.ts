@@ -64,7 +64,7 @@ interface Kind {
   /** Opens the handle named "x". */
   open(node: Node, options?: Options): unknown
   readonly subject: string | Exempt | ((name: string) => string)
-  readonly twice: 'new handle' | 'ERR_BUSY' | Exempt
+  readonly twice: 'new handle' | 'same handle' | 'ERR_BUSY' | Exempt
   readonly needsCluster: true | Exempt
   readonly close: true | Exempt
   /** Changes the handle's state. */
@@ -119,7 +119,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   store: {
     open: (node, options) => node.store('x', options),
     subject: 'store "x"',
-    twice: 'ERR_BUSY',
+    twice: 'same handle',
     needsCluster: true,
     close: true,
     change: (handle: Awaited<ReturnType<Node['store']>>) => handle.set('key', 'value'),
@@ -141,7 +141,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   ring: {
     open: (node, options) => node.ring('x', options),
     subject: 'ring "x"',
-    twice: 'ERR_BUSY',
+    twice: 'same handle',
     needsCluster: true,
     close: true,
     change: (handle: { setWeight(weight: number): void }) => handle.setWeight(2),
@@ -153,7 +153,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   'sharded map': {
     open: (node, options) => node.shardedMap('x', options),
     subject: 'sharded map "x"',
-    twice: 'ERR_BUSY',
+    twice: 'same handle',
     needsCluster: true,
     close: true,
     change: { because: 'only the owner of a key sees it change' },
@@ -166,7 +166,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   cache: {
     open: (node, options) => node.cache('x', options),
     subject: 'cache "x"',
-    twice: 'ERR_BUSY',
+    twice: 'same handle',
     needsCluster: true,
     close: true,
     change: { because: 'its entries are local, and `invalidate` reports their removal' },
@@ -329,8 +329,11 @@ describe.each(Object.entries(KINDS))('the conventions of a %s', (_, kind) => {
       await expect(open(node, { signal: AbortSignal.abort() })).rejects.toMatchObject(code('ERR_ABORTED'))
       const first = await open(node)
       const second = await open(node).catch((error: unknown) => error)
+      if (twice === 'same handle')
+        await expect(open(node, { signal: new AbortController().signal })).rejects.toMatchObject(code('ERR_BUSY'))
       await net.settle(first.close())
-      expect(second).toMatchObject(twice === 'ERR_BUSY' ? code(twice) : { isClosed: false })
+      if (twice === 'same handle') expect(second).toBe(first)
+      else expect(second).toMatchObject(twice === 'ERR_BUSY' ? code(twice) : { isClosed: false })
       expect((await open(node)).isClosed).toBe(false)
     })
 

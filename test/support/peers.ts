@@ -246,3 +246,6 @@ function isExecutable(path: string): boolean {
     return false
   }
 }
+
+/** The version of PM2 that the checks install from npm. */
+export const PM2 = 'pm2@7.0.4'

@@ -116,7 +116,7 @@ function listDifference(ours: unknown, theirs: readonly unknown[], path: string)
 function recordDifference(ours: unknown, theirs: Tree, path: string): string | undefined {
   const record = (ours instanceof Map ? Object.fromEntries(ours) : ours) as Tree
   // hearsay's extensions decode to their zero values where they are absent
-  const absent: Tree = { Waiting: 0, Cluster: '' }
+  const absent: Tree = { Waiting: 0, ClusterID: 0, Requester: 0, Responder: 0, Cluster: '' }
   const extra = Object.keys(record).filter((key) => !(key in theirs) && !(key in absent && record[key] === absent[key]))
   if (extra.length > 0) return `${path} has ${extra.join()} too`
   return firstOf(Object.keys(theirs).map((key) => difference(record[key], theirs[key], `${path}.${key}`)))

@@ -19,7 +19,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   protocols: shard(
     2,
     `aggregation consistency determinism documents endpoints ledger operation-counts overlays override-rules
-    partition pubsub reconcile relay rolling-restart rumors scuttlebutt shrink stock store-regions store
+    partition pubsub reconcile relay rolling-restart rumors scuttlebutt shrink startup-model stock store-regions store
     topic-routing values fuzz-structure maelstrom ownership-model api-types vectors consistent-hash-vectors
     crdt-vectors gossipsub-vectors maelstrom-vectors negentropy-vectors phi-vectors riblt-vectors siphash-vectors`,
   ),
@@ -28,7 +28,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   processes: shard(
     2,
     `consul-applications federation partial-partition durability partition-healing minority-partition nat rotation
-    context diagnosis upgrade sessions object-repair two-tables handlers`,
+    context diagnosis upgrade sessions single-server object-repair two-tables handlers`,
   ),
   'strong-store': shard(1, 'etcd incidents'),
   peers: shard(

@@ -498,7 +498,11 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const lock = dataDir === undefined ? undefined : await openDataDir(dataDir, options.datacenter)
   return startAgent(options, plugins, lock).catch(async (error: unknown) => {
     await lock?.close()
-    throw error
+    if (dataDir === undefined || (error as HearsayError).code !== 'ERR_FOREIGN_CLUSTER') throw error
+    const advice = `to discard it, run "rm -r ${dataDir}"; to merge it into this cluster, run "find ${dataDir} -name cluster.json -delete"`
+    throw new HearsayError('ERR_FOREIGN_CLUSTER', `${dataDir} has the data of another cluster: ${advice}`, {
+      cause: error,
+    })
   })
 }
 

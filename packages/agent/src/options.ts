@@ -211,5 +211,6 @@ export function toNodeOptions(
     ...kubernetesPlugins(kubernetes),
     ...ownPlugins,
   ] as unknown as AgentPlugins
-  return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
+  // Agents cannot share a configuration, because it has an HTTP port.
+  return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 }
 }

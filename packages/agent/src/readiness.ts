@@ -1,7 +1,7 @@
 import type { AgentNode } from './options.ts'
 
 /** How long a request waits for a starting agent to receive the catalog. */
-export const READY_TIMEOUT_MS = 3000
+export const READY_TIMEOUT_MS = 6000
 
 /** Tracks whether the agent is ready to receive traffic. */
 export class Readiness {

@@ -158,9 +158,9 @@ export interface Codes {
    */
   ERR_FORBIDDEN: 'http'
   /**
-   * A peer, or the agent's data directory, belongs to another datacenter or cluster.
+   * A peer, a durable folder or the agent's data directory belongs to another datacenter or cluster.
    * Remedy: Correct the datacenter or the seeds of the node that is wrong, and remove failed members whose address it
-   * has taken.
+   * has taken. For data, the message has the commands that discard or adopt it.
    */
   ERR_FOREIGN_CLUSTER: 'HearsayError' | 'drop'
   /**
@@ -258,6 +258,12 @@ export interface Codes {
    * agent's HTTP port, check the client's use of `http://` and `https://`.
    */
   ERR_MALFORMED: 'WireError'
+  /**
+   * A sharded map has started without the keys in a file, or cannot use its `folder`. A file that is damaged, too old or from
+   * another cluster is renamed to end in `.rejected`.
+   * Remedy: Make the folder writable. Delete rejected files, which may contain sessions.
+   */
+  ERR_MAP_FILE: 'warning'
   /**
    * A member failed or left while it had a request, which may or may not have run. As a warning: the caches have
    * stopped waiting for a silent member.

@@ -13,7 +13,7 @@ export const SEEDS = {
 /** What an operator does on purpose. */
 export const OPERATIONS = ['deploy', 'scale up', 'scale down', 'maintenance', 'stop and start'] as const
 /** What goes wrong. */
-export const FAULTS = ['crash', 'crash loop', 'hung shutdown', 'reboot', 'lost machine', 'power cut'] as const
+export const FAULTS = ['crash', 'crash loop', 'hung shutdown', 'reboot', 'lost machine', 'power cut', 'pause'] as const
 
 export type Platform = keyof typeof SEEDS
 export type Step = (typeof OPERATIONS)[number] | (typeof FAULTS)[number]
@@ -32,6 +32,8 @@ export interface Layout {
   /** Whether the address of a deleted pod, or of a host that is no longer used, refuses connections or is silent. */
   readonly doesUnusedRefuse: boolean
   readonly probeIntervalMs: number
+  /** Whether a node of another cluster takes the address of each process that has stopped, for a while. */
+  readonly hasStrangers: boolean
   /** Whether the steps are all {@link OPERATIONS}. */
   readonly isGraceful: boolean
   readonly steps: readonly Step[]
@@ -65,6 +67,7 @@ export function layoutOf(seed: number): Layout {
     dnsLagMs: platform === 'hosts' || platform === 'workers' ? 0 : pick([0, 5 * SECOND, 30 * SECOND], random),
     doesUnusedRefuse: randomInt(random, 2) === 0,
     probeIntervalMs: pick([100, SECOND, 5 * SECOND], random),
+    hasStrangers: randomInt(random, 3) === 0,
     isGraceful,
     steps: size === 1 ? ['scale up', ...steps] : steps,
   }

@@ -1,6 +1,7 @@
 import { parseAddress, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Network } from '../../../packages/hearsay/src/host/network.ts'
+import type { SeedSource } from '../../../packages/hearsay/src/host/seed-source.ts'
 import type { BaseNode } from '../../../packages/hearsay/src/node/base-node.ts'
 import type { Plugin } from '../../../packages/hearsay/src/node/plugin.ts'
 import { replicaOptions } from '../../../packages/hearsay/src/platform/replicas.ts'
@@ -22,6 +23,8 @@ export interface Slot {
   /** Whether the orchestrator wants a process here. */
   isUsed: boolean
   application: Application | undefined
+  /** The node of another cluster that has the slot's address. */
+  stranger?: BaseNode | undefined
   /** The result of the latest readiness probe. */
   isReady: boolean
 }
@@ -33,6 +36,7 @@ const PORT = 7946
 const SERVICE = 'app'
 const MAX_SLOTS = 16
 const GRACE_PERIOD_MS = 30 * SECOND
+const STRANGER_MS = 2 * MINUTE
 const READY_TIMEOUT_MS = 3 * MINUTE
 /** The times that a process needs to load its code. */
 const BOOT_MS = [10, 300, SECOND, 4 * SECOND]
@@ -113,6 +117,8 @@ export class Orchestrator {
 
   /** Switches a slot's machine on, or creates its pod. Its address then refuses connections. */
   async switchOn(slot: Slot): Promise<void> {
+    if (slot.stranger !== undefined && slot.machine !== undefined) this.net.crash(slot.stranger)
+    slot.stranger = undefined
     const idle = { name: `${slot.name}-idle`, join: [], snapshot: false, plugins: [] } as const
     slot.machine = await (slot.machine === undefined ? this.net.createNode(idle) : this.net.restart(slot.machine, idle))
     this.net.crash(slot.machine)
@@ -120,10 +126,11 @@ export class Orchestrator {
   }
 
   /** Starts a process, and resolves when it runs. */
-  async start(slot: Slot): Promise<void> {
+  async start(slot: Slot, onStart?: () => void): Promise<void> {
     await this.switchOn(slot)
     await this.net.sleep(pick(BOOT_MS, this.#random) + randomInt(this.#random, 500))
     if (this.#layout.platform === 'workers') this.#takeNewestDisk(slot)
+    onStart?.()
     const node = await this.net.restart(slot.machine as BaseNode, this.#optionsOf(slot))
     slot.application = await Application.open(this.net, this.#layout, this.#history, node as ApplicationNode)
   }
@@ -144,6 +151,7 @@ export class Orchestrator {
     const killed = this.net.sleep(GRACE_PERIOD_MS).then(() => ['everything, because it was killed'])
     const unconfirmed = await (isHung ? killed : Promise.race([application.terminate(), killed]))
     this.kill(slot)
+    if (this.#layout.hasStrangers) await this.#startStranger(slot)
     return unconfirmed
   }
 
@@ -166,7 +174,7 @@ export class Orchestrator {
   release(slot: Slot): void {
     slot.isUsed = false
     if (!this.#hasPods) return
-    if (!this.#layout.doesUnusedRefuse) this.cutPower(slot)
+    if (!this.#layout.doesUnusedRefuse && slot.stranger === undefined) this.cutPower(slot)
     slot.machine = undefined
     this.publish()
   }
@@ -197,6 +205,12 @@ export class Orchestrator {
       this.#zones.push({ at: this.net.now, records })
   }
 
+  async #startStranger(slot: Slot): Promise<void> {
+    const options = { name: `${slot.name}-stranger`, label: 'other', join: [], snapshot: false, plugins: [] } as const
+    const stranger = (slot.stranger = await this.net.restart(slot.machine as BaseNode, options))
+    this.net.setTimeout(() => void stranger.close(), STRANGER_MS)
+  }
+
   /** Does what `openNewestCopy()` does on a real host, where the workers share one disk. */
   #takeNewestDisk(slot: Slot): void {
     const writtenAt = ({ disk }: Slot): number => this.#lastWrites.get(disk) ?? 0
@@ -225,16 +239,24 @@ export class Orchestrator {
     const hosts = join.map((seed) => parseAddress(seed, PORT))
     const own =
       platform === 'workers'
-        ? replicaOptions({ ...shared, ...ports }, PORT, `${slot.host}:${slot.port}`, hosts)
+        ? replicaOptions({ ...shared, ...ports }, PORT, `${slot.host}:${slot.port}`, hosts, this.#workersOf(slot))
         : shared
     return {
       name: slot.name,
+      label: undefined,
       join: own.join ?? [],
       plugins: own.plugins ?? [],
       disk: slot.disk,
       snapshot: hasSnapshot && '/snapshot',
       partition: { expected: size },
     }
+  }
+
+  /** Does what `WorkerSeedSource` does on a real host. */
+  #workersOf(own: Slot): SeedSource {
+    const isListed = (slot: Slot): boolean => slot !== own && slot.host === own.host && this.#running.has(slot)
+    const find = async () => this.slots.filter(isListed).map(({ machine }) => parseAddress(machine?.address ?? ''))
+    return { text: 'the other workers', announce() {}, find }
   }
 
   /** Returns a plugin that gives a node this orchestrator's DNS. Each process sees the service with a lag of its own. */

@@ -27,6 +27,7 @@ const MAX_SIZE = 6
 /** The time between two requests. They slow down during a long wait, which keeps the run cheap. */
 const REQUEST_MS = { busy: 250, waiting: 3 * SECOND }
 const OUTAGES_MS = [0, 3 * SECOND, 20 * SECOND, 90 * SECOND]
+const PAUSES_MS = [2500, 3900]
 /** How long after a crash the members may still send requests to the dead process. */
 const DETECTION_MS = 15 * SECOND
 /** The time that an operator needs to read a finding. */
@@ -137,6 +138,8 @@ class Run {
         return () => this.#restartAll(false)
       case 'power cut':
         return () => this.#restartAll(true)
+      case 'pause':
+        return () => this.#restartDuringPause()
       case 'crash':
         return () => this.#fault(victim, () => this.#crash(victim, 1))
       case 'crash loop':
@@ -190,6 +193,17 @@ class Run {
       for (const slot of batch) platform.cutPower(slot)
     await this.#wait(pick([...OUTAGES_MS, 6 * MINUTE], this.#random))
     await this.#startAll(batch.map(({ host }) => platform.reserve(host)))
+  }
+
+  /** Restarts the first process, which is usually a seed, while the others block for nearly the pause tolerance. */
+  async #restartDuringPause(): Promise<void> {
+    const platform = this.#platform
+    const [first, ...others] = platform.used as [Slot, ...Slot[]]
+    const pauseMs = pick(PAUSES_MS, this.#random)
+    await this.#stopAll([first])
+    await platform.start(platform.reserve(first.host), () => {
+      for (const { node } of this.#applications(others)) platform.net.block(node, pauseMs)
+    })
   }
 
   /** Ends all processes at once. In a run with faults, one machine may take much longer to return than the others. */

@@ -4,12 +4,11 @@ import { join } from 'node:path'
 import { blocksOf } from '../../docs/blocks.ts'
 import { Project, pack } from '../../release/consumer/npm-project.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
-import { findPeer, missingPeer } from '../../support/peers.ts'
+import { findPeer, missingPeer, PM2 } from '../../support/peers.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
 import { builtScript, inProject } from '../../support/project.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
-const PM2 = 'pm2@7.0.4'
 const MAX_SETUP_LINES = 25
 /** The platforms of a lane run one after another. */
 const LANES = [['kubernetes', 'fly'], ['ecs', 'compose'], ['pm2']]

@@ -16,6 +16,10 @@ export interface FileSystem {
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
   remove(path: string): Promise<void>
+  /** Creates a folder that only its owner can access, unless it exists. The parent folder must exist. */
+  createFolder(path: string): Promise<void>
+  /** Returns the names of the entries in a folder. */
+  list(path: string): Promise<string[]>
   /** Makes the creation or renaming of a file durable, by flushing the folder that contains it. */
   syncFolderOf(path: string): Promise<void>
   /** Returns the number of free bytes on the disk for `path`, or `undefined` if unknown. The path need not exist. */

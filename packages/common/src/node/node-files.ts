@@ -1,5 +1,5 @@
 import { readFileSync, type Stats, statSync } from 'node:fs'
-import { type FileHandle as NativeHandle, mkdir, open, rename, rm, stat, statfs } from 'node:fs/promises'
+import { type FileHandle as NativeHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, resolve, sep } from 'node:path'
 import { HearsayError } from '../error-classes.ts'
 import { type FileHandle, type FileStatus, type FileSystem, PRIVATE_FILE_MODE } from '../io/file-system.ts'
@@ -37,6 +37,8 @@ export const NODE_FILES: FileSystem = {
     }),
   rename: (from, to) => assertMayWrite(to).then(() => rename(from, to)),
   remove: (path) => assertMayWrite(path).then(() => rm(path, { force: true })),
+  createFolder,
+  list: (path) => readdir(path),
   syncFolderOf: (path) => flushFolder(dirname(path)),
   freeBytes: (path) =>
     statfs(dirname(path)).then(

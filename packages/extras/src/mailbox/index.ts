@@ -8,7 +8,15 @@ import {
   type Rules,
   typesOf,
 } from 'hearsay/core'
-import { CODEC, type Plugin, resolveCodec, STORE_DEFAULTS, type TypedCodec, WAIT_RULES } from 'hearsay/plugin-api'
+import {
+  alreadyOpen,
+  CODEC,
+  type Plugin,
+  resolveCodec,
+  STORE_DEFAULTS,
+  type TypedCodec,
+  WAIT_RULES,
+} from 'hearsay/plugin-api'
 import { store } from 'hearsay/plugins'
 import type { MailboxOptions } from './api.ts'
 import { Mailbox, type MailboxSettings } from './mailbox.ts'
@@ -77,6 +85,7 @@ export function mailbox(...none: []): Plugin<MailboxApi> {
           checkOptions(storeSettings, STORE_RULES, 'store')
           const settings = resolveOptions<MailboxSettings>('mailbox', rest, SETTINGS)
           const values = resolveCodec(codec)
+          if (stores.stores().some((open) => open.name === `mailbox:${name}`)) throw alreadyOpen('mailbox', name)
           const records = await stores.store(`mailbox:${name}`, {
             ...storeSettings,
             durable,

@@ -24,6 +24,11 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
   readonly reason: string
   /** Whether the connection was refused. A refusal means that the host is reachable but the process is not running. */
   readonly refused: boolean
+  /**
+   * For a stream: `silent` if the peer's machine has neither accepted nor refused it, and `foreign` if the answer has come
+   * from another cluster or another kind of program.
+   */
+  readonly cause?: 'silent' | 'foreign' | undefined
   /** True if the peer is reachable but does not support persistent connections. Use another channel for that peer. */
   readonly connectionsUnsupported?: boolean
   /**

@@ -399,6 +399,8 @@ export interface JoinFailedEvent extends LayerEvent {
   readonly reason: string
   /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
   readonly refused: boolean
+  /** `self` if this node has answered its own request. Otherwise as for an undeliverable message. */
+  readonly cause?: 'self' | 'silent' | 'foreign' | undefined
 }
 
 /** A peer's member table cannot be merged because of incompatible protocol versions. */

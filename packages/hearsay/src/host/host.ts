@@ -80,8 +80,7 @@ export interface ClosableStorage extends RecordStorage {
 export interface NodeHost extends Host {
   readonly network: Network
   /**
-   * Whether no earlier process can have had this node's address, as with a port that the system has chosen. No running
-   * cluster can then have the node as a seed.
+   * Whether no running cluster can have this node's address as a seed, as with a port that the system has chosen.
    */
   readonly isAddressNew: boolean
   /** Starts delivering protocol timers. */

@@ -1,5 +1,6 @@
 import { errorMessage, HearsayError, type HostPort } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
+import type { JoinFailedEvent } from '../core/ports.ts'
 import type { NodeHost } from '../host/host.ts'
 import type { JoinResult } from './api.ts'
 
@@ -19,11 +20,7 @@ export interface JoinOptions {
 }
 
 /** Why a push-pull exchange failed. */
-export interface JoinFailure {
-  readonly reason: string
-  /** Whether the connection was refused: the machine is reachable, but nothing listens on the port. */
-  readonly refused: boolean
-}
+export type JoinFailure = Pick<JoinFailedEvent, 'reason' | 'refused' | 'cause'>
 
 /** Receives the outcome of a push-pull exchange: undefined on success. */
 type Waiter = (failure: JoinFailure | undefined) => void

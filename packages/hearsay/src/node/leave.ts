@@ -28,10 +28,10 @@ export interface UnconfirmedState {
   /** The name of the store, CRDT or topic, or the id of the payload. */
   readonly name: string
   /**
-   * Why the state is unconfirmed: `'no-peer'` if no other member was available to receive it, or `'timeout'` if no
-   * member confirmed in time.
+   * Why the state is unconfirmed: `'no-peer'` if no other member was available to receive it, `'timeout'` if no
+   * member confirmed in time, or `'disk'` if a map could not be saved in its `folder`.
    */
-  readonly reason: 'no-peer' | 'timeout'
+  readonly reason: 'no-peer' | 'timeout' | 'disk'
   /** Whether the state remains on this node's disk. If so, the node recovers the state when it restarts. */
   readonly isOnDisk: boolean
   /** For a ring: the keys whose handoff was not confirmed, or whose work was cut off. */
@@ -61,6 +61,8 @@ export interface Lifecycle {
   /** False from just before a shutdown's handover. A topic's listener that started later could not use the node. */
   acceptsMessages: boolean
   readonly work: RunningWork
+  /** Returns whether the node has no seeds, and knows no member other than the workers of its own application. */
+  isStandalone: () => boolean
   /** Set during a shutdown. Reports an error that no caller gets, and makes the exit code 1. */
   reportProblem?: (problem: string, error: unknown) => void
   /** Set during a shutdown. Returns how much longer a ring's handler may keep its key, in milliseconds. */
@@ -87,7 +89,8 @@ export function lifecycleOf(node: object): Lifecycle {
   const key = Symbol.for('hearsay.lifecycle')
   if (!(key in node)) {
     const steps = { beforeServers: new Map(), withServers: new Map() }
-    const value: Lifecycle = { isStopping: false, acceptsMessages: true, work: new RunningWork(), ...steps }
+    const flags = { isStopping: false, acceptsMessages: true, isStandalone: () => false }
+    const value: Lifecycle = { ...flags, work: new RunningWork(), ...steps }
     Object.defineProperty(node, key, { value })
   }
   return Reflect.get(node, key) as Lifecycle

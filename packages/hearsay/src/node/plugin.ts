@@ -25,6 +25,7 @@ import type { BaseNode } from './base-node.ts'
 import type { ClosingHandles, Drain } from './leave.ts'
 import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
+import type { ClusterId } from './startup/cluster-id.ts'
 import type { Trust } from './trust.ts'
 
 /**
@@ -189,6 +190,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   isHalted(): boolean
   /** @internal Tracks the handles that are closing. Used by `Handle`. */
   readonly closingHandles: ClosingHandles
+  /** @internal Tells whether data on a disk belongs to this node's cluster. */
+  readonly clusterId: ClusterId
 }
 
 /**
@@ -304,8 +307,11 @@ export interface PluginMembership {
    * Tells the node which members it knew before it restarted. The node tries to join them, besides its seeds, and
    * receives the user events that it has missed. Call this method during `setup`.
    * @param members - The `host:port` address of each member, by name.
+   * @param hasMoved - Whether the node has had other seeds since. It then tries them only instead of starting a cluster.
    */
-  setFormerMembers(members: ReadonlyMap<string, string>): void
+  setFormerMembers(members: ReadonlyMap<string, string>, hasMoved?: boolean): void
+  /** @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`. */
+  addSeeds(source: SeedSource): void
   /**
    * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still
    * see the member. The member stays hidden even if it restarts. Do not call this method from a layer's handler.

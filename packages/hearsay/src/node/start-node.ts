@@ -7,7 +7,6 @@ import {
   errorMessage,
   HearsayError,
   isError,
-  isVisitor,
   type NodeWarning,
   parseAddress,
   WAIT_RULES,
@@ -45,22 +44,15 @@ import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, ProtocolPeers } from './plugin.ts'
-import { Readiness } from './readiness.ts'
-import { Rejoiner } from './rejoiner.ts'
-import { Seeds } from './seeds.ts'
 import { DEFAULT_PORT, isSameTags, type NodeSettings, packTags } from './settings.ts'
 import { SignedMembership } from './signed-membership.ts'
+import { ClusterId } from './startup/cluster-id.ts'
+import { Seeds } from './startup/seeds.ts'
 import { bindInstance, Trust } from './trust.ts'
 import type { SerfEvent } from '../membership/serf/events.ts'
 
 /** The time limit for gossiping a graceful leave: two broadcasts and their propagation, plus a margin. */
 const LEAVE_TIMEOUT_MS = 15_000
-
-/**
- * How many probe intervals a node waits before it starts a new cluster. The wait gives an existing cluster time to
- * contact the node.
- */
-const FIRST_NODE_GRACE_PROBES = 2
 
 /**
  * The minimum length of a long process pause. After a long pause, a node pings all members to check that they still
@@ -102,9 +94,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
   readonly #members: Members
   readonly #events: EventDispatcher
   readonly #joiner: Joiner
-  readonly #readiness: Readiness
+  readonly #clusterId: ClusterId
   readonly #seeds: Seeds
-  readonly #rejoiner: Rejoiner
   readonly #plugins: PluginRegistry
   readonly #waiters: Waiters
   readonly #onAbort = (): void => void this.close()
@@ -138,6 +129,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#tags = Object.freeze({ ...settings.tags })
     lifecycleOf(this).logger = settings.logger
     lifecycleOf(this).timers = host
+    lifecycleOf(this).isStandalone = () => this.#isStandalone()
     this.#cluster = new ClusterName(plugins)
     const random = host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
     this.#instance = settings.strict === undefined ? random : bindInstance(name, random)
@@ -199,54 +191,32 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       (member) => this.#transport.relayed.some((other) => other.member === member),
     )
     this.#joiner = new Joiner(host, (peer, replay) => this.#layers.run(() => this.#serf.layer.join(peer, replay)))
-    const warn = (warning: NodeWarning): void => this.#events.warn(warning)
-    const syncWith = (peer: PeerId): void => void (this.isClosed || this.#layers.run(() => swim.syncWith(peer)))
-    const graceMs = FIRST_NODE_GRACE_PROBES * settings.swim.probeIntervalMs
-    const readiness = new Readiness({ host, name, graceMs, liveCount: () => swim.liveCount, syncWith, warn })
-    swim.exchangeWaiting(readiness)
-    this.#readiness = readiness
-    this.#seeds = new Seeds(settings.join, {
+    this.#clusterId = new ClusterId({
+      instance: this.#instance,
+      label,
+      keyring: this.#keyring,
+      seeds: () => this.#seeds.sources.slice(0, settings.join.length).map(({ text }) => text),
+      wallClock: () => host.wallClock(),
+      joined: () => this.#seeds.ready,
+    })
+    this.#seeds = new Seeds({
       host,
-      membership: swim,
+      settings,
+      instance: this.#instance,
+      swim: this.#swim,
+      serf: this.#serf,
       joiner: this.#joiner,
-      readiness,
-      graceMs,
-      syncWith,
-      warn,
+      clusterId: this.#clusterId,
+      run: (action) => void (this.isClosed || this.#layers.run(action)),
       invite: (peer, invitee) => this.#invite(peer, invitee),
       hasOldKeys: () => (this.#keyring?.keys.length ?? 0) > 1,
+      isLeaving: () => this.#leaving !== undefined,
+      warn: (warning) => this.#events.warn(warning),
     })
-    this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
-    this.#swim.on('joined', ({ peer }) => {
-      this.#joiner.settle(peer, undefined)
-      if (!this.#seeds.isAlone()) readiness.onJoined()
-    })
-    this.#swim.on('join-failed', (failure) => this.#joiner.settle(failure.peer, failure))
-    this.#swim.on('member-joined', ({ member }) => {
-      if (member.node !== name) this.#seeds.onMember(member.node)
-    })
-    this.#swim.on('member-gone', ({ member }) => this.#seeds.onMemberGone(member.node))
-    this.#swim.on('member-suspected', () => this.#seeds.watcher.onMemberLost())
-    this.#swim.on('transport', ({ transport, isUp }) => {
-      if (transport === 'datagram' && !isUp) this.#seeds.watcher.onUdpBlocked()
-    })
     if (signed !== undefined)
       this.#swim.on('member-gone', ({ member }) => this.#layers.run(() => signed.onGone(member)))
     this.#swim.on('input-rejected', ({ code }) => this.#transport.countDrop(code))
-    this.#swim.on('name-conflict', ({ member }) => {
-      if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
-    })
-    this.#serf.on('leave', ({ member }) => {
-      if (member.node !== name && instanceIn(member.meta) !== undefined && !isVisitor(member.node))
-        this.#seeds.watcher.onMemberLeft(member.node, member.peer)
-    })
-    for (const type of ['join', 'reap'] as const)
-      this.#serf.on(type, ({ member }) => this.#seeds.watcher.forget(member.node, member.peer))
-    swim.onInvited((inviter, isAsSeed) => {
-      if (this.#leaving === undefined) this.#seeds.onInvited(inviter, isAsSeed)
-    })
-    swim.onProbedAlone((prober) => this.#seeds.joinProber(prober))
     swim.askBeforeJoining(() => this.#cluster.current !== undefined)
     for (const type of ['join', 'update', 'leave', 'reap'] as const)
       this.#serf.on(type, ({ member }) => this.#cluster.onMember(member, type === 'leave' || type === 'reap'))
@@ -280,27 +250,21 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
 
   async ready(options: WaitOptions = {}): Promise<void> {
     const describeWait = (): string => {
-      const [finding] = this.#readiness.findings()
+      const [finding] = this.#seeds.findings()
       return finding ? `${finding.message}; ${finding.advice}` : 'it has not joined a cluster yet'
     }
-    await awaitReady(
-      this.#waiters,
-      `node ${this.name}`,
-      { catchUp: () => this.#readiness.ready, describeWait },
-      options,
-    )
+    await awaitReady(this.#waiters, `node ${this.name}`, { catchUp: () => this.#seeds.ready, describeWait }, options)
   }
 
   bootstrap(): boolean {
     this.#assertOpen()
-    if (this.#readiness.distance === 0) return false
+    if (!this.#seeds.bootstrap()) return false
     this.#settings.logger?.info({ members: this.#swim.layer.liveCount }, 'starting a cluster without the seeds')
-    this.#readiness.resolve()
     return true
   }
 
   get seedsTried(): Promise<void> {
-    return this.#readiness.seedsTried
+    return this.#seeds.tried
   }
 
   get tags(): Readonly<Record<string, string>> {
@@ -346,7 +310,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   findings(): readonly Finding[] {
-    return [this.#readiness, this.#directory, this.#transport, this.#plugins].flatMap((part) => part.findings())
+    return [this.#seeds, this.#directory, this.#transport, this.#plugins].flatMap((part) => part.findings())
   }
 
   async leave(options: LeaveOptions = {}): Promise<LeaveResult> {
@@ -378,7 +342,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#plugins.installAll()
     this.#trailer = writeTrailer(this.#instance, [...this.#protocols.values()], this.#settings.location)
     this.#swim.layer.setMeta(this.#metadata(this.#tags))
-    await this.#seeds.load()
+    for (const source of this.#seeds.sources) await source.load?.()
     this.#host.network.book.pin(this.#host.network.self)
     this.#host.start({
       onTimer: (kind, key) => this.#layers.handle(() => stack.onTimer(kind, key)),
@@ -389,6 +353,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         this.#layers.handle(() => {
           stack.checkInvariants()
           this.#transport.checkInvariants()
+          this.#seeds.checkInvariants()
         }),
     })
     this.#layers.run(() => {
@@ -398,15 +363,12 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     await this.#plugins.start()
     assertNotAborted(signal) // it may have been aborted in the meantime
     signal?.addEventListener('abort', this.#onAbort, { once: true })
-    this.#seeds.announce()
-    if (this.#seeds.isEmpty) this.#seeds.report([])
-    else this.#rejoiner.start()
+    this.#seeds.start()
   }
 
   async #leave(options: LeaveOptions): Promise<LeaveResult> {
     const unconfirmed = this.isClosed ? [] : await this.#plugins.leave(options, this.#seeds.lookBeforeLeaving())
-    this.#rejoiner.stop() // only now, because a plugin may need a join that is still in progress
-    this.#seeds.watcher.stop()
+    this.#seeds.stop() // only now, because a plugin may need a join that is still in progress
     if (this.#closing === undefined) {
       safely(() => this.#settings.logger?.info({ unconfirmed: unconfirmed.length }, 'handover finished'))
       await new Promise<void>((resolve) => {
@@ -422,8 +384,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
 
   async #close(): Promise<void> {
     this.#waiters.close(this.#closedError())
-    this.#rejoiner.stop()
-    this.#seeds.close()
+    this.#seeds.stop()
     this.#settings.signal?.removeEventListener('abort', this.#onAbort)
     this.#plugins.closing()
     try {
@@ -437,9 +398,16 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#events.endStreams()
     this.#members.close()
     this.#host.close()
-    this.#readiness.resolve()
+    this.#seeds.close()
     this.#resolveLeft()
     safely(() => this.emit('close'))
+  }
+
+  #isStandalone(): boolean {
+    const { host } = parseAddress(this.address)
+    const hasWorkers = this.#seeds.sources.length > 0
+    const isOwn = (member: Member): boolean => member.self || (hasWorkers && member.host === host)
+    return this.#settings.join.length === 0 && this.members().every(isOwn)
   }
 
   #invite(peer: PeerId, name: string | undefined): void {
@@ -492,7 +460,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       )
         this.#swim.layer.doubtMembers()
       if (event.type !== 'connection-lost') return
-      this.#seeds.watcher.onConnectionLost(event.peer)
+      this.#seeds.onConnectionLost(event.peer)
       for (const mounted of this.#mounted) mounted.report(event)
     })
   }
@@ -632,7 +600,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     const { network } = this.#host
     return {
       node: this,
-      joined: this.#readiness.ready,
+      joined: this.#seeds.ready,
+      clusterId: this.#clusterId,
       settings: this.#settings,
       host: this.#host,
       keyring: this.#keyring,
@@ -648,7 +617,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         peerOf: (name) => this.#members.peerOf(name),
         addressOf: (peer) => network.book.describe(peer),
         resolve: (host, port) => network.resolve(host, port),
-        setFormerMembers: (members) => this.#seeds.setFormerMembers(members),
+        setFormerMembers: (members, hasMoved = false) => void (this.#seeds.former = { members, hasMoved }),
+        addSeeds: (source) => void this.#seeds.sources.push(source),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),
         isExcluded: (peer) => this.#directory.isExcluded(peer),
         setPeerKey: (peer, key) => this.#transport.setPeerKey(peer, key),

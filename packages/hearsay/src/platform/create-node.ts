@@ -8,6 +8,7 @@ import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../assembly/plan-node.ts'
 import { defaultAdvertiseAddress, resolveAdvertiseAddress } from './advertise-address.ts'
+import { applicationId, mayHaveMembers, membersMarker, WorkerSeedSource } from './local-peers.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkNodeOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
@@ -24,6 +25,7 @@ const CODES = [
   'ERR_INVARIANT',
   'ERR_UNDECODABLE',
   'ERR_BAD_OPTION',
+  'ERR_MAP_FILE',
 ]
 
 /**
@@ -85,17 +87,26 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const advertise = await (checked.advertise === undefined
     ? defaultAdvertiseAddress(checked.bind, seeds)
     : resolveAdvertiseAddress(checked.bind, checked.advertise))
-  const sockets = { ...checked, advertise }
+  const { bind, portCount } = checked
+  const application = portCount > 1 || (bind.port === 0 && options.bind === undefined) ? applicationId() : undefined
+  // Only this machine can have such a node as a seed.
+  const isPrivate = plan.settings.join.length === 0 && bind.port > 0 && isLoopbackHost(advertise.host)
+  const isMarked = isPrivate && portCount === 1
+  const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isPrivate && application !== undefined)
+  const sockets = { ...checked, advertise, isAddressNew }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await detached(() => SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter))
   const address = host.network.book.describe(host.network.self)
-  const firstPort = sockets.advertise.port || sockets.bind.port
-  const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address, seeds) : options
-  const { settings, plugins } = planSocketNode(own, defaultName(address))
+  const workers = application === undefined ? undefined : new WorkerSeedSource(application, [bind, options.label])
+  const isShared = portCount > 1 || workers !== undefined
+  const own = isShared ? replicaOptions(options, advertise.port || bind.port, address, seeds, workers) : options
+  // The ports of two applications can alternate, and their members must not take each other for their own.
+  const name = defaultName(address, plan.settings.join.length === 0 ? application : undefined)
+  const { settings, plugins } = planSocketNode(own, name)
   return (await startNode(host, {
     settings,
-    plugins: [processWarnings(), loopbackWarning(), ...plugins],
+    plugins: [processWarnings(), loopbackWarning(), ...(isMarked ? [membersMarker(bind)] : []), ...plugins],
   })) as HearsayNode<P>
 }
 
@@ -116,7 +127,11 @@ function loopbackWarning(): Plugin {
 }
 
 function isLoopbackAddress(address: string): boolean {
-  const ip = parseIp(parseAddress(address, 0).host)
+  return isLoopbackHost(parseAddress(address, 0).host)
+}
+
+function isLoopbackHost(host: string): boolean {
+  const ip = parseIp(host)
   return ip !== undefined && isLoopback(ip)
 }
 

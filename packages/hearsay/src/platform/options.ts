@@ -1,4 +1,3 @@
-import cluster from 'node:cluster'
 import { hostname } from 'node:os'
 import {
   badOption,
@@ -17,6 +16,7 @@ import { DEFAULT_PORT } from '../node/settings.ts'
 import type { NodePlan } from '../node/start-node.ts'
 import { planNode, type PortableNodeOptions } from '../assembly/plan-node.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
+import { applicationId } from './local-peers.ts'
 
 /** The network transport for packets. See {@link SocketOptions.transport}. */
 export type Transport = 'udp+tcp' | 'tcp' | 'alertmanager-tls'
@@ -28,12 +28,12 @@ export const TRANSPORTS: readonly Transport[] = ['udp+tcp', 'tcp', 'alertmanager
 export interface SocketOptions {
   /**
    * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
-   * `'127.0.0.1:7946'`.
+   * `'127.0.0.1:7946'` with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free port on loopback.
    */
   readonly bind?: string | undefined
   /**
    * How many consecutive ports to try, starting with the port of `bind`. This lets several processes on a host share
-   * one configuration. Each node binds the first free port, and then joins the node that holds the starting port. If
+   * one configuration. Each node binds the first free port, and then joins the others. If
    * the bound port is N above the starting port, N is also added to the advertised port.
    *
    * Default: 64 in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of its seeds has the
@@ -81,6 +81,8 @@ export interface SocketSettings {
   readonly advertise: HostPort
   readonly transport: Transport
   readonly tls: TlsFiles | undefined
+  /** See `NodeHost.isAddressNew`. Default: whether the port is 0. */
+  readonly isAddressNew?: boolean
 }
 
 /** Validated {@link NodeOptions}. */
@@ -112,7 +114,9 @@ const SOCKET_OPTION_RULES: Rules<SocketOptions> = {
  */
 export function checkNodeOptions(options: NodeOptions<readonly AnyPlugin[]>): CheckedOptions {
   const plan = planSocketNode(options, hostname())
-  const bind = parseAddress(options.bind ?? `127.0.0.1:${DEFAULT_PORT}`, DEFAULT_PORT)
+  const needsPort =
+    plan.settings.join.length > 0 || (options.advertise ?? options.portCount) !== undefined || Boolean(options.snapshot)
+  const bind = parseAddress(options.bind ?? `127.0.0.1:${needsPort ? DEFAULT_PORT : 0}`, DEFAULT_PORT)
   const transport = checkTransport(options)
   const tls = options.tls && checkTls(options.tls)
   const isEncrypted = plan.settings.keys !== undefined || (tls !== undefined && transport !== 'udp+tcp')
@@ -138,7 +142,7 @@ function checkPortCount(
 ): number {
   const max = bind.port === 0 ? 1 : MAX_PORT - Math.max(bind.port, advertise?.port ?? 0) + 1
   if (portCount === undefined) {
-    const isWorker = cluster.isWorker || process.env['NODE_APP_INSTANCE'] !== undefined
+    const isWorker = applicationId() !== undefined
     const isReplica = name === undefined && seeds.some(({ port }) => port === bind.port)
     return isWorker || isReplica ? Math.min(SHARED_PORT_COUNT, max) : 1
   }

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os'
 import { formatHostPort, type HostPort, parseAddress } from 'hearsay-common'
+import type { SeedSource } from '../host/seed-source.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
 import type { NodeOptions } from './options.ts'
@@ -16,39 +17,45 @@ const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
  * Returns the default name for a node with the given advertised address. Nodes on different ports of a host get
  * different names.
  */
-export function defaultName(address: string): string {
+export function defaultName(address: string, application?: string): string {
   const { port } = parseAddress(address)
+  if (application !== undefined) return `${hostname()}-${application.slice(0, 6)}-${port}`
   return port === DEFAULT_PORT ? hostname() : `${hostname()}-${port}`
 }
 
 /**
- * Returns the options for one of several replicas that share a host and a configuration. The replica on the first port
- * of the port range is the seed for the others.
+ * Returns the options for one of several replicas that share a host and a configuration.
  *
  * @param firstPort - The first advertised port of the range.
  * @param address - The address that this replica advertises.
  * @param fixedSeeds - The seeds that are addresses or host names.
+ * @param workers - Finds the other replicas. Without it, the replica on the first port is the seed for the others.
  */
 export function replicaOptions(
   shared: AnyNodeOptions,
   firstPort: number,
   address: string,
   fixedSeeds: readonly HostPort[],
+  workers?: SeedSource,
 ): AnyNodeOptions {
-  const hosts = fixedSeeds.filter(({ port }) => port === firstPort)
-  const options = { ...shared, plugins: [...(shared.plugins ?? []), portSearch(hosts, shared.portCount ?? 1)] }
   const { host, port } = parseAddress(address)
-  const seeds = [options.join ?? []].flat()
-  if (port === firstPort) return seeds.length > 0 ? options : { ...options, join: address }
-  const firstAddress = formatHostPort(host, firstPort)
-  // The first replica may stop before this one has joined it. Without other seeds, only the search can find a cluster.
-  const mayStart = seeds.length === 0 && shared.portCount !== undefined
-  const search = portSearch(mayStart ? [{ host, port: firstPort }] : hosts, shared.portCount ?? 1)
+  const seeds = [shared.join ?? []].flat()
+  const isFirst = port === firstPort
+  const mayStart = seeds.length === 0 && workers === undefined
+  const hosts = mayStart ? [{ host, port: firstPort }] : fixedSeeds.filter((seed) => seed.port === firstPort)
+  const local = workers === undefined && !isFirst ? [formatHostPort(host, firstPort)] : []
+  const finder: Plugin = {
+    name: 'workers',
+    setup({ membership }) {
+      if (workers !== undefined) membership.addSeeds(workers)
+      return {}
+    },
+  }
   return {
-    ...options,
-    plugins: [...(shared.plugins ?? []), search],
-    join: [...new Set([...seeds, firstAddress, ...(mayStart ? [address] : [])])],
-    ...(typeof options.snapshot === 'string' && { snapshot: `${options.snapshot}.${port}` }),
+    ...shared,
+    plugins: [...(shared.plugins ?? []), finder, portSearch(hosts, shared.portCount ?? 1)],
+    join: [...new Set([...seeds, ...local, ...(mayStart ? [address] : [])])],
+    ...(typeof shared.snapshot === 'string' && !isFirst && { snapshot: `${shared.snapshot}.${port}` }),
   }
 }
 
@@ -63,7 +70,7 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
     setup(context) {
       const { node, host } = context
       let isReady = false
-      const isOver = (): boolean => isReady || node.isClosed
+      const isOver = (): boolean => isReady || node.isClosed || seeds.length === 0
       const search = async (): Promise<void> => {
         for (let offset = 1; offset < portCount && !isOver(); offset++) {
           const addresses = seeds.map((seed) => formatHostPort(seed.host, seed.port + offset))

@@ -49,7 +49,7 @@ export class SocketHost implements NodeHost {
     driver: TimerDriver,
     filter: PacketFilter | undefined,
   ) {
-    this.isAddressNew = settings.bind.port === 0
+    this.isAddressNew = settings.isAddressNew ?? settings.bind.port === 0
     this.#portCount = settings.portCount
     this.#sockets = sockets
     this.#driver = driver

@@ -53,6 +53,7 @@ export class BestEffortDrain {
       (this.#hasSentEarly && !state.isReady) || host.now() < this.#sentAt + this.#lingerMs
     if (!isSpreading()) return
     await state.until(() => !isSpreading() || (state.isReady && membership.swim.layer.liveCount === 1))
+    if (state.isolation !== undefined) await state.checkExits()
     const { isolation } = state
     if (isolation === undefined && (!isSpreading() || membership.swim.layer.liveCount === 1)) return
     const message = `the last ${this.#kind} messages may be lost: ${isolation ?? 'they were still spreading when the leave timed out'}`

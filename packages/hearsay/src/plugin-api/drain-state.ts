@@ -1,15 +1,20 @@
 import { HearsayError } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
+import type { PeerId } from '../core/env.ts'
 import type { Drain } from '../node/leave.ts'
 import type { Context } from './context.ts'
 
 const POLL_MS = 10
+/** How many failed members a leaving node checks, and how long it waits for their machines. */
+const EXIT_CHECK = { max: 16, timeoutMs: 500 } as const
 
 /**
  * Tracks whether the node has joined, and whether it is leaving. Also registers a plugin's `drain` hook, which runs
  * while the node leaves.
  */
 export class DrainState {
+  /** The failed members that {@link checkExits} has found to have exited. */
+  readonly exited: Set<string> = new Set()
   readonly #context: Context
   readonly #waiters: Waiters
   #isReady = false
@@ -42,8 +47,21 @@ export class DrainState {
     const { membership, node } = this.#context
     if (membership.swim.layer.liveCount > 1) return undefined
     if (!this.#isReady) return 'the node left before it had joined a cluster'
-    const isCutOff = node.members().some(({ status }) => status === 'failed')
+    const isCutOff = node.members().some(({ name, status }) => status === 'failed' && !this.exited.has(name))
     return isCutOff ? 'the node left while all other members were failed or unreachable' : undefined
+  }
+
+  /** Finds the failed members whose process has ended. No message can reach those, so none is lost by this node's leave. */
+  async checkExits(): Promise<void> {
+    const { node, membership, run } = this.#context
+    const failed = node.members().filter(({ status }) => status === 'failed')
+    if (failed.length === 0 || node.isClosed) return
+    for (const { name } of failed.slice(0, EXIT_CHECK.max)) {
+      const member = { node: name, peer: membership.peerOf(name) as PeerId }
+      run(() => membership.swim.layer.checkExit(member, () => this.exited.add(name)))
+    }
+    const limits = { signal: this.#signal, timeoutMs: EXIT_CHECK.timeoutMs }
+    await this.#waiters.wait(() => node.isClosed || this.exited.size >= failed.length, limits).catch(() => {})
   }
 
   /** @throws {HearsayError} `ERR_CLOSED` if the node is draining or closed. */

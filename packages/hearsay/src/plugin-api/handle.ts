@@ -322,6 +322,24 @@ export function alreadyOpen(kind: string, name: string, how = 'on this node'): H
   )
 }
 
+const OPTIONS = new WeakMap<object, object>()
+
+/** Records a new handle's options for {@link reuse}. */
+export function openedWith<H extends object>(handle: H, options: object): H {
+  OPTIONS.set(handle, { ...options })
+  return handle
+}
+
+/** Returns an open handle to a second caller. @throws {HearsayError} `ERR_BUSY` if it is closing, or an option differs. */
+export function reuse<H extends Pick<Handle, 'name' | 'isClosed'>>(kind: string, handle: H, options: object): H {
+  const first = OPTIONS.get(handle)
+  if (first === undefined || handle.isClosed) throw alreadyOpen(kind, handle.name)
+  const other = Object.entries(options).find(([key, value]) => value !== undefined && value !== Reflect.get(first, key))
+  if (other === undefined) return handle
+  const problem = `${subjectOf(kind, handle.name)} is already open with another option "${other[0]}"`
+  throw new HearsayError('ERR_BUSY', `${problem}: leave the options out to get that handle, or close it first`)
+}
+
 /**
  * Wraps a context so that its warnings are also emitted on the handles with this `kind` and `name`.
  *

@@ -347,6 +347,18 @@ class Mount implements FileSystem {
     return attempt(() => void this.#volume.files.delete(absolute(path)))
   }
 
+  createFolder(): Promise<void> {
+    return attempt(() => void this.#volume)
+  }
+
+  list(path: string): Promise<string[]> {
+    const prefix = absolute(`${path}/x`).slice(0, -1)
+    return attempt(() => {
+      const inside = [...this.#volume.files.keys()].filter((name) => name.startsWith(prefix))
+      return [...new Set(inside.map((name) => name.slice(prefix.length).split('/')[0] as string))]
+    })
+  }
+
   syncFolderOf(path: string): Promise<void> {
     return attempt(() => {
       const { files, syncedFiles } = this.#volume

@@ -298,7 +298,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
     const processes = nodes.map((node) => this.#processes[this.indexOf(node)] as Process)
     const join = nodes.slice(0, SEED_COUNT).map(({ name }) => name)
     for (const process of processes) process.options = { join, ...process.options }
-    introduce(processes.map(({ context }) => context as PluginContext))
+    const contexts = processes.map(({ context }) => context as PluginContext)
+    const clusterId = Math.min(...contexts.map((context) => context.clusterId.value || Number.POSITIVE_INFINITY))
+    for (const context of contexts) context.clusterId.merge(clusterId)
+    introduce(contexts)
     return nodes
   }
 

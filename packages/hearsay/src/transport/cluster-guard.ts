@@ -10,6 +10,11 @@ const CODE = 'ERR_FOREIGN_CLUSTER'
 /** Matches the queries about name conflicts. A joining node sends these queries before it becomes a member. */
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
+/** Returns whether a peer has refused this node as a member of another cluster. On the wire, a refusal starts with its code. */
+export function isForeignRefusal(message: Message): message is Refusal {
+  return message.tag === SWIM_TAGS.refusal && (message as Refusal).reason.startsWith(`${CODE}: `)
+}
+
 /**
  * Drops incoming traffic from other clusters, and adds this cluster's name to outgoing messages. Members that send no
  * cluster name are accepted, because Serf and memberlist agents never send one. See docs/decisions/0024.
@@ -54,8 +59,8 @@ export class ClusterGuard {
    * has refused this node for the same reason.
    */
   checkStream(from: PeerId, message: Stamped): Refusal | undefined {
-    const { reason } = message as Partial<Refusal>
-    if (reason?.startsWith(CODE)) this.#warn(from, `a peer refused this node: ${reason.slice(CODE.length + 2)}`)
+    if (isForeignRefusal(message))
+      this.#warn(from, `a peer refused this node: ${message.reason.slice(CODE.length + 2)}`)
     const { directory, host } = this.#options
     const { members = [] } = message.cluster === undefined ? (message as Partial<PushPull>) : {}
     // a record with this node's address is that of an earlier run

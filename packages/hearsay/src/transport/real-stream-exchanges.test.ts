@@ -63,7 +63,7 @@ function setUp() {
       const text = message.tag === SWIM_TAGS.userData ? decodeUtf8((message as UserData).payload) : message.tag
       outcomes.push(`${book.describe(from)} ${text}`)
     },
-    onUndeliverable: (to, _message, { message }) => outcomes.push(`${book.describe(to)} ${message}`),
+    onUndeliverable: (to, _message, { reason }) => outcomes.push(`${book.describe(to)} ${reason}`),
     onUnreachable() {},
     onConnection: () => expect.unreachable(),
   })

@@ -3,10 +3,12 @@ import { type Slot, SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } fr
 import { LABEL_HEADER } from '../codec/frame/label.ts'
 import type { StreamCodec, StreamReader } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'
+import type { UndeliverableEvent } from '../core/event.ts'
 import type { Message } from '../core/message.ts'
 import type { Host } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import { type Refusal, type StreamAck, type StreamPing, SWIM_TAGS } from '../membership/swim/messages.ts'
+import { isForeignRefusal } from './cluster-guard.ts'
 import { CONNECTION_MARKER } from './connection.ts'
 import { reportEviction, type TransportContext } from './context.ts'
 import { CLASSES } from './frames.ts'
@@ -29,14 +31,15 @@ const DIAL_LIMITS: SocketLimits = {
 
 /** If a TCP ping has not connected within this time, the link is assumed to be broken. */
 const SLOW_DIAL_MS = 500
+const FOREIGN = { cause: 'foreign' } as const
 
-/** The start of the reason for a failed exchange, if the peer's machine neither accepted nor refused the connection. */
-export const NO_CONNECTION = 'cannot connect'
+/** Why an exchange has failed. */
+type Failure = Pick<UndeliverableEvent, 'reason' | 'refused' | 'cause'>
 
 /** Receives the output of {@link StreamExchanges}. */
 export interface StreamListener {
   onMessage(from: PeerId, message: Message): void
-  onUndeliverable(to: PeerId, message: Message, error: SocketError): void
+  onUndeliverable(to: PeerId, message: Message, failure: Failure): void
   /** Called when a TCP ping fails to connect, or is slow to connect. */
   onUnreachable(peer: PeerId): void
   /** Called when a peer opens a persistent connection. Returns the socket's new listener. */
@@ -158,21 +161,24 @@ export class StreamExchanges {
       socket.destroy()
       book.unpin(to)
     }
-    const finish = (reason: string | undefined, refused = false, response?: Message): void => {
+    const finish = (reason: string | undefined, details: Partial<Failure> = {}, response?: Message): void => {
       if (!this.#dials.has(abort)) return
       if (cancelSlowDial !== undefined) onUnreachable()
       abort()
       if (message.tag === SWIM_TAGS.pushPull)
         this.#durations[reason === undefined ? 'answered' : 'failed'].add(host.now() - startedAt)
-      const prefix = hasConnected || refused ? '' : `${NO_CONNECTION}: `
-      if (reason !== undefined) this.#listener.onUndeliverable(to, message, { message: prefix + reason, refused })
+      const isSilent = !hasConnected && details.refused !== true
+      const failure: Failure = isSilent
+        ? { reason: `cannot connect: ${reason}`, refused: false, cause: 'silent' }
+        : { reason: reason ?? '', refused: false, ...details }
+      if (reason !== undefined) this.#listener.onUndeliverable(to, message, failure)
       else if (response !== undefined) this.#listener.onMessage(to, response)
     }
     let hasConnected = false
     let hasResponse = false
     const onEnd = (error?: SocketError): void => {
       const reason = error?.message ?? (isOneWay ? undefined : 'the connection was closed without a response')
-      if (!hasResponse) finish(reason, error?.refused)
+      if (!hasResponse) finish(reason, { refused: error?.refused === true })
     }
     const deadline = new Deadline(host, timeoutMs, finish)
     const slot = this.#dialing.add(book.hostOf(to), (reason) => {
@@ -195,14 +201,16 @@ export class StreamExchanges {
         counters.bytesReceived += chunk.length
         const response = this.#decode(to, () => reader.push(chunk))
         if (response === undefined) return this.#dialing.charge(slot, slot.bytes + chunk.length)
-        if (response instanceof WireError) return finish(undecodableReason(response))
+        if (response instanceof WireError)
+          return finish(undecodableReason(response), isForeign(response) ? FOREIGN : {})
         this.#dialing.trust(slot.host)
         this.#context.unauthenticated.trust(slot.host)
         const foreign = this.#context.guard.checkStream(to, response)
-        if (foreign !== undefined) return finish(foreign.reason)
+        if (foreign !== undefined) return finish(foreign.reason, FOREIGN)
+        if (isForeignRefusal(response)) return finish(`refused: ${response.reason}`, FOREIGN)
         hasResponse = true
         deadline.cancel()
-        const handle = (): void => finish(responseError(message, response), false, response)
+        const handle = (): void => finish(responseError(message, response), {}, response)
         this.#prepare(to, response, () => this.#dials.has(abort), handle)
       },
       onDrain: () => deadline.extend(),
@@ -408,6 +416,11 @@ function responseError(request: Message, response: Message): string | undefined 
   const matches =
     response.tag === SWIM_TAGS.streamAck && (response as StreamAck).sequence === (request as StreamPing).sequence
   return matches ? undefined : 'the response is not an ack for the ping'
+}
+
+/** Returns whether a response is from another cluster or program. A member of this one may have another key, or reject this node. */
+function isForeign({ code }: WireError): boolean {
+  return !(code in REFUSALS || code in STRICT_REFUSALS)
 }
 
 /** Explains why a response could not be decoded. */

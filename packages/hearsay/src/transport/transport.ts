@@ -203,8 +203,7 @@ export class NodeTransport {
     const streamCodec = new StreamCodec({ ...wire, cipher: (keyring && signer?.wrap(keyring, 'stream')) ?? keyring })
     this.#streams = new StreamExchanges(context, streamCodec, {
       onMessage: (from, message) => this.#deliver(from, message, 'stream', signer?.lastSender),
-      onUndeliverable: (to, message, { message: reason, refused }) =>
-        listener.onEvent({ type: 'undeliverable', to, message, reason, refused }),
+      onUndeliverable: (to, message, failure) => listener.onEvent({ type: 'undeliverable', to, message, ...failure }),
       onUnreachable: (peer) => this.#pool.testPath(peer),
       onConnection: (socket, remoteHost, chunk) => this.#pool.accept(socket, remoteHost, chunk),
     })

@@ -1,11 +1,19 @@
 /** hearsay/express-rate-limit: a store for express-rate-limit and express-slow-down, without Redis. */
 import { badOption } from 'hearsay-common'
-import { Limiter, type LimiterOptions, type ShardedMap, type Sum } from '../../features/sharded-map/index.ts'
+import {
+  Limiter,
+  type LimiterOptions,
+  type ShardedMap,
+  type ShardedMapSource,
+  type Sum,
+} from '../../features/sharded-map/index.ts'
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 
 /** Holds the prefixes that are in use on a map. The CommonJS and the ESM build share this symbol. */
 const PREFIXES = Symbol.for('hearsay.rateLimitPrefixes')
+/** The number of stores that have got a promise, and so could not know their map's name. */
+let promises = 0
 
 /** A client's requests in its current window. */
 export interface RateLimitInfo {
@@ -31,21 +39,12 @@ export class RateLimitStore {
   #windowMs: number | undefined
 
   /**
-   * @param map - A map for rate limiters only.
+   * @param map - A map for rate limiters only, or a promise of it.
    * @throws {HearsayError} `ERR_BAD_OPTION`, also if another store on the map has the same prefix.
    */
-  constructor(map: ShardedMap, options: LimiterOptions = {}) {
-    this.#limiter = new Limiter(map, options)
-    const { prefix } = this.#limiter
-    if (!(PREFIXES in map)) Object.defineProperty(map, PREFIXES, { value: new Set() })
-    const taken = Reflect.get(map, PREFIXES) as Set<string>
-    if (taken.has(prefix))
-      throw badOption(
-        `another rate limiter has the prefix "${prefix}" on map "${map.name}": give each its own`,
-        'prefix',
-      )
-    taken.add(prefix)
-    this.prefix = `${map.name}:${prefix}|`
+  constructor(map: ShardedMapSource, options: LimiterOptions = {}) {
+    this.#limiter = new Limiter(map, options, '', (open) => takePrefix(open, options.prefix ?? ''))
+    this.prefix = `${'name' in map ? map.name : `promise ${++promises}`}:${this.#limiter.prefix}|`
   }
 
   /** Called by express-rate-limit. @throws {HearsayError} `ERR_BAD_OPTION` for a second limiter with another window. */
@@ -80,6 +79,14 @@ export class RateLimitStore {
   resetAll(): Promise<void> {
     return this.#limiter.resetAll()
   }
+}
+
+function takePrefix(map: ShardedMap, prefix: string): void {
+  if (!(PREFIXES in map)) Object.defineProperty(map, PREFIXES, { value: new Set() })
+  const taken = Reflect.get(map, PREFIXES) as Set<string>
+  if (taken.has(prefix))
+    throw badOption(`another rate limiter has the prefix "${prefix}" on map "${map.name}": give each its own`, 'prefix')
+  taken.add(prefix)
 }
 
 function infoOf({ value, ttlMs }: Sum): RateLimitInfo {

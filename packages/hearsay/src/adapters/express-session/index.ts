@@ -13,10 +13,10 @@ import {
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
-  reserveMap,
-  type ShardedMap,
+  type ShardedMapSource,
   SLOW_MS,
   STORE_TIMEOUT,
+  StoreMap,
 } from '../../features/sharded-map/index.ts'
 
 /** Options for {@link SessionStore}. */
@@ -87,7 +87,7 @@ const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutM
  * const middleware = session({ store, secret: 'from your configuration', resave: false, saveUninitialized: false })
  */
 export class SessionStore extends Store {
-  readonly #map: OpenShardedMap<unknown>
+  readonly #source: StoreMap
   readonly #ttlMs: number
   readonly #disableTouch: boolean
   readonly #limits: CallOptions
@@ -98,16 +98,20 @@ export class SessionStore extends Store {
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
 
-  /** @param map - A map for sessions only. @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMap, options: SessionStoreOptions = {}) {
+  /** @param map - A map for sessions only, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#map = reserveMap(map, 'session store')
+    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ service }) => void (service.hasSessions = true))
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }
-    this.#map.service.hasSessions = true
     this.#observeGenerate()
+  }
+
+  /** Each public method waits for it first. */
+  get #map(): OpenShardedMap<unknown> {
+    return this.#source.current as OpenShardedMap<unknown>
   }
 
   override createSession(...args: Parameters<Store['createSession']>): Session & SessionData {
@@ -127,14 +131,14 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    return settle(this.#load(keyOf(id), true), callback)
+    return this.#run(() => this.#load(keyOf(id), true), callback)
   }
 
   /** Saves a session, unless it has been destroyed. */
   set(id: string, session: object): Promise<void>
   set(id: string, session: object, callback?: SessionCallback): void
   set(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
-    return settle(this.#save(id, session), callback)
+    return this.#run(() => this.#save(id, session), callback)
   }
 
   /**
@@ -149,7 +153,7 @@ export class SessionStore extends Store {
     session: object,
     callback?: SessionCallback,
   ): Promise<void> | undefined {
-    return settle(this.#save(id, session, generation), callback)
+    return this.#run(() => this.#save(id, session, generation), callback)
   }
 
   destroy(id: string): Promise<void>
@@ -157,15 +161,16 @@ export class SessionStore extends Store {
   destroy(id: string, callback?: SessionCallback): Promise<void> | undefined {
     const cookieId = this.#cookieIds.get(id)
     this.#cookieIds.delete(id)
-    const destroying = [id, ...(cookieId === undefined ? [] : [cookieId])].map((one) => this.#destroy(keyOf(one)))
-    return settle(Promise.all(destroying).then(nothing), callback)
+    const ids = cookieId === undefined ? [id] : [id, cookieId]
+    return this.#run(() => Promise.all(ids.map((one) => this.#destroy(keyOf(one)))).then(nothing), callback)
   }
 
   /** Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded. */
   override touch(id: string, session: object): Promise<void>
   override touch(id: string, session: object, callback?: SessionCallback): void
   override touch(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
-    const work = this.#touch(keyOf(id), session, session)
+    const touch = (): Promise<unknown> | undefined => this.#touch(keyOf(id), session, session)
+    const work = this.#source.current === undefined ? this.#source.use(async () => touch()) : touch()
     // express-session can then send the response in one piece.
     if (work !== undefined || !callback) return settle(Promise.resolve(work).then(nothing), callback)
     callback(null)
@@ -176,23 +181,25 @@ export class SessionStore extends Store {
   override all(): Promise<ListedSession[]>
   override all(callback: SessionCallback<ListedSession[]>): void
   override all(callback?: SessionCallback<ListedSession[]>): Promise<ListedSession[]> | undefined {
-    return settle(this.#list(), callback)
+    return this.#run(() => this.#list(), callback)
   }
 
   /** Counts the sessions. It reads all of them. */
   override length(): Promise<number>
   override length(callback: SessionCallback<number>): void
   override length(callback?: SessionCallback<number>): Promise<number> | undefined {
-    const counting = this.#list().then(({ length }) => length)
-    return settle(counting, callback)
+    return this.#run(async () => (await this.#list()).length, callback)
   }
 
   /** Destroys all sessions. */
   override clear(): Promise<void>
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
-    const destroying = forEachKey(this.#map, this.#limits.timeoutMs, (key) => this.#destroy(key))
-    return settle(destroying, callback)
+    return this.#run(() => forEachKey(this.#map, this.#limits.timeoutMs, (key) => this.#destroy(key)), callback)
+  }
+
+  #run<T>(operation: () => Promise<T>, callback: SessionCallback<T> | undefined): Promise<T> | undefined {
+    return settle(this.#source.use(operation), callback)
   }
 
   /**

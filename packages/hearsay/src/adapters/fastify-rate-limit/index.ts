@@ -1,6 +1,6 @@
 /** hearsay/fastify-rate-limit: a store for `@fastify/rate-limit`, without Redis. */
 import { nextTick } from 'hearsay-common/node'
-import { Limiter, type LimiterOptions, type ShardedMap, type Sum } from '../../features/sharded-map/index.ts'
+import { Limiter, type LimiterOptions, type ShardedMapSource, type Sum } from '../../features/sharded-map/index.ts'
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 
@@ -27,7 +27,7 @@ interface Settings {
  * Returns a class for the option `store` of `@fastify/rate-limit`, which counts each client's requests across all members.
  * A crash forgets at most the last 100 ms of counts, and while a key's owner is slow, each process counts by itself.
  *
- * @param map - A map for rate limiters only.
+ * @param map - A map for rate limiters only, or a promise of it.
  * @param options - `prefix` defaults to `'fastify'`.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -36,7 +36,12 @@ interface Settings {
  * const node = await createNode({ plugins: [shardedMap()] })
  * await fastify().register(rateLimit, { store: createStore(node.shardedMap('limits')), max: 100, timeWindow: 60_000 })
  */
-export function createStore(map: ShardedMap, options: LimiterOptions = {}): new (settings: object) => FastifyStore {
+export function createStore(
+  map: ShardedMapSource,
+  options: LimiterOptions = {},
+): new (
+  settings: object,
+) => FastifyStore {
   const root = new Limiter(map, options, 'fastify')
   return class Store implements FastifyStore {
     readonly #limiter: Limiter

@@ -11,9 +11,9 @@ import {
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
-  reserveMap,
-  type ShardedMap,
+  type ShardedMapSource,
   STORE_TIMEOUT,
+  StoreMap,
 } from '../../features/sharded-map/index.ts'
 
 /** Options for {@link KeyvStore}. */
@@ -44,7 +44,7 @@ const DELETE = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: I
 export class KeyvStore {
   /** Keyv offers `iterator()` only for the dialects that it knows. */
   readonly opts: { readonly dialect: string; readonly url: string } = { dialect: 'redis', url: 'hearsay' }
-  readonly #map: OpenShardedMap<unknown>
+  readonly #map: StoreMap
   readonly #evicts: boolean
   readonly #limits: CallOptions
   readonly #errorListeners: ((error: unknown) => void)[] = []
@@ -54,10 +54,10 @@ export class KeyvStore {
   #listenersAtNamespace = 0
   #isShared = false
 
-  /** @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMap, options: KeyvStoreOptions = {}) {
+  /** @param map - A map, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(map: ShardedMapSource, options: KeyvStoreOptions = {}) {
     const { evict = true, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
-    this.#map = reserveMap(map, evict ? 'Keyv store that evicts' : 'Keyv store that keeps its keys')
+    this.#map = new StoreMap(map, evict ? 'Keyv store that evicts' : 'Keyv store that keeps its keys', timeoutMs)
     this.#evicts = evict
     this.#limits = { timeoutMs, failsFast: true }
   }
@@ -74,7 +74,7 @@ export class KeyvStore {
     this.#listenersAtNamespace = listeners
     this.#namespace = namespace
     // Keyv's own prefix keeps the keys of a shared adapter apart. Ours is escaped, so that none starts with another.
-    if (this.#isShared) this.#map.warn('ERR_BAD_OPTION', SHARED)
+    if (this.#isShared) this.#map.use(async (map) => map.warn('ERR_BAD_OPTION', SHARED)).catch(() => {})
     else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
   }
 
@@ -90,7 +90,10 @@ export class KeyvStore {
 
   /** @param ttlMs - Default: no expiry. */
   async set(key: string, value: unknown, ttlMs: number = Number.POSITIVE_INFINITY): Promise<void> {
-    if (ttlMs < 0) return void (await this.delete(key))
+    await (ttlMs < 0 ? this.delete(key) : this.#map.use((map) => this.#write(map, key, value, ttlMs)))
+  }
+
+  async #write(map: OpenShardedMap<unknown>, key: string, value: unknown, ttlMs: number): Promise<void> {
     const fitted = fitKey(key)
     const name = this.#prefix + fitted
     try {
@@ -99,41 +102,39 @@ export class KeyvStore {
         type: this.#evicts ? OPERATIONS.cache : OPERATIONS.set,
         condition: CONDITIONS.always,
         ttlMs: ttlMs > 0 && ttlMs <= MAX_TTL_MS ? Math.ceil(ttlMs) : Infinity,
-        argument: this.#map.encode(fitted === key ? value : withKey()),
+        argument: map.encode(fitted === key ? value : withKey()),
       }
-      await this.#map.change(name, operation, this.#limits)
+      await map.change(name, operation, this.#limits)
     } catch (error) {
       const code = error instanceof HearsayError ? error.code : 'ERR_BAD_OPTION'
-      this.#map.warn(code, `a write of Keyv has failed: ${errorMessage(error)}`)
+      map.warn(code, `a write of Keyv has failed: ${errorMessage(error)}`)
       // A miss is better than the old value. Reads on this node wait for the deletion, and it outlasts the caller's timeout.
-      const deleting = this.#evicts && this.#map.change(name, DELETE, { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+      const deleting = this.#evicts && map.change(name, DELETE, { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
       if (deleting !== false && code !== 'ERR_TIMEOUT' && code !== 'ERR_EMPTY_RING')
-        await this.#map.waitAtMost(this.#limits.timeoutMs ?? DEFAULT_TIMEOUT_MS, deleting)
+        await map.waitAtMost(this.#limits.timeoutMs ?? DEFAULT_TIMEOUT_MS, deleting)
       throw error
     }
   }
 
   delete(key: string): Promise<boolean> {
-    return this.#map.change(this.#prefix + fitKey(key), DELETE, this.#limits)
+    return this.#map.use((map) => map.change(this.#prefix + fitKey(key), DELETE, this.#limits))
   }
 
   /** Deletes the keys of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
-  async clear(): Promise<void> {
-    if (this.#isShared) {
-      this.#map.warn('ERR_BAD_OPTION', SHARED)
+  clear(): Promise<void> {
+    return this.#map.use(async (map) => {
+      const remove = (key: string): unknown => key.startsWith(this.#prefix) && map.change(key, DELETE, this.#limits)
+      if (!this.#isShared) return forEachKey(map, this.#limits.timeoutMs, remove)
+      map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)
-    }
-    return forEachKey(
-      this.#map,
-      this.#limits.timeoutMs,
-      (key) => key.startsWith(this.#prefix) && this.#map.change(key, DELETE, this.#limits),
-    )
+    })
   }
 
   /** Lists the keys and values of this adapter's namespace. */
   async *iterator<Value>(): AsyncGenerator<[string, Awaited<Value>], void> {
-    this.#map.assertReachable()
-    for await (const key of this.#map.keys({ timeoutMs: this.#limits.timeoutMs })) {
+    const map = await this.#map.use(async (open) => open)
+    map.assertReachable()
+    for await (const key of map.keys({ timeoutMs: this.#limits.timeoutMs })) {
       const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length)) : undefined
       if (entry !== undefined) yield entry as [string, Awaited<Value>]
     }
@@ -142,7 +143,7 @@ export class KeyvStore {
   /** A long key is stored with its value. */
   async #read(fitted: string): Promise<[key: string, value: unknown] | undefined> {
     try {
-      const entry = await this.#map.peek(this.#prefix + fitted, this.#limits)
+      const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits))
       if (entry === undefined || !fitted.startsWith(HASHED)) return entry && [fitted, entry.value]
       return (typeof entry.value === 'string' ? JSON.parse(entry.value) : entry.value) as [string, unknown]
     } catch (error) {

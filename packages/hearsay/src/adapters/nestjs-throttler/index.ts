@@ -1,5 +1,5 @@
 /** hearsay/nestjs-throttler: a storage for `@nestjs/throttler` 6, without Redis. */
-import { Limiter, type LimiterOptions, type ShardedMap } from '../../features/sharded-map/index.ts'
+import { Limiter, type LimiterOptions, type ShardedMapSource } from '../../features/sharded-map/index.ts'
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 
@@ -26,11 +26,11 @@ export class ThrottlerStore {
   readonly #limiter: Limiter
 
   /**
-   * @param map - A map for rate limiters only.
+   * @param map - A map for rate limiters only, or a promise of it.
    * @param options - `prefix` defaults to `'nestjs'`.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
-  constructor(map: ShardedMap, options: LimiterOptions = {}) {
+  constructor(map: ShardedMapSource, options: LimiterOptions = {}) {
     this.#limiter = new Limiter(map, options, 'nestjs')
   }
 

@@ -4,12 +4,12 @@ import flexible, {
   type RateLimiterRes,
   type RateLimiterStoreAbstract,
 } from 'rate-limiter-flexible'
-import { Limiter, type ShardedMap, type Sum } from '../../features/sharded-map/index.ts'
+import { Limiter, type ShardedMapSource, type Sum } from '../../features/sharded-map/index.ts'
 
 /** The options of rate-limiter-flexible's limiters. Those with the same `keyPrefix` share their counts. */
 export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
-  /** A map for rate limiters only. */
-  storeClient: ShardedMap
+  /** A map for rate limiters only, or a promise of it. */
+  storeClient: ShardedMapSource
   /**
    * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
    * Default: 150.

@@ -128,12 +128,15 @@ export const ALIVE: Struct<AliveBody> = struct<AliveBody>([
   ['Vsn', sharedBlob],
 ])
 
-/** The header of a push/pull (type 6). `Waiting` is a hearsay extension and is omitted when 0. */
+/** The header of a push/pull (type 6). The fields from `Waiting` on are hearsay's, and are omitted when empty. */
 export interface PushPullHeader {
   Nodes: number
   UserStateLen: number
   Join: boolean
   Waiting: number
+  ClusterID: number
+  Requester: number
+  Responder: number
   Cluster: string
 }
 
@@ -143,6 +146,9 @@ export const PUSH_PULL_HEADER: Struct<PushPullHeader> = struct<PushPullHeader>([
   ['UserStateLen', int],
   ['Join', bool],
   ['Waiting', u16, 'extension'],
+  ['ClusterID', int, 'extension'],
+  ['Requester', int, 'extension'],
+  ['Responder', int, 'extension'],
   ['Cluster', text, 'extension'],
 ])
 

@@ -163,6 +163,9 @@ export class MessageWriter {
       UserStateLen: this.#inner.length,
       Join: message.join,
       Waiting: message.waiting ?? 0,
+      ClusterID: message.clusterId ?? 0,
+      Requester: message.requester ?? 0,
+      Responder: message.responder ?? 0,
       Cluster: message.cluster ?? '',
     })
     for (const member of message.members) this.#member(writer, member)

@@ -127,7 +127,9 @@ export class PushPullParser implements BodyParser {
     if (this.#source.available < header.UserStateLen) return undefined
     const state = this.#messages.readState(this.#source.take(header.UserStateLen))
     const table = withCluster({ tag: this.#tag, join: header.Join, members: this.#members(), state }, header.Cluster)
-    return (header.Waiting === 0 ? table : { ...table, waiting: header.Waiting }) as PushPull | PushPullReply
+    const { Waiting: waiting, ClusterID: clusterId, Requester: requester, Responder: responder } = header
+    const given = Object.entries({ waiting, clusterId, requester, responder }).filter(([, value]) => value !== 0)
+    return { ...table, ...Object.fromEntries(given) } as PushPull | PushPullReply
   }
 
   #readHeader(): PushPullHeader | undefined {

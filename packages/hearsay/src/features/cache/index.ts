@@ -3,7 +3,7 @@ import type { RuntimeEvent } from '../../core/event.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
-import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
+import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
 import { ring } from '../ring/index.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
 import { searchForMembers } from './member-search.ts'
@@ -41,6 +41,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
     name: 'cache',
     setup(context) {
       const { node, host, membership } = context
+      const handles = new Map<string, Cache>()
       const caches = new Map<string, CacheControl>()
       const instance = Number.parseInt(node.instance, 16)
       const clock = (): number => host.elapsed()
@@ -141,15 +142,17 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           })
         },
         find: (name) => caches.get(name),
-        onClosed: (name) => void caches.delete(name),
+        onClosed: (name) => [caches, handles].forEach((open) => open.delete(name)),
       }
       return {
         cache<T>(name: string, cacheOptions: CacheOptions<T> = {}): Cache<T> {
           checkOpening(context, { kind: 'cache', name, maxBytes: 90 }, cacheOptions, CACHE_RULES)
-          if (caches.has(name)) throw alreadyOpen('cache', name)
+          const existing = handles.get(name)
+          if (existing !== undefined) return reuse('cache', existing, cacheOptions) as Cache<T>
           const opened = new OpenCache<T>(owner, name, cacheOptions)
           caches.set(name, opened.control)
-          return opened
+          handles.set(name, opened as Cache)
+          return openedWith(opened, cacheOptions)
         },
       }
     },

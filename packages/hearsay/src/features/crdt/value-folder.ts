@@ -4,6 +4,7 @@ import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { openDurableFolder } from '../../plugin-api/durable-folder.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
@@ -59,7 +60,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   /**
    * Reads a folder, or creates it. A folder with invalid contents is left unmodified.
-   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `host.openStorage`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `openDurableFolder`.
    */
   static async open<S extends CrdtState<S>>(
     context: PluginContext,
@@ -68,7 +69,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     type: Crdt<S, unknown>,
   ): Promise<ValueFolder<S>> {
     let folder: ValueFolder<S> | undefined
-    const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error), true)
+    const storage = await openDurableFolder(context, path, (error) => folder && folder.#fail(error))
     try {
       const opened = new ValueFolder(context, path, storage, name, type)
       folder = opened

@@ -2,6 +2,7 @@ import { checkOptions, HearsayError, numbers, WAIT_RULES } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
 import { instanceIn } from '../../node/metadata.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { graceOf } from '../../node/startup/protocol/startup.ts'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
 import { authorize, CHANGE_OPTION_RULES, FINGERPRINT } from './authorization.ts'
@@ -29,7 +30,7 @@ import { serveOffline } from './offline-members.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
 /** How long a rotation waits for a starting node to join its cluster. */
-const JOIN_WAIT_MS = 5000
+const JOIN_WAIT_MS = 3000
 
 /**
  * The number of messages that can safely be encrypted with one key. The limit is higher for hearsay, because its nonces
@@ -217,11 +218,13 @@ export class NodeKeys {
     if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
     this.#isRotating = true
     try {
-      await context.node.ready({ timeoutMs: JOIN_WAIT_MS, signal: options.signal }).catch((cause: HearsayError) => {
-        if (cause.code !== 'ERR_TIMEOUT') throw cause
-        const problem = `node ${context.node.name} has not joined its cluster, and a new key would lock it out`
-        throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait until it is ready`, { cause })
-      })
+      await context.node
+        .ready({ timeoutMs: graceOf(context.settings.swim) + JOIN_WAIT_MS, signal: options.signal })
+        .catch((cause: HearsayError) => {
+          if (cause.code !== 'ERR_TIMEOUT') throw cause
+          const problem = `node ${context.node.name} has not joined its cluster, and a new key would lock it out`
+          throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait until it is ready`, { cause })
+        })
       yield* rotate(
         { context, keyringManager, client: this.#client, deprecation: this.#deprecation as KeyDeprecation },
         options,

@@ -16,6 +16,7 @@ import {
 import type { Shard, ShardTable } from './protocol/replication/shard-table.ts'
 
 const MAX_TOMBSTONES = 100_000
+const SHARDS_PER_TURN = 8192
 /** Tombstones do not count toward `maxBytes`, which allows one of them for this many bytes. */
 const BYTES_PER_TOMBSTONE = 1024
 /** The most that waits to be sent to one backup, in bytes. */
@@ -46,6 +47,8 @@ export class Backups {
   /** The view change after which the application's state is being updated. */
   #reconciling: object | undefined
   #tombstones = 0
+  #loading: Promise<void> | undefined
+  #mustLoad: boolean
   #isProgressDue = false
   #isClosed = false
 
@@ -54,6 +57,7 @@ export class Backups {
     this.#ring = ring
     this.#owner = owner
     this.#openedAt = host.elapsed()
+    this.#mustLoad = settings.service?.archive !== undefined
     this.replication = ring.replicate({
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',
@@ -64,12 +68,18 @@ export class Backups {
       hasQuorum,
       heldShards: () => new Set(Array.from(owner.heldKeys(), shardOf)),
       resolve: (...conflict) => this.#resolve(...conflict),
+      isLoaded: (isOwner) => {
+        if (isOwner && this.#mustLoad) this.#loading = this.#load()
+        return this.#loading === undefined
+      },
     })
     this.table = this.replication.table
+    // Another member may still bring a file with keys that this ring has never had.
+    if (this.#mustLoad) this.replication.keepTombstones(TOMBSTONE_MS)
   }
 
   get isSettled(): boolean {
-    return this.replication.isSettled && this.#reconciling === undefined
+    return this.replication.isSettled && this.#reconciling === undefined && this.#loading === undefined
   }
 
   /** Changes whenever this node may have been replaced as an owner. Work from before then must not be saved. */
@@ -223,9 +233,31 @@ export class Backups {
     })
   }
 
+  /** Saves the shards that only this node will save, for a ring that has no owner left. @throws {HearsayError} */
+  async save(): Promise<void> {
+    const { settings, run } = this.#ring
+    await this.#loading
+    const shards = run(() => this.replication.freeze())
+    if (shards.some(([, copy]) => copy.size + copy.tombstones > 0)) await settings.service?.archive?.save(shards)
+  }
+
   close(): void {
     this.#isClosed = true
     this.#ring.run(() => this.replication.close())
+  }
+
+  /** Runs once all members have agreed on a view with this node, so no other member serves, or is still saving. */
+  async #load(): Promise<void> {
+    const { settings, host, ownership, run } = this.#ring
+    this.#mustLoad = false
+    const shards = (await settings.service?.archive?.load(() => !this.#isClosed && ownership.self.weight > 0)) ?? []
+    for (let from = 0; from < shards.length && !this.#isClosed; from += SHARDS_PER_TURN) {
+      run(() => shards.slice(from, from + SHARDS_PER_TURN).forEach(([id, copy]) => this.replication.restore(id, copy)))
+      await new Promise<void>((resolve) => host.defer(resolve))
+    }
+    this.#loading = undefined
+    if (!this.#isClosed) run(() => this.replication.flush())
+    this.onProgress()
   }
 
   #resolve(key: string, dot: Dot, ours: Entry, theirs: Entry): Entry {

@@ -22,6 +22,8 @@ type Counter =
 export interface RingContext {
   readonly node: BaseNode
   readonly settings: RingSettings
+  /** How long the node may wait before it starts a cluster. */
+  readonly graceMs: number
   readonly host: Host
   readonly ownership: Ownership
   readonly counters: Record<Counter, number>

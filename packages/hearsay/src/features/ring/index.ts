@@ -9,8 +9,9 @@ import {
 import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { graceOf } from '../../node/startup/protocol/startup.ts'
 import { log, nameOf, watchIncompatible } from '../../plugin-api/context.ts'
-import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
+import { alreadyOpen, checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
@@ -32,14 +33,16 @@ export type { RingDescription } from './describe.ts'
 export { OpenRing } from './open-ring.ts'
 export { HANDLERS, RING_RULES, SERVICE, type Service } from './options.ts'
 export { SHARD_COUNT, shardOf } from './protocol/placement.ts'
+export { TOMBSTONE_MS } from './protocol/replication/replication.ts'
 export {
   type Dot,
   Entry,
   MAX_COPIED_BYTES,
   MAX_RESULT_BYTES,
   MAX_SHARD_BYTES,
+  MAX_TIME_US,
   RESULT_MS,
-  type ShardCopy,
+  ShardCopy,
   sizeOf,
   type Stamp,
 } from './protocol/replication/shard-copy.ts'
@@ -96,6 +99,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         else if (peer !== undefined)
           run(() => context.membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
       }
+      /** The node closes only when its files are complete, even after the leave's timeout. */
+      const saves = new Set<Promise<unknown>>()
       let isLeaving = false
       /**
        * Whether work on a key was still running when this node closed. If so, peers must not take over this node's keys
@@ -199,6 +204,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         isAbandoned = isNodeBusy()
         for (const open of rings.values()) open.stop()
       })
+      context.hook('close', async () => void (await Promise.all(saves)))
       context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
 
       return {
@@ -206,7 +212,10 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           checkOpening<RingOptions>(context, { kind: 'ring', name }, options, RING_RULES)
           if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
           const settings = ringSettings(node, name, options, options[SERVICE])
-          if (rings.has(name)) throw alreadyOpen('ring', name)
+          const existing = rings.get(name)
+          if (existing !== undefined && (settings.service ?? existing.context.settings.service))
+            throw alreadyOpen('ring', name)
+          if (existing !== undefined) return reuse('ring', existing, options) as never
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
           const ownership = run(() =>
@@ -240,6 +249,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               hooks: new HookRunner(host, settings.handoffTimeoutMs, () => open.onHandoffProgress()),
               replicate: (owner) => mounted.layer.replicate(ownership, { ...owner, register }),
               call,
+              graceMs: graceOf(context.settings.swim),
               isNodeBusy,
               hasQuorum,
               describeIncompatible,
@@ -257,6 +267,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
               nameOf: (peer) => nameOf(context, peer),
               updateLease,
+              track: (saving) => void saves.add(saving),
               onClose() {
                 rings.delete(name)
                 if (!isAbandoned) run(() => mounted.layer.close(name))
@@ -269,7 +280,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           open.updateWeight()
           run(() => ownership.replication?.onProgress())
           void context.joined.then(() => rings.get(name) === open && run(() => ownership.onJoined()))
-          return open as never
+          return openedWith(open, options) as never
         },
       }
     },
@@ -308,5 +319,6 @@ function describeBackups(open: OpenRing): Finding[] {
 
 /** Finishes this node's handoff when it leaves, and reports the keys that it could not hand over. */
 async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
-  for (const state of open.unconfirmed(await open.handOver({ signal: forkSignal(signal) }))) report(state)
+  const limits = { signal: forkSignal(signal) }
+  for (const state of await open.conclude(await open.handOver(limits), limits)) report(state)
 }

@@ -57,6 +57,8 @@ export interface RingOwner {
   nameOf(peer: PeerId): string
   /** Called when {@link OpenRing.needsLease} may have changed. */
   updateLease(): void
+  /** Keeps the node from closing until a save has ended. */
+  track(saving: Promise<unknown>): void
   onClose(): void
 }
 
@@ -96,6 +98,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   /** The values of the handoff counters when they were last logged. */
   readonly #logged = { keysSent: 0, keysReceived: 0 }
+  #saving: Promise<UnconfirmedState[]> | undefined
   #acquired = 0
   #generation = 0
   #isReadyDue = true
@@ -361,8 +364,36 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
   }
 
+  /** Ends a handover for good. Saves the shards if no member is left to take them, and otherwise reports the `keys`. */
+  async conclude(keys: readonly string[], limits: WaitOptions): Promise<UnconfirmedState[]> {
+    const { backups, context } = this
+    const hasNoOwner = (): boolean => context.ownership.placement.candidates.length === 0
+    if (backups === undefined || context.settings.service?.archive === undefined) return this.#unconfirmed(keys)
+    if (this.#saving === undefined && !this.#isStopped && hasNoOwner()) {
+      const isAgreed = (): boolean => backups.replication.isOwnerless || !hasNoOwner()
+      await this.#waiters.wait(isAgreed, { ...limits, timeoutMs: ANNOUNCE_MS }).catch(() => {})
+      if (!hasNoOwner() && !this.#saving) return this.conclude(await this.handOver(limits), limits)
+      if (!this.#isStopped) this.#owner.track((this.#saving ??= this.#save(backups)))
+    }
+    return this.#saving ?? this.#unconfirmed(keys)
+  }
+
+  async #save(backups: Backups): Promise<UnconfirmedState[]> {
+    const { settings } = this.context
+    try {
+      await backups.save()
+      return []
+    } catch (error) {
+      const message = `${settings.subject} could not be saved: ${errorMessage(error)}`
+      const { kind, name } = settings.service?.report ?? { kind: 'ring', name: this.name }
+      return [{ kind, name, reason: 'disk', isOnDisk: false, message }]
+    } finally {
+      this.stop()
+    }
+  }
+
   /** Reports the keys that {@link handOver} could not transfer, and those whose work it has cut off. */
-  unconfirmed(keys: readonly string[]): UnconfirmedState[] {
+  #unconfirmed(keys: readonly string[]): UnconfirmedState[] {
     const cutOff = [...this.#cutOff]
     if (keys.length + cutOff.length === 0 && this.scanFailure === undefined) return []
     if (this.reportAs !== undefined) return [this.reportAs]
@@ -398,7 +429,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     if (this.#isStopped) return []
-    const unconfirmed = this.unconfirmed(await this.handOver(options, 'closing'))
+    const unconfirmed = this.#unconfirmed(await this.handOver(options, 'closing'))
     this.stop()
     return unconfirmed
   }

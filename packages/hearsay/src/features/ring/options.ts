@@ -19,6 +19,7 @@ import { hasParts, type RequestContext } from '../rpc/index.ts'
 import type { BalanceOptions, RingOptions, RingState } from './api.ts'
 import { type Call, withChain } from './call-chain.ts'
 import { MAX_WEIGHT } from './protocol/protocol.ts'
+import type { ShardCopy } from './protocol/replication/shard-copy.ts'
 import { MAX_BACKUPS } from './protocol/replication/view.ts'
 
 type Handler = NonNullable<RingOptions['handle']>
@@ -32,8 +33,17 @@ export interface Service {
   readonly subject: string
   readonly report: Pick<UnconfirmedState, 'kind' | 'name'>
   readonly maxBytes: () => number
+  /** Keeps the shards while no member runs. */
+  readonly archive: Archive | undefined
   /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
+}
+
+/** Where a ring's shards go when the last owner stops. */
+export interface Archive {
+  /** Resolves with the saved shards, which the archive then no longer has. Leaves them if `isWanted` returns false. */
+  load(isWanted: () => boolean): Promise<readonly (readonly [id: number, copy: ShardCopy])[]>
+  save(shards: readonly (readonly [id: number, copy: ShardCopy])[]): Promise<void>
 }
 
 /** Traces the work of an owner. */

@@ -70,6 +70,7 @@ export class EventSender {
   async #drain({ report }: Drain): Promise<void> {
     const isAlone = (): boolean => this.#context.membership.swim.layer.liveCount === 1
     await this.#state.until(() => this.#held.length === 0 && (this.#queued.size === 0 || isAlone()))
+    if (this.#queued.size > 0) await this.#state.checkExits()
     const { isolation } = this.#state
     if (isolation === undefined && isAlone()) return
     const reason = isolation === undefined ? 'timeout' : 'no-peer'

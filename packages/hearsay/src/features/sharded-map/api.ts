@@ -11,10 +11,11 @@ export interface ShardedMapApi {
     options: ShardedMapOptions<Decoded<C>> & { readonly codec: C },
   ): ShardedMap<Decoded<C>>
   /**
-   * Opens a sharded map. All members that open the same name share its keys.
+   * Opens a sharded map. All members that open the same name share its keys. If this node has it open, a call with no
+   * options or the same ones returns that handle.
    *
    * @param name - 1 to 100 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BUSY` if this node already has the map open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if the map is open with other options; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
    * const sessions = node.shardedMap<{ user: string }>('sessions')
@@ -40,6 +41,12 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    * this option, and at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
+  /**
+   * A folder in which the map outlasts a clean stop of all members, such as the restart of a single server. Nothing is
+   * written before then, so a crash of all members still loses the keys. The workers of a host can share it. It is created
+   * if its parent exists. Not with `requireQuorum`. Default: none.
+   */
+  readonly folder?: string | undefined
   /** Closes the map when aborted. */
   readonly signal?: AbortSignal | undefined
 }
@@ -48,7 +55,7 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
  * A map whose keys are divided among the members, and that survives the crash of a member. A write runs on the
  * key's owner, and resolves once the backups have it. If the owner fails, the operation is sent to the next one,
  * and takes effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are
- * only in memory, so they are lost when all members stop.
+ * in memory, so without the option `folder` they are lost when all members stop.
  *
  * Any member that has a key reads it locally. One member's operations on one key take effect in the order of the calls.
  *

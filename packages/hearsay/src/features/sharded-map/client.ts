@@ -37,8 +37,8 @@ export const SLOW_MS = 150
 export const MOVING_MS = 1000
 /** How long a `peek` waits for this node's earlier writes of its key. */
 const ORDER_MS = 25
-/** A node that has no cluster or no quorum after this time is cut off, and no longer just starting. */
-const STARTING_MS = 5000
+/** A node that has no cluster or no quorum this long after its grace period is cut off, and no longer just starting. */
+const STARTING_MS = 3000
 const BACKOFF_MS = { min: 2, max: 500 } as const
 /** The most operations that wait behind another one on their key. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
@@ -171,9 +171,9 @@ export class MapClient {
 
   /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */
   checkReachable(): HearsayError | undefined {
-    const { host, ownership, hasQuorum } = this.#ring.context
+    const { host, ownership, hasQuorum, graceMs } = this.#ring.context
     if (ownership.hasJoined && hasQuorum()) return undefined
-    if (!this.#ring.isCutOff && host.now() - this.#openedAt < STARTING_MS) return undefined
+    if (!this.#ring.isCutOff && host.now() - this.#openedAt < graceMs + STARTING_MS) return undefined
     return this.#error('ERR_EMPTY_RING', ownership.hasJoined ? `was not sent, because ${NO_MAJORITY}` : NOT_JOINED)
   }
 

@@ -1,12 +1,13 @@
-import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { badOption, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
-import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
+import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
 import { type OpenRing, RING_RULES, ring, SERVICE } from '../ring/index.ts'
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
 import { Connections, type Serve } from './connections.ts'
+import { MapFolder } from './map-folder.ts'
 import { MapService } from './map-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, type Reply, RING_PREFIX, readBatch, SCAN_METHOD } from './wire.ts'
@@ -22,7 +23,17 @@ export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 const { weight, tags, requireQuorum, codec, backups, signal } = RING_RULES
-const RULES: Rules<ShardedMapOptions> = { codec, backups, maxBytes: integers(1), weight, tags, requireQuorum, signal }
+const folder = { expected: 'the path of a folder', test: (value: unknown) => typeof value === 'string' && value !== '' }
+const RULES: Rules<ShardedMapOptions> = {
+  codec,
+  backups,
+  maxBytes: integers(1),
+  weight,
+  tags,
+  requireQuorum,
+  folder,
+  signal,
+}
 
 /**
  * Adds `node.shardedMap()`: a key-value map for sessions, rate limits and other state with one current value per key. It
@@ -86,13 +97,26 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       return {
         shardedMap(name: string, options: ShardedMapOptions = {}) {
           checkOpening(context, { kind: 'sharded map', name, maxBytes: 100 }, options, RULES)
-          if (maps.has(name)) throw alreadyOpen('sharded map', name)
-          const { codec: format = 'structured', maxBytes, backups: count = 1, signal: closes, ...rest } = options
+          const existing = maps.get(name)
+          if (existing !== undefined) return reuse('sharded map', existing, options) as never
+          if (options.folder !== undefined && options.requireQuorum === true)
+            throw badOption(
+              'folder cannot be combined with requireQuorum, because saved keys may return late: remove one',
+            )
+          const {
+            codec: format = 'structured',
+            maxBytes,
+            backups: count = 1,
+            signal: closes,
+            folder: path,
+            ...rest
+          } = options
           const service = new MapService(
             name,
             resolveCodec(format),
             maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
           )
+          service.archive = path === undefined ? undefined : new MapFolder(context, path, service)
           const settings = { ...rest, backups: count, concurrent: true, [SERVICE]: service }
           const open = rings.ring(RING_PREFIX + name, settings) as OpenRing
           service.attach(open)
@@ -104,7 +128,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
             mapsWithDefault -= Number(maxBytes === undefined)
             map.onStopped()
           }
-          return map as never
+          return openedWith(map, options) as never
         },
       }
     },

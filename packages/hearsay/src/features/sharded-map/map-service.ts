@@ -68,6 +68,7 @@ export class MapService implements Service {
   readonly subject: string
   readonly report: Service['report']
   readonly maxBytes: () => number
+  archive: Service['archive']
   hasSessions = false
   readonly codec: Codec<unknown>
   readonly #valueName: string

@@ -223,7 +223,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     const ring = this.ring
     const [keys] = ring.isClosed ? [] : await Promise.all([ring.handOver(options), this.flush(options)])
-    const unconfirmed = keys === undefined ? [] : ring.unconfirmed(keys)
+    const unconfirmed = keys === undefined ? [] : await ring.conclude(keys, options)
     ring.stop()
     return unconfirmed
   }

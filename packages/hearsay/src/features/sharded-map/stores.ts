@@ -1,6 +1,7 @@
 /** Helpers for the stores of sessions, rate limits and caches. */
-import { badOption, checkOptions, hasLoneSurrogate, numbers, type Rule, toHex } from 'hearsay-common'
+import { badOption, checkOptions, hasLoneSurrogate, HearsayError, numbers, type Rule, toHex } from 'hearsay-common'
 import { sha256 } from '../../core/sha256.ts'
+import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
 import type { Sum } from './count.ts'
@@ -33,13 +34,55 @@ export interface LimiterOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** Reserves a map for the stores of one kind. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function reserveMap(
-  map: ShardedMap,
-  kind: 'rate limiter' | 'session store' | 'Keyv store that evicts' | 'Keyv store that keeps its keys',
-): OpenShardedMap<unknown> {
+/** A sharded map, or a promise of one. With a promise, an application can build its middleware before its node has started. */
+export type ShardedMapSource = ShardedMap | PromiseLike<ShardedMap>
+
+type StoreKind = 'rate limiter' | 'session store' | 'Keyv store that evicts' | 'Keyv store that keeps its keys'
+
+/** A store's map, which may still be on its way. */
+export class StoreMap {
+  /** Undefined until the promise has resolved. */
+  current: OpenShardedMap<unknown> | undefined
+  readonly #promise: Promise<OpenShardedMap<unknown>>
+  readonly #timeoutMs: number
+
+  /**
+   * Reserves the map for the stores of one kind.
+   * @param onMap - Called once the map is there. If that or the reservation fails later, so does each operation.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  constructor(
+    source: ShardedMapSource,
+    kind: StoreKind,
+    timeoutMs: number = DEFAULT_TIMEOUT_MS,
+    onMap?: (map: OpenShardedMap<unknown>) => void,
+  ) {
+    const accept = (given: ShardedMap): OpenShardedMap<unknown> => {
+      const map = reserve(given, kind)
+      onMap?.(map)
+      return (this.current = map)
+    }
+    const isPromise = typeof Reflect.get(Object(source), 'then') === 'function'
+    this.#timeoutMs = timeoutMs
+    this.#promise = isPromise ? Promise.resolve(source).then(accept) : Promise.resolve(accept(source as ShardedMap))
+    this.#promise.catch(() => {}) // each operation reports it
+  }
+
+  /** Runs an operation now, or once the map is there. */
+  use<T>(operation: (map: OpenShardedMap<unknown>) => Promise<T>): Promise<T> {
+    if (this.current !== undefined) return operation(this.current)
+    return new Promise<OpenShardedMap<unknown>>((resolve, reject) => {
+      const message = `the promise of a sharded map has not resolved within ${this.#timeoutMs} ms`
+      const deadline = AbortSignal.timeout(this.#timeoutMs)
+      deadline.addEventListener('abort', () => reject(new HearsayError('ERR_TIMEOUT', message)))
+      this.#promise.then(resolve, reject)
+    }).then(operation)
+  }
+}
+
+function reserve(map: ShardedMap, kind: StoreKind): OpenShardedMap<unknown> {
   if (typeof Reflect.get(Object(map), 'getEntry') !== 'function')
-    throw badOption('the first argument must be a sharded map: pass the result of "node.shardedMap(name)"')
+    throw badOption('a store needs a sharded map: pass the result of "node.shardedMap(name)", or a promise of it')
   const user = Reflect.get(map, USED_BY) as typeof kind | undefined
   if (user === undefined) Object.defineProperty(map, USED_BY, { value: kind })
   else if (user !== kind)
@@ -73,16 +116,16 @@ export async function forEachKey(
 /** The counts of one rate limiter, under `PREFIX|KEY`. A client's window starts with its first request. */
 export class Limiter {
   readonly prefix: string
-  readonly #map: OpenShardedMap<unknown>
+  readonly #map: StoreMap
   readonly #start: string
   readonly #limits: CountLimits
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMap, options: LimiterOptions, defaultPrefix = '') {
+  constructor(map: ShardedMapSource, options: LimiterOptions, defaultPrefix = '', onMap?: (map: ShardedMap) => void) {
     const rules = { prefix: 'string', timeoutMs: STORE_TIMEOUT } as const
     const { prefix = defaultPrefix, timeoutMs } = checkOptions(options, rules)
     this.prefix = prefix
-    this.#map = reserveMap(map, 'rate limiter')
+    this.#map = new StoreMap(map, 'rate limiter', undefined, onMap)
     this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
     this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs && Math.max(timeoutMs, MOVING_MS) }
   }
@@ -113,10 +156,8 @@ export class Limiter {
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
     const isOwn = (key: string): boolean => key.slice(0, key.lastIndexOf(SEPARATOR) + 1) === this.#start
-    return forEachKey(
-      this.#map,
-      this.#limits.writeMs,
-      (key) => isOwn(key) && this.#map.count(key, operation, this.#limits),
+    return this.#map.use((map) =>
+      forEachKey(map, this.#limits.writeMs, (key) => isOwn(key) && map.count(key, operation, this.#limits)),
     )
   }
 
@@ -130,11 +171,8 @@ export class Limiter {
         badOption(`a rate limiter needs numbers, but adds ${argument} in a window of ${windowMs} ms`),
       )
     const operation = { type: OPERATIONS.count, condition, ttlMs, argument, penalty }
-    return this.#map.count(
-      this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text)),
-      operation,
-      this.#limits,
-    )
+    const name = this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text))
+    return this.#map.use((map) => map.count(name, operation, this.#limits))
   }
 }
 

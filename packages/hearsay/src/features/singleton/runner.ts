@@ -1,7 +1,7 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
 import { bindContext, detached, type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
-import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
+import { type LeaveOptions, lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
 import { type Context, log } from '../../plugin-api/context.ts'
 import { Handle, handleContext } from '../../plugin-api/handle.ts'
 import type { Singleton, SingletonEvents, SingletonOptions, SingletonTask } from './api.ts'
@@ -149,7 +149,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     const run: { isSettled: boolean; failure?: Failure } = { isSettled: false }
     signal.addEventListener('abort', () => {
       const pausedMs = Math.round(this.#pauses.recentMs)
-      if (pausedMs === 0 || run.isSettled || this.isClosed) return
+      if (pausedMs === 0 || run.isSettled || this.isClosed || lifecycleOf(this.#context.node).isStopping) return
       run.failure ??= {
         what: `was aborted after the process had paused for ${pausedMs} ms`,
         detail: PAUSE_ADVICE,

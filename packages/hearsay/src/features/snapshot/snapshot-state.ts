@@ -20,6 +20,8 @@ export class SnapshotState {
   hasLeft = false
   /** The voters of the `partition` option. Their line is a comment to Serf. */
   voters: SavedVoters | undefined
+  /** The seeds through which the node has found the members, separated by tabs. Their line is a comment too. */
+  seeds: string | undefined
   readonly #rejoins: boolean
 
   /** @param rejoins - Whether to keep the saved members after this node leaves. */
@@ -42,6 +44,9 @@ export class SnapshotState {
       case '#voters':
         if (this.#rejoins || !this.hasLeft) this.voters = parseVoters(rest) ?? this.voters
         return true
+      case '#seeds':
+        this.seeds = rest
+        return true
       case 'leave':
         this.#leave()
         return true
@@ -55,7 +60,8 @@ export class SnapshotState {
     const members = [...this.alive].map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
     const voters = this.voters === undefined ? '' : `${votersLine(this.voters)}\n`
-    return [...members, voters, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
+    const seeds = this.seeds === undefined ? '' : `#seeds: ${this.seeds}\n`
+    return [...members, seeds, voters, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
   }
 
   #addAlive(rest: string): boolean {

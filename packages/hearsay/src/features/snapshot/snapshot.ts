@@ -3,6 +3,7 @@ import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io
 import { maxLamportTime } from '../../core/lamport-clock.ts'
 import type { SerfMember } from '../../membership/serf/events.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { seedsNaming } from '../../node/startup/cluster-id.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
 import { voterLog } from '../../plugin-api/voter-log.ts'
 import { deliveryLog } from '../serf/index.ts'
@@ -94,7 +95,7 @@ export class Snapshot {
 
   /** Restores the node's clocks and former members, and starts recording changes. */
   attach(): void {
-    const { node, host, membership } = this.#context
+    const { host, membership } = this.#context
     const { serf } = membership
     for (const name of CLOCKS) {
       if (this.#state.clocks[name] <= maxLamportTime(host.wallClock())) continue
@@ -103,7 +104,7 @@ export class Snapshot {
     }
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.layer.resume({ member: clock, event, query })
-    membership.setFormerMembers(new Map([...this.#state.alive].filter(([name]) => name !== node.name)))
+    this.#restoreMembers()
     for (const name of this.#state.alive.keys()) this.#unconfirmed.add(name)
     if (this.#unconfirmed.size > 0)
       void this.#context.joined.then(() => host.schedule(UNCONFIRMED_MS, () => this.#limitUnconfirmed(0)))
@@ -126,6 +127,22 @@ export class Snapshot {
       if (!this.#isRestarting) this.#record('leave')
     })
     this.#context.hook('close', () => this.#file?.close())
+  }
+
+  /** With other seeds, the node may have been moved to another cluster. Its former members would then merge the two. */
+  #restoreMembers(): void {
+    const { node, membership, clusterId, joined } = this.#context
+    const { alive, seeds: before } = this.#state
+    const former = new Map([...alive].filter(([name]) => name !== node.name))
+    const known = [...former].flatMap(([name, address]) => seedsNaming(name, address))
+    const hasMoved = before !== undefined && clusterId.hasOtherSeeds([...before.split('\t'), ...known])
+    const seeds = clusterId.seeds.join('\t').replaceAll('\n', ' ')
+    membership.setFormerMembers(former, hasMoved)
+    const save = (): void => {
+      if (hasMoved) this.#limitUnconfirmed(0)
+      if (seeds !== before) this.#record(`#seeds: ${seeds}`)
+    }
+    void joined.then(() => node.isClosed || save())
   }
 
   #onAlive({ node, peer }: SerfMember): void {

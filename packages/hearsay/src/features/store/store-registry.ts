@@ -15,7 +15,8 @@ import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { nameOf } from '../../plugin-api/context.ts'
 import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { alreadyOpen, handleContext, subjectOf } from '../../plugin-api/handle.ts'
+import { openDurableFolder } from '../../plugin-api/durable-folder.ts'
+import { openedWith, reuse, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
@@ -62,7 +63,7 @@ export class StoreRegistry {
   readonly #disk: DiskMonitor
   /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
-  readonly #opening = new Set<string>()
+  readonly #opening = new Map<string, Promise<void>>()
   /** The steps in progress of the stores that are opening, by store name. */
   readonly #openingSteps = new Map<string, Waiters>()
   /** For each store, the last time that it rejected a record from an untrusted writer. */
@@ -132,18 +133,21 @@ export class StoreRegistry {
     let checked = validateStoreOptions(name, options, this.#services.detector.partition)
     if (this.#context.trust !== undefined && options.tombstoneMs === undefined)
       checked = { ...checked, settings: { ...checked.settings, tombstoneMs: MAX_TOMBSTONE_MS } }
+    while (this.#opening.has(name)) await this.#opening.get(name)
     const previous = this.#stores.get(name)
-    if (this.#opening.has(name) || previous?.isClosed === false) throw alreadyOpen('store', name)
-    this.#opening.add(name)
+    if (previous?.isClosed === false) return reuse('store', previous, options) as never
+    let onOpened = (): void => {}
+    this.#opening.set(name, new Promise((resolve) => (onOpened = resolve)))
     try {
       await previous?.released
       const { durable } = options
       const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
       const isFolder = typeof durable === 'string'
-      const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure, true) : durable
-      return await this.#register(name, checked, storage, isFolder ? durable : undefined)
+      const storage = isFolder ? await openDurableFolder(this.#context, durable, onFailure) : durable
+      return openedWith(await this.#register(name, checked, storage, isFolder ? durable : undefined), options)
     } finally {
       this.#opening.delete(name)
+      onOpened()
     }
   }
 

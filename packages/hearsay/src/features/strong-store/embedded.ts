@@ -13,6 +13,7 @@ import type { ClosableStorage } from '../../host/host.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { awaitsCluster, openDurableFolder } from '../../plugin-api/durable-folder.ts'
 import {
   arrayOf,
   isCount,
@@ -130,7 +131,7 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
     context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
   }
   const start = async (): Promise<void> => {
-    if (path !== undefined) storage ??= await host.openStorage(path, onFailure)
+    if (path !== undefined) storage ??= await openDurableFolder(context, path, onFailure, false)
     if (node.isClosed) return storage?.close?.()
     const started = (engine = new StrongEngine(host, storage, maxBytes))
     requests.handle(METHOD, async (payload, call) => {
@@ -143,7 +144,12 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
       }
     })
   }
-  context.hook('start', () => disk.attempt('the embedded store', path ?? '', start))
+  context.hook('start', async () => {
+    const starting = disk.attempt('the embedded store', path ?? '', start)
+    if (path === undefined || !awaitsCluster(context, path)) return starting
+    // The node joins only after its hooks.
+    starting.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
+  })
   context.hook('leave', () => engine?.stop(`${node.name} is leaving the cluster`))
   context.hook('close', async () => {
     engine?.fail(`${node.name} was closed`)

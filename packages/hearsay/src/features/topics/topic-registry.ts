@@ -337,6 +337,7 @@ export class TopicRegistry implements TopicHost {
     // a member can join between the last confirmation and the end of the `await`
     do await this.#until(() => publisher.isConfirmed, signal)
     while (!publisher.isConfirmed && !signal.aborted && !this.isClosed)
+    if (this.#state.isolation !== undefined || this.#membersBehind().size > 0) await this.#state.checkExits()
     const { isolation } = this.#state
     const problems = new Map<string, string>()
     for (const [topic, names] of this.#membersBehind()) {
@@ -352,13 +353,13 @@ export class TopicRegistry implements TopicHost {
 
   /**
    * Returns, for each topic, the names of the members that might not have received all messages. Excludes members that
-   * have left.
+   * have left or exited.
    */
   #membersBehind(): Map<string, string[]> {
     const byTopic = new Map<string, string[]>()
     for (const [peer, topics] of this.#layer.publisher.unconfirmed) {
       const member = memberOf(this.#context, peer)
-      if (member === undefined || member.status === 'left') continue
+      if (member === undefined || member.status === 'left' || this.#state.exited.has(member.name)) continue
       for (const topic of topics) {
         if (byTopic.get(topic)?.push(member.name) === undefined) byTopic.set(topic, [member.name])
       }

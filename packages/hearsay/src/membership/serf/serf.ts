@@ -7,6 +7,7 @@ import type { Layer } from '../../core/layer.ts'
 import type { Membership, MembershipEvent, MemberView, StateEvent } from '../../core/ports.ts'
 import { PART_OVERHEAD } from '../swim/gossiper.ts'
 import { isNameTooLong } from '../swim/limits.ts'
+import { SERF_VERSIONS } from '../swim/versions.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
 import { LANES } from './lanes.ts'
 import {
@@ -214,6 +215,25 @@ export class Serf implements Layer<SerfMessage> {
     if (!this.#options.enabled || this.#membership.liveCount <= 1) return onSent()
     this.#membership.sendToAll(intent, DIRECT_FANOUT)
     this.#membership.broadcast(intent, LANES.intents, onSent)
+  }
+
+  /** Lists a member as failed that this node knows only from before its restart, and starts to reconnect to it. */
+  addFailed(node: string, peer: PeerId): void {
+    if (this.#members.get(node) !== undefined || this.hasLeft(node) || this.#membership.find(node) !== undefined) return
+    const view: MemberView = {
+      node,
+      peer,
+      meta: new Uint8Array(0),
+      incarnation: 0,
+      state: 'dead',
+      versions: SERF_VERSIONS,
+    }
+    const entry = this.#members.add(view)
+    entry.status = 'failed'
+    entry.goneAt = this.#env.now()
+    this.#emit({ type: 'address-retained', peer }) // as its join would have done
+    this.#reconnector.add(view, 'failed')
+    this.#emit({ type: 'fail', member: snapshot(entry) })
   }
 
   /**

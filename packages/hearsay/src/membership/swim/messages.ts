@@ -120,27 +120,32 @@ export interface MemberRecord {
   readonly versions: Versions
 }
 
+/** hearsay's fields in the header of a push-pull. On the wire, 0 is the same as no value. */
+export interface StartupHeader {
+  /** Greater than 0 if the sender has not reached a cluster yet. Most members may then be missing from its table. */
+  readonly waiting?: number
+  readonly clusterId?: number
+  /** In a request: the sender's instance. */
+  readonly requester?: number
+  /** In a response: the sender's instance. */
+  readonly responder?: number
+}
+
 /** A full member table plus application state. It is sent over a stream and answered by a {@link PushPullReply}. */
-export interface PushPull extends StreamRequest, Stamped {
+export interface PushPull extends StreamRequest, Stamped, StartupHeader {
   readonly tag: typeof SWIM_TAGS.pushPull
   readonly join: boolean
   readonly members: readonly MemberRecord[]
   /** The application's state, such as Serf's clocks and events. */
   readonly state: Message | undefined
-  /**
-   * Greater than 0 if the sender has not reached a cluster yet. In that case, most members might be missing from its
-   * member table.
-   */
-  readonly waiting?: number
 }
 
 /** The response to a {@link PushPull}. It holds the responder's member table as it was before the request. */
-export interface PushPullReply extends Stamped {
+export interface PushPullReply extends Stamped, StartupHeader {
   readonly tag: typeof SWIM_TAGS.pushPullReply
   readonly join: boolean
   readonly members: readonly MemberRecord[]
   readonly state: Message | undefined
-  readonly waiting?: number
 }
 
 /** The TCP fallback probe for networks that drop datagrams. It is answered by a {@link StreamAck}. */

@@ -2,11 +2,19 @@ import { type DropCode, randomFloat, sameBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { UndeliverableEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
+import type { JoinFailedEvent } from '../../core/ports.ts'
 import { type SwimContext, TIMER, emit } from './context.ts'
 import { pushPullIntervalMs } from './formulas.ts'
 import { checkUpdate } from './limits.ts'
 import { NO_ROW } from './members.ts'
-import { type MemberRecord, type PushPull, type PushPullReply, type Refusal, SWIM_TAGS } from './messages.ts'
+import {
+  type MemberRecord,
+  type PushPull,
+  type PushPullReply,
+  type Refusal,
+  type StartupHeader,
+  SWIM_TAGS,
+} from './messages.ts'
 import type { StateRules } from './rules.ts'
 import { differingIndexes, findRecord, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
@@ -17,16 +25,14 @@ const CATCH_UP_INTERVAL_MS = 1000
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
-/**
- * Handles the `waiting` field of outgoing and incoming push-pull messages. The field tells whether the sender is still
- * waiting to reach a cluster.
- */
-export interface WaitingExchange {
-  readonly distance: number
+/** Supplies and receives hearsay's fields in the header of a push-pull, by which starting nodes decide. */
+export interface StartupExchange {
+  readonly instance: number
+  header(): Pick<StartupHeader, 'waiting' | 'clusterId'>
   /** Called after a peer's member table has been merged into this node's table. */
-  onMemberList(peer: PeerId, distance: number): void
+  onMemberList(peer: PeerId, theirs: PushPull | PushPullReply): void
   /** Called instead if that table has a live member with this node's name at another address, `holder`. */
-  onNameTaken(peer: PeerId, holder: PeerId): void
+  onNameTaken(holder: PeerId): void
 }
 
 /** Decides whether a peer's member table is merged. */
@@ -37,7 +43,7 @@ type MergeFilter = (members: readonly MemberRecord[]) => boolean
  * (anti-entropy; Demers et al., 1987).
  */
 export class PushPullExchange {
-  waiting: WaitingExchange | undefined
+  startup: StartupExchange | undefined
   /** Returns whether a join should fetch the peer's member table before it sends this node's table. */
   asksFirst: (() => boolean) | undefined
   /**
@@ -105,7 +111,8 @@ export class PushPullExchange {
   }
 
   #ask(peer: PeerId, join: boolean): void {
-    const message: PushPull = { tag: SWIM_TAGS.pushPull, join, members: [], state: undefined, expectsReply: true }
+    const request = { tag: SWIM_TAGS.pushPull, join, members: [], state: undefined, expectsReply: true } as const
+    const message: PushPull = this.startup === undefined ? request : { ...request, requester: this.startup.instance }
     this.#context.env.send(peer, message, 'stream')
   }
 
@@ -114,10 +121,18 @@ export class PushPullExchange {
     const { env } = this.#context
     const ours: PushPullReply = this.#table(SWIM_TAGS.pushPullReply, theirs.join)
     env.send(from, ours, 'stream')
-    this.#merge(from, theirs, ours.members)
+    if (this.startup === undefined || theirs.requester !== this.startup.instance)
+      this.#merge(from, theirs, ours.members)
   }
 
   onReply(from: PeerId, theirs: PushPullReply): void {
+    // Only this node writes its instance as the responder. An echo returns the request.
+    const isEcho = theirs.requester !== undefined
+    if (isEcho || (this.startup !== undefined && theirs.responder === this.startup.instance)) {
+      if (!theirs.join) this.#endPull(from)
+      const reason = isEcho ? 'sent the request back; is this a gossip port?' : 'is an address of this node'
+      return this.#failJoin(from, { reason, refused: false, cause: isEcho ? 'foreign' : 'self' })
+    }
     this.#context.transports.observe(from, 'stream', true)
     if (theirs.join && this.#joining?.get(from) === 'asking') {
       this.#joining.set(from, 'pushing')
@@ -161,14 +176,14 @@ export class PushPullExchange {
 
   onRefusal(from: PeerId, refusal: Refusal): void {
     this.#endPull(from)
-    this.#failJoin(from, `refused: ${refusal.reason}`)
+    this.#failJoin(from, { reason: `refused: ${refusal.reason}`, refused: false })
   }
 
   onUndeliverable(event: UndeliverableEvent): void {
     if (event.message.tag !== SWIM_TAGS.pushPull) return
     const { join, members } = event.message as PushPull
     if (members.length === 0 && !join) this.#endPull(event.to)
-    else this.#failJoin(event.to, event.reason, event.refused)
+    else this.#failJoin(event.to, event)
     const { env, options, table, transports } = this.#context
     const row = table.findPeer(event.to)
     // A stream that has timed out may have begun before its member was back.
@@ -183,8 +198,9 @@ export class PushPullExchange {
     return pull?.shouldMerge
   }
 
-  #failJoin(peer: PeerId, reason: string, refused = false): void {
-    if (this.#joining?.delete(peer)) emit(this.#context, { type: 'join-failed', peer, reason, refused })
+  #failJoin(peer: PeerId, { reason, refused, cause }: Omit<JoinFailedEvent, 'type' | 'peer'>): void {
+    if (this.#joining?.delete(peer))
+      emit(this.#context, { type: 'join-failed', peer, reason, refused, ...(cause && { cause }) })
   }
 
   #push(peer: PeerId, join: boolean): void {
@@ -195,8 +211,8 @@ export class PushPullExchange {
 
   #table<Tag>(tag: Tag, join: boolean): Omit<PushPull, 'tag'> & { readonly tag: Tag } {
     const table = { tag, join, members: this.#members(), state: this.#provideState?.(join) }
-    const waiting = this.waiting?.distance ?? 0
-    return waiting === 0 ? table : { ...table, waiting }
+    const role = tag === SWIM_TAGS.pushPull ? 'requester' : 'responder'
+    return this.startup === undefined ? table : { ...table, ...this.startup.header(), [role]: this.startup.instance }
   }
 
   #members(): readonly MemberRecord[] {
@@ -227,8 +243,8 @@ export class PushPullExchange {
     }
     const isNameTaken =
       self !== undefined && self.peer !== env.self && (self.state === 'alive' || self.state === 'suspect')
-    if (isNameTaken) this.waiting?.onNameTaken(from, self.peer)
-    else if (theirs.members.length > 0 && table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
+    if (isNameTaken) this.startup?.onNameTaken(self.peer)
+    else if (theirs.members.length > 0 && table.live > 1) this.startup?.onMemberList(from, theirs)
     return undefined
   }
 

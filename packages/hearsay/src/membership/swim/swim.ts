@@ -36,7 +36,7 @@ import type { SwimOptions } from './options.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
-import { PushPullExchange, type StateProvider, type WaitingExchange } from './push-pull.ts'
+import { PushPullExchange, type StartupExchange, type StateProvider } from './push-pull.ts'
 import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
 import type { Suspicion } from './suspicion.ts'
@@ -280,6 +280,13 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     return this.#context.transports.states(peer)
   }
 
+  /** Returns whether a member that is alive, and not suspected, has an address. */
+  isAliveAt(peer: PeerId | undefined): boolean {
+    const { table } = this.#context
+    const row = peer === undefined ? NO_ROW : table.findPeer(peer)
+    return row !== NO_ROW && table.isAlive(row)
+  }
+
   randomLive(): PeerId | undefined {
     const { table } = this.#context
     const [row] = this.#context.sample(1, (candidate) => table.isLive(candidate))
@@ -387,12 +394,9 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.provideState(provider)
   }
 
-  /**
-   * Adds the `waiting` field to each push-pull message. The field says whether the sender is still waiting to reach a
-   * cluster.
-   */
-  exchangeWaiting(waiting: WaitingExchange): void {
-    this.#exchange.waiting = waiting
+  /** Adds hearsay's fields to the header of each push-pull. */
+  exchangeStartup(startup: StartupExchange): void {
+    this.#exchange.startup = startup
   }
 
   /**

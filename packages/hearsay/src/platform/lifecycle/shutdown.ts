@@ -66,7 +66,7 @@ type Step = keyof typeof DEADLINES
  * or unhandled rejection for which the application has no listener, and when the node stops with `ERR_INVARIANT`.
  *
  * The exit code is normally 0. It is 1 after an uncaught exception, or if a step failed, work was cut off, or the node
- * could not hand over state that is not on disk. The reason goes to the node's logger, or else to standard error. A
+ * could not hand over state that is not on disk, unless it has no seeds and has been alone. The reason goes to the node's logger, or else to standard error. A
  * second signal makes the process exit immediately, unless the two signals are within one second of each other, or the
  * process is a worker.
  *
@@ -208,11 +208,14 @@ export class Shutdown {
     this.#lifecycle.acceptsMessages = false
     let running = work.busy()
     await until(() => (running = work.busy(running)).length === 0, this.#deadline('beforeLeave'))
+    const isStandalone = this.#lifecycle.isStandalone() // its memory was never meant to outlast it
     const leaving = node.leave({ timeoutMs: this.#remainingMs('handover') })
     await this.#attempt('leaving', 'leave', () => leaving) // only the gossip of the leave can be late, and its first round is out
     await this.run('closing the node', 'afterLeave', async () => {
       await node.close()
-      const lost = (await leaving).unconfirmed.filter(({ isOnDisk }) => !isOnDisk)
+      const lost = (await leaving).unconfirmed.filter(
+        ({ isOnDisk, reason }) => !isOnDisk && !(isStandalone && reason === 'no-peer'),
+      )
       for (const { message } of lost) if (!this.#warned.has(message)) this.problems.report(message)
       const names = lost.filter(({ message }) => this.#warned.has(message)).map(({ kind, name }) => `${kind} "${name}"`)
       if (names.length > 0)

@@ -188,19 +188,20 @@ export class Primary {
     const offer = this.#takeover?.participants.find((participant) => participant.link === link)?.offers.get(id)
     if (this.availabilityOf(id) !== 'fetching' || offer === undefined) return
     const shard = this.#table.open(id)
-    const ours = shard.copy
     if (!this.#lacks(shard, offer) || !theirs.isAt(offer) || theirs.view !== offer.view) return // it answers an earlier takeover
-    if (this.#owner.isExclusive || theirs.covers(ours)) this.#table.replace(shard, theirs)
-    else {
-      const next = this.nextStamp(shard)
-      const dot = { writer: next.writer, version: Math.max(next.version, theirs.version + 1) }
-      const merged = ours.merged(theirs, dot, (key, ...entries) => this.#owner.resolve(key, dot, ...entries))
-      this.#table.replace(shard, merged)
-    }
+    this.#table.replace(shard, this.merge(shard, theirs))
     const takeover = this.#takeover as Takeover
     takeover.fetchingBytes -= offer.bytes
     this.#fetch(shard, takeover)
     this.#owner.onProgress()
+  }
+
+  /** Returns the copy that replaces a shard's own one, which lacks some changes of `theirs`. */
+  merge(shard: Shard, theirs: ShardCopy): ShardCopy {
+    if (this.#owner.isExclusive || theirs.covers(shard.copy)) return theirs
+    const next = this.nextStamp(shard)
+    const dot = { writer: next.writer, version: Math.max(next.version, theirs.version + 1) }
+    return shard.copy.merged(theirs, dot, (key, ...entries) => this.#owner.resolve(key, dot, ...entries))
   }
 
   /** Prepares all shards that no request has asked for yet. Returns false if some are still held. */

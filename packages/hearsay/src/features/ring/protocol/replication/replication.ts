@@ -9,7 +9,7 @@ import { awaitedIn, History, type Outages } from './history.ts'
 import { Link, type LinkOwner, type Participant } from './link.ts'
 import { Primary, type PrimaryOwner } from './primary.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
-import { MAX_TIME_US } from './shard-copy.ts'
+import { MAX_TIME_US, type ShardCopy } from './shard-copy.ts'
 import { ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
 import { advance, until, type Work } from './work.ts'
@@ -40,6 +40,8 @@ export interface ReplicationOwner extends Omit<Replica, 'id'>, Pick<PrimaryOwner
   hasQuorum(): boolean
   /** Returns the shards on which a handler or a hold is running. */
   heldShards(): ReadonlySet<number>
+  /** Returns false while it is passing saved copies to {@link Replication.restore}. It starts to if this node is an owner. */
+  isLoaded(isOwner: boolean): boolean
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -106,6 +108,7 @@ export class Replication {
   #isHolder = false
   #isFull = false
   #isFlushDue = false
+  #isFrozen = false
   #isClosed = false
 
   constructor(context: RingContext, ownership: Ownership, timerKey: number, owner: ReplicationOwner) {
@@ -221,6 +224,39 @@ export class Replication {
     this.#restart(digest)
   }
 
+  /** Whether all members have agreed that none of them owns keys. Each then has all that the others have sent it. */
+  get isOwnerless(): boolean {
+    return this.#ownership.placement.candidates.length === 0 && this.#change.outages !== undefined
+  }
+
+  /**
+   * Takes no part in any further view, and returns the shards of which this node was the last owner that is left. No other
+   * member returns the same ones. A new owner waits until this node has closed.
+   */
+  freeze(): (readonly [id: number, copy: ShardCopy])[] {
+    this.#isFrozen = true
+    this.primary.resign()
+    this.#restart()
+    const isOwn = (owner: number): boolean => owner === 0 || this.#ownership.hasFailed(owner)
+    return [...this.table].flatMap(({ id, copy, servedBy }) =>
+      copy.version > 0 && isOwn(servedBy) ? [[id, copy]] : [],
+    )
+  }
+
+  /** Adds a copy from before this process, which then counts like that of a member which returns from a partition. */
+  restore(id: number, copy: ShardCopy): void {
+    const shard = this.table.open(id)
+    const ours = shard.copy
+    copy.view = 0
+    copy.results = undefined
+    shard.servedBy = 0
+    this.#isHolder = true
+    if (copy.version - 1000 * this.#owner.elapsed() <= this.#maxClockOffsetUs)
+      this.#clockOffsetUs += Math.max(0, copy.version - this.time)
+    if (!ours.covers(copy)) this.table.replace(shard, this.primary.merge(shard, copy))
+    shard.writer = undefined
+  }
+
   /** Records that an awaited member will not return. The next view change tells the others. */
   onExited(id: number): void {
     if (this.#isClosed || this.#history.exited.has(id) || !this.awaited.some((member) => member.id === id)) return
@@ -333,6 +369,7 @@ export class Replication {
     }
     yield* change.finishPhase()
 
+    yield* until(() => this.#owner.isLoaded(isOwner))
     if (register !== undefined && !(yield* this.#readRegister(change, register))) return
     yield* change.finishPhase()
 
@@ -364,7 +401,7 @@ export class Replication {
     const ownership = this.#ownership
     const { number, digest } = change
     const links = [...this.#links.values()]
-    yield* until(() => ownership.isConfirmed)
+    yield* until(() => ownership.isConfirmed && !this.#isFrozen)
     change.held = [...this.#owner.heldShards()].filter((shard) => !ownership.isOwner(shard))
     for (const link of links)
       link.send({ type: 'proposal', number, digest, replica: this.#self, history: this.#history })
@@ -511,6 +548,7 @@ export class Replication {
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
+    shard.servedBy = link.instance
     if (record.type === 'change') table.apply(shard, record.change)
     else if (record.type === 'copy') table.replace(shard, record.copy)
     else table.drop(shard)

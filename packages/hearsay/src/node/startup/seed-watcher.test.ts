@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { store } from '../plugins.ts'
-import { virtualNetwork } from '../testing/index.ts'
+import { store } from '../../plugins.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 
 it('finds a restarted seed while probes wait for a frozen member', async () => {
   for (let seed = 1; seed <= 20; seed++) {

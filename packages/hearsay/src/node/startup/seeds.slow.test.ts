@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { GCounter } from '../index.ts'
-import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
+import { GCounter } from '../../index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
+
+/** The default pause tolerance and one probe interval. */
+const GRACE_MS = 5000
 
 const aliveCount = (node: DataNode): number => node.members().filter(({ status }) => status === 'alive').length
 
@@ -24,13 +27,13 @@ async function createIdleMachine(net: DataNetwork, name: string, isOn: boolean):
 
 describe('a first node', () => {
   // regression: ready-never-alone
-  it('is ready after two seconds if it is its own only seed, and so are its stores and CRDTs', async () => {
+  it('is ready after the grace period if it is its own only seed, and so are its stores and CRDTs', async () => {
     const net = dataNetwork()
     const node = await net.createNode({ name: 'only', join: 'only' })
     const seen = watch(node)
     const replicas = [(await node.store('flags')).ready(), node.crdt('hits', GCounter).ready()]
     await net.settle(node.ready())
-    expect(net.now).toBeCloseTo(2000, -1)
+    expect(net.now).toBeCloseTo(GRACE_MS, -1)
     await net.settle(Promise.all(replicas), 3000)
     await net.advance(120_000)
     expect(seen.warnings).toEqual([])
@@ -41,7 +44,7 @@ describe('a first node', () => {
     const b = await createIdleMachine(net, 'b', true)
     const a = await net.createNode({ name: 'a', join: ['a', 'b', 'c'] })
     const seen = watch(a)
-    await net.settle(a.ready(), 2100)
+    await net.settle(a.ready(), GRACE_MS + 100)
     await net.advance(5000)
     expect(seen.warnings.at(-1)).toMatch(
       `ERR_NO_SEED: no seed could be joined: ${b.address} (connect ECONNREFUSED), c:`,
@@ -124,7 +127,7 @@ describe('replicas with the same seeds', () => {
         await net.createNode({ name, join: names })
         if (spacingMs > 0) await net.advance(spacingMs)
       }
-      await net.settle(Promise.all(net.nodes.map((node) => node.ready())), 2500)
+      await net.settle(Promise.all(net.nodes.map((node) => node.ready())), GRACE_MS + 500)
       await net.until(() => net.nodes.every((node) => aliveCount(node) === 5), 1500)
     }
   })
@@ -195,13 +198,13 @@ describe('new nodes that find only each other', () => {
     const names = Array.from({ length: size }, (_, i) => `n${i}`)
     const starting = names.map((name) => net.createNode({ name, join: names.filter((other) => other !== name) }))
     await net.settle(Promise.all((await Promise.all(starting)).map((node) => node.ready())))
-    expect(net.now).toBeLessThan(5000)
+    expect(net.now).toBeLessThan(GRACE_MS + 3000)
   })
 
   it.each([2, 3, 12])('start a cluster if %i of them have only each other as seeds', async (size) => {
     const net = dataNetwork()
     for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, join: `n${(i + 1) % size}` })
-    await net.settle(Promise.all(net.nodes.map((node) => node.ready())), size < 4 ? 5000 : 20_000)
+    await net.settle(Promise.all(net.nodes.map((node) => node.ready())), size < 4 ? GRACE_MS + 3000 : 20_000)
   })
 
   it('start a cluster without a storm of exchanges if each lists all the others', async () => {

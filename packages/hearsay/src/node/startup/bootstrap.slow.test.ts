@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
-import { createProbes } from '../index.ts'
-import { cache, ring, singleton } from '../plugins.ts'
-import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../testing/index.ts'
-import { VirtualHost } from '../testing/virtual-host.ts'
-import { bySize } from '../../../../test/support/size.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
+import { createProbes } from '../../index.ts'
+import { cache, ring, singleton } from '../../plugins.ts'
+import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+import { VirtualHost } from '../../testing/virtual-host.ts'
+import { bySize } from '../../../../../test/support/size.ts'
 
 const aliveCount = (node: Pick<DataNode, 'members'>): number =>
   node.members().filter(({ status }) => status === 'alive').length

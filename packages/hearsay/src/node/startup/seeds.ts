@@ -1,0 +1,357 @@
+import { errorMessage, formatHostPort, type HostPort, isVisitor, type NodeWarning, parseAddress } from 'hearsay-common'
+import type { PeerId } from '../../core/env.ts'
+import type { MembershipEvent, MemberView } from '../../core/ports.ts'
+import type { NodeHost } from '../../host/host.ts'
+import type { SeedSource } from '../../host/seed-source.ts'
+import type { SerfEvent } from '../../membership/serf/events.ts'
+import type { Serf } from '../../membership/serf/serf.ts'
+import type { Swim } from '../../membership/swim/swim.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { Joiner } from '../joiner.ts'
+import { describeNameConflict } from '../members.ts'
+import { instanceIn } from '../metadata.ts'
+import type { Mounted } from '../plugin.ts'
+import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
+import type { ClusterId } from './cluster-id.ts'
+import { graceOf, MAX_ADDRESSES, type Outcome, Startup, type StartupEnv } from './protocol/startup.ts'
+
+/** A lookup that takes longer than this causes a warning, but is not canceled. */
+const SLOW_LOOKUP_MS = 5000
+const MAX_LISTED_SEEDS = 5
+const ADVICE = {
+  seeds:
+    'check that a seed is running and reachable, with the same key and label; if no cluster is running, start one on one node with `hearsay bootstrap` or node.bootstrap()',
+  dns: 'a DNS name must also list the instances that are not ready yet',
+}
+
+/** The interface that {@link Seeds} needs from its node. */
+export interface SeedsContext {
+  readonly host: NodeHost
+  readonly settings: NodeSettings
+  readonly instance: number
+  readonly swim: Mounted<Swim, MembershipEvent>
+  readonly serf: Mounted<Serf, SerfEvent>
+  readonly joiner: Joiner
+  readonly clusterId: ClusterId
+  /** Runs an action on the layers, unless the node has closed. */
+  run(action: () => void): void
+  /** See `Swim.invite`. Sends one invitation for each key, because the recipient may have missed a key rotation. */
+  invite(peer: PeerId, name?: string): void
+  hasOldKeys(): boolean
+  isLeaving(): boolean
+  warn(warning: NodeWarning): void
+}
+
+/** Does the I/O of a node's {@link Startup}, and describes its state. */
+export class Seeds {
+  readonly sources: SeedSource[]
+  /** See `PluginContext.joined`. */
+  readonly ready: Promise<void>
+  /** See `BaseNode.seedsTried`. */
+  readonly tried: Promise<void>
+  former: { readonly members: ReadonlyMap<string, string>; readonly hasMoved: boolean } = {
+    members: new Map(),
+    hasMoved: false,
+  }
+  readonly #context: SeedsContext
+  readonly #host: NodeHost
+  readonly #resolve = { ready(): void {}, tried(): void {} }
+  /** The lookups in progress. Overlapping rounds share them. */
+  readonly #lookups = new Map<string, Promise<unknown>>()
+  #startup: Startup | undefined
+  #hasJoined = false
+  #isUdpBlocked: boolean
+  #nextProberJoinAt = 0
+  #isStopped = false
+
+  /** @throws {HearsayError} If a seed is malformed. */
+  constructor(context: SeedsContext) {
+    const { host, settings } = context
+    this.#context = context
+    this.#host = host
+    this.#isUdpBlocked = !host.network.hasDatagrams
+    this.sources = settings.join.map((seed) => host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
+    this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
+    this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
+    this.#listen()
+  }
+
+  start(): void {
+    const { settings } = this.#context
+    const { members: former, hasMoved } = this.former
+    const self = this.#describe(this.#host.network.self)
+    const hasSeeds = settings.join.length > 0
+    const seeds = this.sources.map(({ text, announce }, index) => {
+      const isAnnounced = announce !== undefined
+      return { text, isAnnounced, listsSelf: isAnnounced && (index < settings.join.length || !hasSeeds) }
+    })
+    const graceMs = !hasSeeds && former.size === 0 && this.#host.isAddressNew ? 0 : graceOf(settings.swim)
+    for (const source of this.sources) source.announce?.(parseAddress(self))
+    this.#startup = new Startup(this.#env(), { self, seeds, former, hasMoved, graceMs, swim: settings.swim })
+    this.#startup.start()
+  }
+
+  /** Ends all attempts. */
+  stop(): void {
+    this.#isStopped = true
+    this.#startup?.stop()
+    for (const source of this.sources) source.close?.()
+  }
+
+  /** Releases all that wait for the node to join. */
+  close(): void {
+    this.#resolve.tried()
+    this.#resolve.ready()
+  }
+
+  bootstrap(): boolean {
+    return this.#startup?.bootstrap() === true
+  }
+
+  onConnectionLost(peer: PeerId): void {
+    if (this.sources.length > 0) this.#startup?.onConnectionLost(this.#describe(peer))
+  }
+
+  /**
+   * Joins the missing seeds one last time before this node leaves. A seed may have started a second cluster, which would be
+   * all that remains. If one answers, the features on both sides get a moment to find each other.
+   */
+  lookBeforeLeaving(): Promise<void> | undefined {
+    const { swim, settings } = this.#context
+    if (this.#startup?.state !== 'ready' || !this.#startup.hasMissingSeed) return undefined
+    const { liveCount } = swim.layer
+    const wait = (): Promise<void> =>
+      new Promise((resolve) => this.#host.schedule(Math.min(500, settings.swim.probeIntervalMs), resolve))
+    this.#startup.retry()
+    return wait().then(() => (swim.layer.liveCount > liveCount ? wait() : undefined))
+  }
+
+  checkInvariants(): void {
+    this.#startup?.checkInvariants()
+  }
+
+  /** If the node is locked out, or cannot become ready without outside help, returns the reason. */
+  findings(): Finding[] {
+    const { state, rival, outcomes = [], lostMachineMs = 0 } = this.#startup ?? {}
+    if (rival !== undefined) return [describeNameConflict(this.#context.settings.name, rival)]
+    if (state !== 'waiting' && lostMachineMs <= 0) return []
+    const others = outcomes.filter(({ status }) => status !== 'self')
+    if (others.every(({ status }) => status === 'pending') && this.#lookups.size === 0) return []
+    const hasMember = others.some(({ status }) => status === 'member')
+    const message = `${hasMember ? 'no seed has reached the cluster yet' : 'no seed could be joined'}: ${describe(others)}`
+    const hasNoAddress = outcomes.every(
+      ({ address, status }) => status === 'absent' && this.#peerAt(address) === undefined,
+    )
+    const advice =
+      lostMachineMs > 0
+        ? `if that seed stays silent, this node starts the cluster in ${Math.ceil(lostMachineMs / 1000)} s`
+        : [...(hasNoAddress ? [ADVICE.dns] : []), ADVICE.seeds].join('; ')
+    return [{ code: 'ERR_NO_SEED', message, advice }]
+  }
+
+  #listen(): void {
+    const { swim, serf, joiner, settings, clusterId, instance, isLeaving } = this.#context
+    const isOther = ({ node }: Pick<MemberView, 'node'>): boolean => node !== settings.name
+    const distance = (): number => this.#startup?.distance ?? 1
+    swim.layer.exchangeStartup({
+      instance,
+      header: () => ({ waiting: distance(), clusterId: clusterId.value }),
+      onNameTaken: (holder) => this.#startup?.onNameTaken(this.#describe(holder)),
+      onMemberList: (from, { waiting = 0, clusterId: id = 0, requester, members }) => {
+        // A request comes from an arbitrary port.
+        const sender = requester && members.find(({ meta }) => instanceIn(meta) === requester)
+        clusterId.merge(id)
+        this.#startup?.onMemberList(this.#describe(sender ? sender.peer : from), waiting)
+      },
+    })
+    swim.on('joined', ({ peer }) => {
+      joiner.settle(peer, undefined)
+      if (swim.layer.liveCount > 1) this.#startup?.onJoined()
+    })
+    swim.on('join-failed', (failure) => joiner.settle(failure.peer, failure))
+    swim.on('member-joined', ({ member }) => {
+      if (!isOther(member)) return
+      const address = this.#describe(member.peer)
+      if (!isVisitor(member.node)) clusterId.onMember(member.node, address)
+      this.#startup?.onMember(member.node, address)
+    })
+    swim.on('member-suspected', () => this.#startup?.onMemberLost())
+    swim.on('member-gone', ({ member }) => this.#startup?.onMemberLost(member.node))
+    swim.on('name-conflict', ({ member }) => isOther(member) || this.#startup?.onNameClaimed())
+    swim.on('transport', ({ transport, isUp }) => (this.#isUdpBlocked ||= transport === 'datagram' && !isUp))
+    serf.on('leave', ({ member }) => {
+      if (isOther(member) && instanceIn(member.meta) !== undefined && !isVisitor(member.node))
+        this.#startup?.onMemberLeft(member.node, this.#describe(member.peer))
+    })
+    serf.on('reap', ({ member }) => this.#startup?.forget(member.node, this.#describe(member.peer)))
+    swim.layer.onProbedAlone((prober) => this.#joinProber(prober))
+    // A node that has left returns only instead of starting a cluster, and only if it has seeds.
+    swim.layer.onInvited((inviter, isAsSeed) => {
+      const isWelcome = isAsSeed || (settings.join.length > 0 && this.#startup?.state === 'candidate')
+      if (isWelcome && !isLeaving()) this.#joinProber(inviter)
+    })
+  }
+
+  #env(): StartupEnv {
+    const { swim, serf, clusterId, run, invite, warn } = this.#context
+    const host = this.#host
+    const at = (address: string): PeerId => this.#peerAt(address) as PeerId
+    return {
+      now: () => host.now(),
+      random: () => host.random(),
+      schedule: (delayMs, action) => host.schedule(delayMs, action),
+      liveCount: () => swim.layer.liveCount,
+      machines: () =>
+        new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => host.network.book.hostOf(peer))).size,
+      isAlive: (address) => swim.layer.isAliveAt(this.#peerAt(address)),
+      lookUp: (seed, purpose) => void this.#lookUpSeed(seed, purpose),
+      join: (address) => void this.#join(address, at(address)),
+      rejoin: (address) => void this.#rejoin(address),
+      probe: (address) => this.#probe(address, at(address)),
+      invite: (address, name) => invite(at(address), name),
+      sync: (address) =>
+        run(() => {
+          const peer = address === undefined ? swim.layer.randomLive() : at(address)
+          if (peer !== undefined) swim.layer.syncWith(peer)
+        }),
+      onSeedsTried: () => this.#resolve.tried(),
+      onReady: (hasFounded) => {
+        if (hasFounded) clusterId.found()
+        this.#resolve.ready()
+      },
+      onMissing: (members) => {
+        for (const [name, address] of members) {
+          const peer = this.#peerAt(address)
+          if (peer !== undefined) run(() => serf.layer.addFailed(name, peer))
+        }
+      },
+      onStalled: () => {
+        const { state, hasMetSeed, outcomes } = this.#startup as Startup
+        const [finding] = state === 'conflict' ? [] : this.findings()
+        const failures = describe(outcomes.filter(({ reason }) => reason !== undefined))
+        const message = `no seed could be joined: ${failures}; this node starts the cluster, and keeps trying them`
+        if (finding !== undefined) warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
+        else if (state === 'ready' && !hasMetSeed && failures !== '') warn({ code: 'ERR_NO_SEED', message })
+      },
+    }
+  }
+
+  async #lookUpSeed(seed: number, purpose: 'join' | 'watch'): Promise<void> {
+    const source = this.sources[seed] as SeedSource
+    const { text } = source
+    const startup = this.#startup as Startup
+    const failures: Outcome[] = []
+    const fail = (address: string, status: Outcome['status'], reason: string, message: string): [] => {
+      if (purpose === 'join' && !this.#isStopped) this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: address })
+      failures.push({ address, status, reason })
+      return []
+    }
+    const resolve = async ({ host, port }: HostPort): Promise<string[]> => {
+      const name = formatHostPort(host, port)
+      const peers = await this.#share(name, name, () => this.#host.network.resolve(host, port)).catch((error) => {
+        const message = `the seed ${name} cannot be resolved: ${errorMessage(error)}; check the name and the DNS server`
+        return fail(name, error?.code === 'ENOTFOUND' ? 'absent' : 'unusable', 'cannot be resolved', message)
+      })
+      const addresses = peers.slice(0, MAX_ADDRESSES).map((peer) => this.#describe(peer))
+      startup.onAddresses(addresses, purpose)
+      return addresses
+    }
+    const hosts = await this.#share(`source ${text}`, text, () => this.#host.track(source.find())).catch((error) =>
+      fail(text, 'unusable', 'discovery failed', errorMessage(error)),
+    )
+    const addresses = (await Promise.all(hosts.slice(0, MAX_ADDRESSES).map(resolve))).flat()
+    if (addresses.length + failures.length === 0 && source.announce === undefined)
+      failures.push({ address: text, status: 'absent', reason: 'found no address' })
+    startup.onLookup(seed, { addresses, failures })
+  }
+
+  #share<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {
+    const running = this.#lookups.get(key) as Promise<T> | undefined
+    if (running !== undefined) return running
+    const message = `the seed ${seed} has not been resolved after ${SLOW_LOOKUP_MS} ms; check the DNS server`
+    const cancelWarning = this.#host.schedule(
+      SLOW_LOOKUP_MS,
+      () => this.#isStopped || this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: seed }),
+    )
+    const lookup = start().finally(() => {
+      cancelWarning()
+      this.#lookups.delete(key)
+    })
+    this.#lookups.set(key, lookup)
+    return lookup
+  }
+
+  /** A node that has been a member before receives the user events that it has missed. */
+  async #join(address: string, peer: PeerId): Promise<void> {
+    const startedAt = this.#host.now()
+    const replay = this.former.members.size > 0 && !this.#hasJoined
+    const failure = await this.#context.joiner.joinPeer(peer, { replay })
+    const status = failure === undefined ? 'member' : failure.refused ? 'absent' : (failure.cause ?? 'unusable')
+    this.#hasJoined ||= failure === undefined
+    const reason = status === 'self' ? undefined : failure?.reason
+    this.#startup?.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
+  }
+
+  /** The address of a former member may now belong to another cluster. A snapshot of Serf may have host names. */
+  async #rejoin(address: string): Promise<void> {
+    const { swim, settings, run } = this.#context
+    const { host, port } = parseAddress(address)
+    const isKnown = ({ node }: MemberView): boolean => node === settings.name || this.former.members.has(node)
+    for (const peer of await this.#host.network.resolve(host, port).catch(() => []))
+      run(() =>
+        swim.layer.pull(peer, (theirs) => {
+          if (theirs.some(isKnown)) this.#host.defer(() => this.#isStopped || this.#join(address, peer))
+          return false
+        }),
+      )
+  }
+
+  #probe(address: string, peer: PeerId): void {
+    const { swim, run, invite, hasOldKeys } = this.#context
+    const { self } = this.#host.network
+    const pull = (): void => {
+      const startedAt = this.#host.now()
+      const shouldMerge = (theirs: readonly MemberView[]): boolean => {
+        this.#host.defer(() => this.#startup?.onAnswer(address, startedAt))
+        return !this.#isStopped && !theirs.some((member) => member.peer === self && isLive(member))
+      }
+      if (!this.#isStopped) run(() => swim.layer.pull(peer, shouldMerge))
+    }
+    if (hasOldKeys()) invite(peer) // this node's own requests use the primary key, which the seed may lack
+    if (this.#isUdpBlocked && this.#startup?.state === 'ready') pull()
+    else run(() => swim.layer.ping(peer, () => this.#host.defer(pull)))
+  }
+
+  /** Joins a member whose probe has arrived while this node was alone. That lets a restarted node rejoin without seeds. */
+  #joinProber(prober: PeerId): void {
+    const now = this.#host.now()
+    if (now < this.#nextProberJoinAt) return
+    this.#nextProberJoinAt = now + this.#context.settings.swim.probeIntervalMs
+    const replay = this.former.members.size > 0 && !this.#hasJoined
+    this.#host.defer(() => void this.#context.joiner.joinPeer(prober, { replay }))
+  }
+
+  #describe(peer: PeerId): string {
+    return this.#host.network.book.describe(peer)
+  }
+
+  /** Returns undefined for a name. */
+  #peerAt(address: string): PeerId | undefined {
+    const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
+    return this.#host.network.book.internText(host, Number(port))
+  }
+}
+
+function describe(outcomes: readonly Outcome[]): string {
+  const listed = outcomes.slice(0, MAX_LISTED_SEEDS)
+  return listed.map(({ address, reason = 'is waiting for its own seeds' }) => `${address} (${reason})`).join(', ')
+}
+
+function isLive({ state }: MemberView): boolean {
+  return state === 'alive' || state === 'suspect'
+}
+
+function fixedSeed(text: string): SeedSource {
+  const address = parseAddress(text, DEFAULT_PORT)
+  return { text: formatHostPort(address.host, address.port), find: () => Promise.resolve([address]) }
+}

@@ -1,0 +1,137 @@
+/** Lets the processes of one machine know of each other, through small files in a private temporary folder. */
+import cluster from 'node:cluster'
+import { createHash } from 'node:crypto'
+import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { hostname, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { formatHostPort, type HostPort } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
+import { errorCode } from 'hearsay-common/node'
+import type { SeedSource } from '../host/seed-source.ts'
+import type { Plugin } from '../node/plugin.ts'
+import { discoveryError } from './discovery/discovery-error.ts'
+
+/**
+ * Returns an id of the application of which this process is a worker, or undefined if it is none. The id survives a reload,
+ * also from another folder. All applications under PM2 have one parent, so there their names tell them apart.
+ */
+export function applicationId(): string | undefined {
+  const { pm_id: pm2, PM2_HOME: home, namespace, name, NODE_APP_INSTANCE: instance } = process.env
+  if (!cluster.isWorker && instance === undefined) return undefined
+  return digestOf([hostname(), pm2 === undefined ? process.ppid : [home, namespace, name]])
+}
+
+/**
+ * Finds the other workers of an application on this machine. Each writes its file before it reads the others', so of two
+ * that start together, at least one finds the other.
+ */
+export class WorkerSeedSource implements SeedSource {
+  readonly text = 'the other workers'
+  readonly #prefix: string
+  #self: HostPort | undefined
+  #path: string | undefined
+
+  /** @param group - What the nodes have in common, apart from their application. */
+  constructor(application: string, group: unknown) {
+    this.#prefix = `worker-${digestOf([application, group])}-`
+  }
+
+  announce(self: HostPort): void {
+    this.#self = self
+  }
+
+  async find(): Promise<readonly HostPort[]> {
+    if (this.#self === undefined) return []
+    const { host, port } = this.#self
+    try {
+      const folder = privateFolder()
+      this.#path = join(folder, `${this.#prefix}${process.pid}-${port}`)
+      writeFileSync(this.#path, '') // again each time, or a cleaner of temporary files would remove it
+      return readdirSync(folder).flatMap((name) => {
+        const [pid, other] = name.startsWith(this.#prefix) ? name.slice(this.#prefix.length).split('-').map(Number) : []
+        if (pid === undefined || other === undefined || other === port) return []
+        if (isRunning(pid)) return { host, port: other }
+        rmSync(join(folder, name), { force: true })
+        return []
+      })
+    } catch (error) {
+      throw discoveryError(this.text, error, 'set TMPDIR to a folder that this user can write to')
+    }
+  }
+
+  close(): void {
+    const path = this.#path
+    this.#self = undefined
+    if (path !== undefined) safely(() => rmSync(path, { force: true }))
+  }
+}
+
+/**
+ * Returns whether a node without seeds that was on a loopback address has left other members behind. They may have it as
+ * their seed, so its successor must wait for them.
+ */
+export function mayHaveMembers(address: HostPort): boolean {
+  try {
+    return existsSync(membersFile(address))
+  } catch {
+    return true
+  }
+}
+
+/** Returns a plugin that keeps the file which {@link mayHaveMembers} looks for. */
+export function membersMarker(address: HostPort): Plugin {
+  return {
+    name: 'members-marker',
+    setup({ node, joined, onEvent, hook }) {
+      let isMarked = mayHaveMembers(address)
+      const update = (): void => {
+        if (isMarked === node.members().some(({ self, status }) => !self && status !== 'left')) return
+        isMarked = !isMarked
+        try {
+          if (isMarked) writeFileSync(membersFile(address), '')
+          else rmSync(membersFile(address), { force: true })
+        } catch {
+          // without the folder, every start waits
+        }
+      }
+      onEvent(({ type }) => (isMarked ? type === 'leave' || type === 'reap' : type === 'join') && update())
+      hook('start', () => void joined.then(() => node.isClosed || update()))
+      return {}
+    },
+  }
+}
+
+function membersFile({ host, port }: HostPort): string {
+  return join(privateFolder(), `members-${digestOf(formatHostPort(host, port))}`)
+}
+
+/** A container with a read-only file system still has `/dev/shm`. @throws If there is no folder that only this user can change. */
+function privateFolder(): string {
+  const user = process.getuid?.()
+  let failure: unknown
+  for (const parent of [tmpdir(), '/dev/shm']) {
+    const folder = join(parent, `hearsay-${user ?? 'peers'}`)
+    try {
+      if (!existsSync(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 })
+      const stats = lstatSync(folder)
+      if (stats.isDirectory() && (user === undefined || (stats.uid === user && (stats.mode & 0o022) === 0)))
+        return folder
+      failure ??= new Error(`${folder} is not a private folder of this user`)
+    } catch (error) {
+      failure ??= error
+    }
+  }
+  throw failure
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return pid > 0 && process.kill(pid, 0)
+  } catch (error) {
+    return errorCode(error) !== 'ESRCH' && errorCode(error) !== 'EPERM'
+  }
+}
+
+function digestOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12)
+}
