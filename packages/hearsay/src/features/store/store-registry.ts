@@ -63,6 +63,7 @@ export class StoreRegistry {
   readonly #disk: DiskMonitor
   /** The open stores, and the closed stores that are still sending their records to peers. */
   readonly #stores = new Map<string, AnyOpenStore>()
+  readonly #handles = new WeakMap<object, object>()
   readonly #opening = new Map<string, Promise<void>>()
   /** The steps in progress of the stores that are opening, by store name. */
   readonly #openingSteps = new Map<string, Waiters>()
@@ -135,7 +136,7 @@ export class StoreRegistry {
       checked = { ...checked, settings: { ...checked.settings, tombstoneMs: MAX_TOMBSTONE_MS } }
     while (this.#opening.has(name)) await this.#opening.get(name)
     const previous = this.#stores.get(name)
-    if (previous?.isClosed === false) return reuse('store', previous, options) as never
+    if (previous?.isClosed === false) return reuse('store', this.#handles.get(previous) as ReplicatedStore<T>, options)
     let onOpened = (): void => {}
     this.#opening.set(name, new Promise((resolve) => (onOpened = resolve)))
     try {
@@ -211,7 +212,9 @@ export class StoreRegistry {
       )
       this.#stores.set(name, store)
       void store.released.then(() => this.#forget(store, folder))
-      return new ReplicatedStore(store, options.signal)
+      const handle = new ReplicatedStore(store, options.signal)
+      this.#handles.set(store, handle)
+      return handle
     } catch (error) {
       await storage?.close?.()
       if (storage === undefined || error instanceof HearsayError) throw error

@@ -61,7 +61,7 @@ export class Seeds {
   #startup: Startup | undefined
   #hasJoined = false
   #isUdpBlocked: boolean
-  #nextProberJoinAt = 0
+  #nextJoinAt = 0
   #isStopped = false
 
   /** @throws {HearsayError} If a seed is malformed. */
@@ -166,6 +166,7 @@ export class Seeds {
     })
     swim.on('joined', ({ peer }) => {
       joiner.settle(peer, undefined)
+      this.#hasJoined = true
       if (swim.layer.liveCount > 1) this.#startup?.onJoined()
     })
     swim.on('join-failed', (failure) => joiner.settle(failure.peer, failure))
@@ -184,11 +185,11 @@ export class Seeds {
         this.#startup?.onMemberLeft(member.node, this.#describe(member.peer))
     })
     serf.on('reap', ({ member }) => this.#startup?.forget(member.node, this.#describe(member.peer)))
-    swim.layer.onProbedAlone((prober) => this.#joinProber(prober))
+    swim.layer.onProbedAlone((prober) => this.#joinMember(prober))
     // A node that has left returns only instead of starting a cluster, and only if it has seeds.
     swim.layer.onInvited((inviter, isAsSeed) => {
       const isWelcome = isAsSeed || (settings.join.length > 0 && this.#startup?.state === 'candidate')
-      if (isWelcome && !isLeaving()) this.#joinProber(inviter)
+      if (isWelcome && !isLeaving()) this.#joinMember(inviter)
     })
   }
 
@@ -216,6 +217,9 @@ export class Seeds {
         }),
       onSeedsTried: () => this.#resolve.tried(),
       onReady: (hasFounded) => {
+        // Only a node's own join overrules what the members have recorded of its predecessor, such as a removal.
+        const member = hasFounded || this.#hasJoined ? undefined : swim.layer.randomLive()
+        if (member !== undefined) this.#joinMember(member)
         if (hasFounded) clusterId.found()
         this.#resolve.ready()
       },
@@ -287,7 +291,6 @@ export class Seeds {
     const replay = this.former.members.size > 0 && !this.#hasJoined
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
     const status = failure === undefined ? 'member' : failure.refused ? 'absent' : (failure.cause ?? 'unusable')
-    this.#hasJoined ||= failure === undefined
     const reason = status === 'self' ? undefined : failure?.reason
     this.#startup?.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
   }
@@ -322,13 +325,13 @@ export class Seeds {
     else run(() => swim.layer.ping(peer, () => this.#host.defer(pull)))
   }
 
-  /** Joins a member whose probe has arrived while this node was alone. That lets a restarted node rejoin without seeds. */
-  #joinProber(prober: PeerId): void {
+  /** Joins a member that has found this node. That lets a restarted node rejoin without seeds. */
+  #joinMember(member: PeerId): void {
     const now = this.#host.now()
-    if (now < this.#nextProberJoinAt) return
-    this.#nextProberJoinAt = now + this.#context.settings.swim.probeIntervalMs
+    if (now < this.#nextJoinAt) return
+    this.#nextJoinAt = now + this.#context.settings.swim.probeIntervalMs
     const replay = this.former.members.size > 0 && !this.#hasJoined
-    this.#host.defer(() => void this.#context.joiner.joinPeer(prober, { replay }))
+    this.#host.defer(() => void this.#context.joiner.joinPeer(member, { replay }))
   }
 
   #describe(peer: PeerId): string {
