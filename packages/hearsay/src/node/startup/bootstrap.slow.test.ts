@@ -100,7 +100,7 @@ describe('a seed that restarts', () => {
       net.setInterval(() => node.isClosed || jobs.members(), 1) // throws for an owner that the node does not list
     })
     const [seed, other] = (await net.createCluster(3, { join: 'node-1' })) as unknown as [DataNode, DataNode]
-    await net.advance(3000)
+    await net.settle(other.ready())
     net.crash(seed)
     await net.until(() => other.member('node-1')?.status === 'failed')
     await net.settle(other.remove('node-1', { prune: true }))

@@ -218,7 +218,7 @@ export class Seeds {
       onSeedsTried: () => this.#resolve.tried(),
       onReady: (hasFounded) => {
         // Only a node's own join overrules what the members have recorded of its predecessor, such as a removal.
-        const member = hasFounded || this.#hasJoined ? undefined : swim.layer.randomLive()
+        const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
         if (hasFounded) clusterId.found()
         this.#resolve.ready()
