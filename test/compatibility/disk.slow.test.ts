@@ -6,6 +6,7 @@ import type { Plugin } from 'hearsay/plugin-api'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { VERSION } from '../../packages/agent/src/version.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
+import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
 import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -79,6 +80,13 @@ describe.each(recordedVersions())('the files of %s', (version) => {
       }
     })
   })
+
+  if (version !== '0.4.0')
+    it('restore a sharded map', async () => {
+      const folder = unpack(version, 'map')
+      await using node = await hearsay.createNode({ plugins: [shardedMap()] })
+      expect(await node.shardedMap('sessions', { folder }).get('asha')).toEqual({ cart: ['tea'] })
+    })
 
   it("restore an agent's stores, services, keys and revocations", async () => {
     const dataDir = unpack(version, 'agent')

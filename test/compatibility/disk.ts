@@ -2,7 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
-import { createRevocation } from '../../packages/hearsay/src/index.ts'
+import { createNode, createRevocation } from '../../packages/hearsay/src/index.ts'
+import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode, type DataNode } from '../support/data-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -73,6 +74,7 @@ export async function recordDisk(root: string, identities: Identities): Promise<
   await recordNode(join(root, 'node'))
   await recordNode(join(root, 'strict-node'), identities.a)
   await recordSnapshot(join(root, 'snapshot'))
+  await recordMap(join(root, 'map'))
   await recordAgent(join(root, 'agent'), identities)
   await recordStrongAgent(join(root, 'strong-agent'), identities)
   writeFileSync(join(root, 'time.json'), `${Date.now()}\n`)
@@ -104,6 +106,11 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
     await value.flush()
   }
   await node.close()
+}
+
+async function recordMap(folder: string): Promise<void> {
+  await using node = await createNode({ plugins: [shardedMap()] })
+  await node.shardedMap('sessions', { folder }).set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
 }
 
 async function recordSnapshot(folder: string): Promise<void> {

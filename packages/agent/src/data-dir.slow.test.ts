@@ -1,7 +1,10 @@
+import { execSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { HearsayError } from 'hearsay'
 import { beforeEach, describe, expect, it } from 'vitest'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { LmdbStorage } from '../../hearsay/src/platform/storage/lmdb-storage.ts'
 import { type AgentOptions, createAgent } from './agent.ts'
 
@@ -54,6 +57,18 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
       /datacenter "dc1", but this agent is in "staging"/,
     )
     await expectData()
+  })
+
+  // regression: moved-host-overwrites-other-clusters-kv
+  it('if another cluster wrote it, until the command in the message has adopted it', async () => {
+    await using production = await start({ name: 'production', dataDir: undefined, key: new Uint8Array(32) })
+    const notes = await production.store('notes')
+    const moved = { key: new Uint8Array(32), join: production.node.address }
+    const { code, message } = (await start(moved).then(expect.unreachable, (error) => error)) as HearsayError
+    expect([code, notes.get('greeting')]).toEqual(['ERR_FOREIGN_CLUSTER', undefined])
+    execSync(/to merge it into this cluster, run "(.*)"/.exec(message)?.[1] ?? 'false')
+    await using _adopted = await start(moved)
+    await waitUntil('the stores have merged', () => notes.get('greeting')?.text === 'hello')
   })
 
   it('if its metadata is damaged', async () => {
