@@ -16,7 +16,8 @@ if (role === 'primary' && cluster.isPrimary) {
   })
 } else {
   const node = await createNode({ ...optionsFromEnv(), plugins: [shardedMap()] })
-  const sessions = role === 'publisher' ? undefined : node.shardedMap('sessions')
+  const sessions = role === 'publisher' ? undefined : node.shardedMap('sessions', { folder: process.env['FOLDER'] })
+  if (role === 'failing') await sessions?.ready().then(() => Promise.reject(new Error('no database')))
   const greetings = node.topic('greetings').on('message', () => {})
   const report = async (): Promise<void> => {
     const keys: string[] = []

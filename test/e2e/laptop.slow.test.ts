@@ -1,4 +1,7 @@
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { createNode } from '../../packages/hearsay/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
@@ -59,10 +62,27 @@ describe('a node without seeds', () => {
   })
 })
 
+it('a map with a folder outlasts a closed terminal, and a start that fails', async () => {
+  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')) }
+  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
+  const first = spawn(['first'], env)
+  await untilReport(first, { alive: 1, keys: ['first in 1'] })
+  first.signal('SIGHUP')
+  await first.closed
+  await spawn(['second', 'failing'], env).closed
+  await untilReport(spawn(['third'], env), { alive: 1, keys: ['first in 1', 'third in 1'] })
+})
+
+it('two applications under PM2 stay apart, although they have one name', async () => {
+  const apps = ['shop', 'shop', 'blog'].map((app, id) => spawn([app], { pm_id: `${id}`, name: 'index', pm_cwd: app }))
+  await untilReport(apps[0] as TestProcess, { alive: 2, keys: ['shop in 1'] })
+  await untilReport(apps[2] as TestProcess, { alive: 1, keys: ['blog in 1'] })
+})
+
 it('a publisher stops quietly after its only subscriber was killed', async () => {
-  const join = await freeAddress()
+  const seed = await freeAddress()
   const [publisher, subscriber] = [0, 1].map(() =>
-    spawn(['shop', 'publisher'], { HEARSAY_BIND: join, HEARSAY_JOIN: join }),
+    spawn(['shop', 'publisher'], { HEARSAY_BIND: seed, HEARSAY_JOIN: seed }),
   ) as [TestProcess, TestProcess]
   for (const child of [publisher, subscriber]) await untilReport(child, { alive: 2, keys: [] })
   await subscriber.kill()
@@ -103,7 +123,7 @@ describe('another program at the address of a seed', () => {
 
   it('does not keep the other seeds from starting a cluster', async () => {
     const [bind, web] = [await freeAddress(), await listen(() => 'HTTP/1.1 400 Bad Request\r\n\r\n')]
-    await using node = await createNode({ bind, join: [bind, web] })
+    await using node = await createNode({ bind, join: [bind, web], key: new Uint8Array(16) })
     await node.seedsTried
     expect(node.findings()).toEqual([])
   })

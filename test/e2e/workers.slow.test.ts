@@ -67,7 +67,7 @@ describe('processes with one shared configuration', () => {
   it('form a cluster as pm2 instances, also after the first is replaced', async () => {
     const addresses = await reserveAddresses()
     const supervise = (instance: string): void => {
-      const { child } = spawn([addresses[0] as string], { NODE_APP_INSTANCE: instance })
+      const { child } = spawn([addresses[0] as string], { pm_id: instance })
       child.once('close', () => supervise(instance))
     }
     for (const instance of ['0', '1', '2']) supervise(instance)

@@ -2,6 +2,7 @@ import { execSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { HearsayError } from 'hearsay'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../test/support/wait-until.ts'
@@ -62,12 +63,15 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
   // regression: moved-host-overwrites-other-clusters-kv
   it('if another cluster wrote it, until the command in the message has adopted it', async () => {
     await using production = await start({ name: 'production', dataDir: undefined, key: new Uint8Array(32) })
+    await sleep(1100) // the two clusters run at the same time
+    await expectData()
     const notes = await production.store('notes')
     const moved = { key: new Uint8Array(32), join: production.node.address }
-    const { code, message } = (await start(moved).then(expect.unreachable, (error) => error)) as HearsayError
+    const { code, message } = (await start(moved).catch((error: unknown) => error)) as HearsayError
     expect([code, notes.get('greeting')]).toEqual(['ERR_FOREIGN_CLUSTER', undefined])
-    execSync(/to merge it into this cluster, run "(.*)"/.exec(message)?.[1] ?? 'false')
-    await using _adopted = await start(moved)
+    execSync(/to merge it into this cluster, run "(.*?)"/.exec(message)?.[1] ?? 'false')
+    await using adopted = await start(moved)
+    await adopted.node.ready()
     await waitUntil('the stores have merged', () => notes.get('greeting')?.text === 'hello')
   })
 

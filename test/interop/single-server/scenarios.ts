@@ -189,7 +189,7 @@ export class Scenario {
       running = []
       for (const index of order) {
         await untilReady(portOf(index), running.push(start(index)))
-        await this.#verify(portOf(index), `with ${running.length} of the servers ${order}`, running.length === 3)
+        await this.#verify(portOf(index), `with ${running.length} of the servers ${order.join()}`, running.length === 3)
         // Some of these sessions are in the file of a server that is still away.
         for (let i = 0; i < 2; i++) await this.#logOut(portOf(index), 6 * round + 2 * running.length - i - 1)
       }

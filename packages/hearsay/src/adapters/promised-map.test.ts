@@ -23,6 +23,33 @@ it('runs the operations that a store got before its map, in their order', async 
   ])
 })
 
+it('lets no operation overtake one that has waited for the map', async () => {
+  const net = virtualNetwork({ plugins: [shardedMap()] })
+  const map = net.createNode().then((node) => node.shardedMap('keyv'))
+  const keyv = new KeyvStore(map)
+  await net.settle(Promise.all([keyv.set('key', 'first'), map.then(() => keyv.set('key', 'second'))]))
+  expect(await net.settle(keyv.get('key'))).toBe('second')
+})
+
+it('opens a map again with equal options, and not with others', async () => {
+  const node = await virtualNetwork({ plugins: [shardedMap()] }).createNode()
+  const open = (role: string): ShardedMap => node.shardedMap('m', { tags: { role } })
+  expect(open('web')).toBe(open('web'))
+  expect(() => open('job')).toThrow(/another option "tags"/)
+})
+
+it('keeps a logout through Fastify, if the session is on a server that is still stopped', async () => {
+  const net = virtualNetwork({ plugins: [shardedMap()] })
+  const open = (node: (typeof net.nodes)[number]) => new SessionStore(node.shardedMap('sessions', { folder: '/data' }))
+  const away = await net.createNode({ name: 'away', join: ['away', 'running'] })
+  await net.settle(open(away).set('old id', { user: 'asha' }))
+  await net.settle(away.leave())
+  const store = open(await net.createNode({ name: 'running', join: ['away', 'running'] }))
+  // Fastify gives a request whose session it has not found a new id.
+  await net.settle(new Promise((resolve) => store.get('old id', () => store.destroy('new id', resolve))))
+  expect(await net.settle(open(await net.restart(away)).get('old id'))).toBeNull()
+})
+
 it('fails each operation with the reason why there is no map', async () => {
   const failure = new Error('the node did not start')
   await expect(new RateLimitStore(Promise.reject(failure)).increment('ip')).rejects.toBe(failure)

@@ -659,7 +659,7 @@ const OTHER_METHODS = new Set(
   `constructor close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
-  peek change count encode waitAtMost warn now assertReachable onStopped
+  peek change count encode waitAtMost warn now assertReachable onStopped conclude markCleared
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   onLoss describeMismatch acquireOrBorrow nextChange runAsHolder onLease describeWait onHandoffProgress checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,

@@ -46,7 +46,7 @@ import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, ProtocolPeers } from './plugin.ts'
 import { DEFAULT_PORT, isSameTags, type NodeSettings, packTags } from './settings.ts'
 import { SignedMembership } from './signed-membership.ts'
-import { ClusterId } from './startup/cluster-id.ts'
+import { ClusterId, seedsNaming } from './startup/cluster-id.ts'
 import { Seeds } from './startup/seeds.ts'
 import { bindInstance, Trust } from './trust.ts'
 import type { SerfEvent } from '../membership/serf/events.ts'
@@ -195,7 +195,10 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       instance: this.#instance,
       label,
       keyring: this.#keyring,
-      seeds: () => this.#seeds.sources.slice(0, settings.join.length).map(({ text }) => text),
+      seeds: () =>
+        this.#seeds.sources
+          .slice(0, settings.join.length)
+          .flatMap(({ text }) => (seedsNaming(name, this.address).includes(text) ? [] : text)),
       wallClock: () => host.wallClock(),
       joined: () => this.#seeds.ready,
     })

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setInterval } from 'node:timers'
 import { formatHostPort, type HostPort } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
 import { errorCode } from 'hearsay-common/node'
@@ -11,14 +12,18 @@ import type { SeedSource } from '../host/seed-source.ts'
 import type { Plugin } from '../node/plugin.ts'
 import { discoveryError } from './discovery/discovery-error.ts'
 
+/** How often a worker makes sure that nobody has removed its file with the other temporary ones. */
+const CHECK_MS = 1000
+
 /**
  * Returns an id of the application of which this process is a worker, or undefined if it is none. The id survives a reload,
- * also from another folder. All applications under PM2 have one parent, so there their names tell them apart.
+ * also from another folder. All applications under PM2 have one parent, and may have one name. PM2 keeps the path with which
+ * an application was started until it is deleted.
  */
 export function applicationId(): string | undefined {
-  const { pm_id: pm2, PM2_HOME: home, namespace, name, NODE_APP_INSTANCE: instance } = process.env
-  if (!cluster.isWorker && instance === undefined) return undefined
-  return digestOf([hostname(), pm2 === undefined ? process.ppid : [home, namespace, name]])
+  const { pm_id: pm2, PM2_HOME: home, namespace, name, pm_exec_path: script, pm_cwd: folder } = process.env
+  if (pm2 !== undefined) return digestOf([hostname(), home, namespace, name, script, folder])
+  return cluster.isWorker ? digestOf([hostname(), process.ppid]) : undefined
 }
 
 /**
@@ -30,6 +35,7 @@ export class WorkerSeedSource implements SeedSource {
   readonly #prefix: string
   #self: HostPort | undefined
   #path: string | undefined
+  #timer: NodeJS.Timeout | undefined
 
   /** @param group - What the nodes have in common, apart from their application. */
   constructor(application: string, group: unknown) {
@@ -38,6 +44,7 @@ export class WorkerSeedSource implements SeedSource {
 
   announce(self: HostPort): void {
     this.#self = self
+    this.#timer = setInterval(() => existsSync(this.#path ?? '') || this.find().catch(() => {}), CHECK_MS).unref()
   }
 
   async find(): Promise<readonly HostPort[]> {
@@ -46,7 +53,7 @@ export class WorkerSeedSource implements SeedSource {
     try {
       const folder = privateFolder()
       this.#path = join(folder, `${this.#prefix}${process.pid}-${port}`)
-      writeFileSync(this.#path, '') // again each time, or a cleaner of temporary files would remove it
+      writeFileSync(this.#path, '')
       return readdirSync(folder).flatMap((name) => {
         const [pid, other] = name.startsWith(this.#prefix) ? name.slice(this.#prefix.length).split('-').map(Number) : []
         if (pid === undefined || other === undefined || other === port) return []
@@ -62,6 +69,7 @@ export class WorkerSeedSource implements SeedSource {
   close(): void {
     const path = this.#path
     this.#self = undefined
+    this.#timer?.close()
     if (path !== undefined) safely(() => rmSync(path, { force: true }))
   }
 }
@@ -82,7 +90,8 @@ export function mayHaveMembers(address: HostPort): boolean {
 export function membersMarker(address: HostPort): Plugin {
   return {
     name: 'members-marker',
-    setup({ node, joined, onEvent, hook }) {
+    setup(context) {
+      const { node, joined } = context
       let isMarked = mayHaveMembers(address)
       const update = (): void => {
         if (isMarked === node.members().some(({ self, status }) => !self && status !== 'left')) return
@@ -94,8 +103,8 @@ export function membersMarker(address: HostPort): Plugin {
           // without the folder, every start waits
         }
       }
-      onEvent(({ type }) => (isMarked ? type === 'leave' || type === 'reap' : type === 'join') && update())
-      hook('start', () => void joined.then(() => node.isClosed || update()))
+      context.onEvent(({ type }) => (isMarked ? type === 'leave' || type === 'reap' : type === 'join') && update())
+      context.hook('start', () => void joined.then(() => node.isClosed || update()))
       return {}
     },
   }

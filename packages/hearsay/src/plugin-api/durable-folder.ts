@@ -42,28 +42,30 @@ export async function openDurableFolder(
     const admission = clusterId.admits(saved)
     if (clusterId.hasMoved(saved)) await node.ready({ timeoutMs: JOIN_TIMEOUT_MS })
     if (!(await admission)) {
-      const advice = `to discard it, run "rm -r ${folder}"; to merge it into this cluster, run "rm ${path}"`
+      const advice = `to merge it into this cluster, run "rm ${path}"; to discard it, run "rm -r ${folder}"`
       throw new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of another cluster: ${advice}`)
     }
   }
   const storage = await host.openStorage(folder, onFailure, isReplica)
-  let written = JSON.stringify(saved)
   let writing = Promise.resolve()
-  const write = async (): Promise<void> => {
-    const { stamp } = clusterId
-    if (JSON.stringify(stamp) === written || context.isHalted()) return
-    await writeSecretJson(fileWriter(context), path, stamp)
-    written = JSON.stringify(stamp)
+  let isDue = false
+  const write = (): Promise<void> | undefined => {
+    isDue = false
+    return context.isHalted() ? undefined : writeSecretJson(fileWriter(context), path, clusterId.stamp)
   }
   // A failed write is a finding. The old file stays, which at worst makes the next start wait until the node has joined.
-  const save = (): Promise<void> => (writing = writing.then(write).catch(() => {}))
+  const save = (): Promise<void> => {
+    if (!isDue) writing = writing.then(write).catch(() => {})
+    isDue = true
+    return writing
+  }
   const unsubscribe = clusterId.onChange(() => void save())
   const close = storage.close?.bind(storage)
+  let closing: Promise<void> | undefined
   await save()
-  storage.close = async () => {
+  storage.close = () => {
     unsubscribe()
-    await writing
-    await close?.()
+    return (closing ??= save().then(close))
   }
   return storage
 }

@@ -334,10 +334,21 @@ export function openedWith<H extends object>(handle: H, options: object): H {
 export function reuse<H extends Pick<Handle, 'name' | 'isClosed'>>(kind: string, handle: H, options: object): H {
   const first = OPTIONS.get(handle)
   if (first === undefined || handle.isClosed) throw alreadyOpen(kind, handle.name)
-  const other = Object.entries(options).find(([key, value]) => value !== undefined && value !== Reflect.get(first, key))
+  const other = Object.entries(options).find(
+    ([key, value]) => value !== undefined && !isSame(value, Reflect.get(first, key)),
+  )
   if (other === undefined) return handle
   const problem = `${subjectOf(kind, handle.name)} is already open with another option "${other[0]}"`
   throw new HearsayError('ERR_BUSY', `${problem}: leave the options out to get that handle, or close it first`)
+}
+
+/** Compares plain objects and arrays by their contents. */
+function isSame(a: unknown, b: unknown): boolean {
+  const entriesOf = (value: unknown): [string, unknown][] | undefined =>
+    Array.isArray(value) || value?.constructor === Object ? Object.entries(value as object) : undefined
+  const ours = a === b ? undefined : entriesOf(a)
+  if (ours === undefined || ours.length !== entriesOf(b)?.length) return a === b
+  return ours.every(([key, value]) => isSame(value, Reflect.get(b as object, key)))
 }
 
 /**

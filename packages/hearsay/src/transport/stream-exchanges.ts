@@ -31,6 +31,7 @@ const DIAL_LIMITS: SocketLimits = {
 
 /** If a TCP ping has not connected within this time, the link is assumed to be broken. */
 const SLOW_DIAL_MS = 500
+const OTHER_PROGRAM = "the response could not be decoded; is this the peer's gossip port?"
 const FOREIGN = { cause: 'foreign' } as const
 
 /** Why an exchange has failed. */
@@ -176,6 +177,7 @@ export class StreamExchanges {
     }
     let hasConnected = false
     let hasResponse = false
+    let firstByte: number | undefined
     const onEnd = (error?: SocketError): void => {
       const reason = error?.message ?? (isOneWay ? undefined : 'the connection was closed without a response')
       if (!hasResponse) finish(reason, { refused: error?.refused === true })
@@ -199,8 +201,10 @@ export class StreamExchanges {
         if (!this.#dials.has(abort) || hasResponse) return
         deadline.extend()
         counters.bytesReceived += chunk.length
+        firstByte ??= chunk[0]
         const response = this.#decode(to, () => reader.push(chunk))
         if (response === undefined) return this.#dialing.charge(slot, slot.bytes + chunk.length)
+        if (response instanceof WireError && isText(firstByte)) return finish(OTHER_PROGRAM, FOREIGN)
         if (response instanceof WireError)
           return finish(undecodableReason(response), isForeign(response) ? FOREIGN : {})
         this.#dialing.trust(slot.host)
@@ -421,6 +425,11 @@ function responseError(request: Message, response: Message): string | undefined 
 /** Returns whether a response is from another cluster or program. A member of this one may have another key, or reject this node. */
 function isForeign({ code }: WireError): boolean {
   return !(code in REFUSALS || code in STRICT_REFUSALS)
+}
+
+/** No message of memberlist starts with a printable character, as those of HTTP, SSH and Redis do. */
+function isText(firstByte = 0): boolean {
+  return firstByte >= 0x20 && firstByte < 0x7f
 }
 
 /** Explains why a response could not be decoded. */

@@ -1,4 +1,5 @@
 /** hearsay/express-session: a session store for express-session and `@fastify/session`, without Redis. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { nextTick } from 'hearsay-common/node'
 import { type Session, type SessionData, Store } from 'express-session'
 import { BoundedMap, checkOptions, errorMessage, numbers } from 'hearsay-common'
@@ -95,6 +96,8 @@ export class SessionStore extends Store {
   readonly #stored = new WeakMap<object, Stored>()
   /** The ids that express-session has generated for cookies without a session, each with the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
+  /** In a request whose session may be on a member that is away: its id. Fastify's logout destroys only a new one. */
+  readonly #missed = new AsyncLocalStorage<string>()
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
 
@@ -131,7 +134,11 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    return this.#run(() => this.#load(keyOf(id), true), callback)
+    const onLoaded: typeof callback = (error, session) =>
+      session === null && this.#map.mayLackKeys
+        ? this.#missed.run(id, () => callback?.(error, session))
+        : callback?.(error, session)
+    return this.#run(() => this.#load(keyOf(id), true), callback && onLoaded)
   }
 
   /** Saves a session, unless it has been destroyed. */
@@ -159,7 +166,7 @@ export class SessionStore extends Store {
   destroy(id: string): Promise<void>
   destroy(id: string, callback?: SessionCallback): void
   destroy(id: string, callback?: SessionCallback): Promise<void> | undefined {
-    const cookieId = this.#cookieIds.get(id)
+    const cookieId = this.#cookieIds.get(id) ?? this.#missed.getStore()
     this.#cookieIds.delete(id)
     const ids = cookieId === undefined ? [id] : [id, cookieId]
     return this.#run(() => Promise.all(ids.map((one) => this.#destroy(keyOf(one)))).then(nothing), callback)
@@ -195,7 +202,12 @@ export class SessionStore extends Store {
   override clear(): Promise<void>
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
-    return this.#run(() => forEachKey(this.#map, this.#limits.timeoutMs, (key) => this.#destroy(key)), callback)
+    const { timeoutMs } = this.#limits
+    return this.#run(async () => {
+      this.#map.assertReachable()
+      await this.#map.markCleared({ timeoutMs })
+      await forEachKey(this.#map, timeoutMs, (key) => this.#destroy(key))
+    }, callback)
   }
 
   #run<T>(operation: () => Promise<T>, callback: SessionCallback<T> | undefined): Promise<T> | undefined {

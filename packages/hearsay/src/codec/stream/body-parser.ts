@@ -129,7 +129,7 @@ export class PushPullParser implements BodyParser {
     const table = withCluster({ tag: this.#tag, join: header.Join, members: this.#members(), state }, header.Cluster)
     const { Waiting: waiting, ClusterID: clusterId, Requester: requester, Responder: responder } = header
     const given = Object.entries({ waiting, clusterId, requester, responder }).filter(([, value]) => value !== 0)
-    return { ...table, ...Object.fromEntries(given) } as PushPull | PushPullReply
+    return { ...table, ...Object.fromEntries(given) }
   }
 
   #readHeader(): PushPullHeader | undefined {

@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import type { RingStats } from './api.ts'
 import { inBackground, type RingContext } from './context.ts'
+import type { Archive, SavedShards } from './options.ts'
 import { shardOf } from './protocol/placement.ts'
 import type { Availability } from './protocol/replication/primary.ts'
 import { type Replication, TOMBSTONE_MS } from './protocol/replication/replication.ts'
@@ -16,7 +17,6 @@ import {
 import type { Shard, ShardTable } from './protocol/replication/shard-table.ts'
 
 const MAX_TOMBSTONES = 100_000
-const SHARDS_PER_TURN = 8192
 /** Tombstones do not count toward `maxBytes`, which allows one of them for this many bytes. */
 const BYTES_PER_TOMBSTONE = 1024
 /** The most that waits to be sent to one backup, in bytes. */
@@ -47,6 +47,7 @@ export class Backups {
   /** The view change after which the application's state is being updated. */
   #reconciling: object | undefined
   #tombstones = 0
+  readonly #unwatch: (() => void) | undefined
   #loading: Promise<void> | undefined
   #mustLoad: boolean
   #isProgressDue = false
@@ -57,7 +58,12 @@ export class Backups {
     this.#ring = ring
     this.#owner = owner
     this.#openedAt = host.elapsed()
-    this.#mustLoad = settings.service?.archive !== undefined
+    const archive = settings.service?.archive
+    this.#mustLoad = archive !== undefined
+    this.#unwatch = archive?.watch(
+      () => this.#reload(),
+      () => this.#freeze(),
+    )
     this.replication = ring.replicate({
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',
@@ -69,7 +75,7 @@ export class Backups {
       heldShards: () => new Set(Array.from(owner.heldKeys(), shardOf)),
       resolve: (...conflict) => this.#resolve(...conflict),
       isLoaded: (isOwner) => {
-        if (isOwner && this.#mustLoad) this.#loading = this.#load()
+        if (isOwner && this.#mustLoad) this.#loading = this.#load(archive as Archive)
         return this.#loading === undefined
       },
     })
@@ -235,28 +241,47 @@ export class Backups {
 
   /** Saves the shards that only this node will save, for a ring that has no owner left. @throws {HearsayError} */
   async save(): Promise<void> {
-    const { settings, run } = this.#ring
     await this.#loading
-    const shards = run(() => this.replication.freeze())
-    if (shards.some(([, copy]) => copy.size + copy.tombstones > 0)) await settings.service?.archive?.save(shards)
+    const saved = this.#freeze()
+    if (saved !== undefined) await this.#ring.settings.service?.archive?.save(saved)
   }
 
   close(): void {
     this.#isClosed = true
+    this.#unwatch?.()
     this.#ring.run(() => this.replication.close())
   }
 
-  /** Runs once all members have agreed on a view with this node, so no other member serves, or is still saving. */
-  async #load(): Promise<void> {
-    const { settings, host, ownership, run } = this.#ring
+  #freeze(): SavedShards | undefined {
+    this.#unwatch?.()
+    const shards = this.#ring.run(() => this.replication.freeze())
+    const isEmpty = shards.every(([, copy]) => copy.size + copy.tombstones === 0)
+    const { clearedAt, time } = this.replication
+    return isEmpty && (clearedAt === 0 || clearedAt < time - 1000 * TOMBSTONE_MS)
+      ? undefined
+      : { shards, savedAt: time, clearedAt }
+  }
+
+  #reload(): void {
+    if (this.#mustLoad || this.#loading !== undefined || this.#ring.ownership.self.weight === 0) return
+    this.#mustLoad = true
+    this.#ring.run(() => this.replication.reconnect())
+  }
+
+  /** Runs once all members have agreed on a view with this node, so no other member is still saving. */
+  async #load(archive: Archive): Promise<void> {
+    const { host, ownership, run } = this.#ring
+    const { replication } = this
+    const isWanted = (): boolean => !this.#isClosed && ownership.self.weight > 0
     this.#mustLoad = false
-    const shards = (await settings.service?.archive?.load(() => !this.#isClosed && ownership.self.weight > 0)) ?? []
-    for (let from = 0; from < shards.length && !this.#isClosed; from += SHARDS_PER_TURN) {
-      run(() => shards.slice(from, from + SHARDS_PER_TURN).forEach(([id, copy]) => this.replication.restore(id, copy)))
-      await new Promise<void>((resolve) => host.defer(resolve))
-    }
+    const saved = await archive.load(isWanted)
+    for (const { clearedAt } of saved) replication.clearedAt = clearedAt
+    const shards = saved.flatMap((one) => (one.savedAt < replication.clearedAt ? [] : one.shards))
+    // In one turn, because the process may exit at any other.
+    if (!this.#isClosed) run(() => shards.forEach(([id, copy]) => replication.restore(id, copy)))
+    await new Promise<void>((resolve) => host.defer(resolve))
     this.#loading = undefined
-    if (!this.#isClosed) run(() => this.replication.flush())
+    if (!this.#isClosed) run(() => replication.flush())
     this.onProgress()
   }
 

@@ -31,7 +31,7 @@ export { type Backups, tooLarge } from './backups.ts'
 export { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from './client.ts'
 export type { RingDescription } from './describe.ts'
 export { OpenRing } from './open-ring.ts'
-export { HANDLERS, RING_RULES, SERVICE, type Service } from './options.ts'
+export { type Archive, HANDLERS, RING_RULES, type SavedShards, SERVICE, type Service } from './options.ts'
 export { SHARD_COUNT, shardOf } from './protocol/placement.ts'
 export { TOMBSTONE_MS } from './protocol/replication/replication.ts'
 export {

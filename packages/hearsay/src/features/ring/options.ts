@@ -39,11 +39,24 @@ export interface Service {
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
 }
 
+/** Some shards of a ring. The times are on the ring's clock. */
+export interface SavedShards {
+  readonly shards: readonly (readonly [id: number, copy: ShardCopy])[]
+  readonly savedAt: number
+  /** When all keys were last deleted. */
+  readonly clearedAt: number
+}
+
 /** Where a ring's shards go when the last owner stops. */
 export interface Archive {
   /** Resolves with the saved shards, which the archive then no longer has. Leaves them if `isWanted` returns false. */
-  load(isWanted: () => boolean): Promise<readonly (readonly [id: number, copy: ShardCopy])[]>
-  save(shards: readonly (readonly [id: number, copy: ShardCopy])[]): Promise<void>
+  load(isWanted: () => boolean): Promise<SavedShards[]>
+  save(saved: SavedShards): Promise<void>
+  /**
+   * Calls `reload` when more shards have been saved, and `freeze` if the process exits without a leave. Returns a function
+   * that ends both.
+   */
+  watch(reload: () => void, freeze: () => SavedShards | undefined): () => void
 }
 
 /** Traces the work of an owner. */

@@ -124,7 +124,7 @@ describe('a map with a folder', () => {
       const disk = new MemoryDisk()
       await servers.fill(await servers.start([0], { disk }))
       const leaving = servers.net.sleep(delayMs).then(() => servers.at(0).node.leave())
-      const [next] = await Promise.all([servers.start([1], { disk })])
+      const next = await servers.start([1], { disk })
       await servers.net.settle(leaving)
       expect([await servers.keys(next), disk.list()], `${delayMs} ms`).toEqual([KEYS, []])
     }
@@ -173,6 +173,28 @@ describe('a map with a folder', () => {
     expect(await servers.keys(await servers.start([2]))).toEqual([])
   })
 
+  it('does not revive the keys of a server that was away during a clear(), also after a further restart', async () => {
+    const servers = new Servers(2)
+    await servers.fill(await servers.start([0, 1]))
+    await servers.stop([0, 1])
+    await servers.net.settle((await servers.start([0])).map.clear())
+    await servers.stop([0])
+    await servers.start([0])
+    expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('takes the file of a predecessor that stops only after this node has started', async () => {
+    const servers = new Servers(1)
+    const disk = new MemoryDisk()
+    await servers.fill(await servers.start([0], { disk }))
+    const next = await servers.start([1], { disk })
+    await servers.start([2], { join: 'n1' })
+    await servers.net.settle(Promise.all([next.map.delete('key-0'), next.map.set('key-1', 'newer')]))
+    await servers.stop([0])
+    await servers.net.advance(1000)
+    expect([await servers.keys(servers.at(2)), disk.list()]).toEqual([KEYS.slice(2), []])
+  })
+
   it('reports a save that fails', async () => {
     const servers = new Servers(1)
     await servers.fill(await servers.start([0]))
@@ -216,8 +238,11 @@ describe('a file is set aside with a warning, and the map starts,', () => {
   })
 
   it('if another cluster has written it', async () => {
-    const servers = await stoppedServer()
+    const servers = new Servers(1)
     await servers.net.createNode({ name: 'production' })
+    await servers.net.advance(5000)
+    await servers.fill(await servers.start([0]))
+    await servers.stop([0])
     await expectRejection(servers, { join: 'production' })
   })
 })

@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter } from 'hearsay-common'
 import type { FileHandle } from 'hearsay-common/io'
 import { crc32 } from '../../codec/index.ts'
 import { type ClusterStamp, toStamp } from '../../node/startup/cluster-id.ts'
-import { MAX_SHARD_BYTES, MAX_TIME_US, SHARD_COUNT, ShardCopy } from '../ring/index.ts'
+import { MAX_SHARD_BYTES, MAX_TIME_US, type SavedShards, SHARD_COUNT, ShardCopy } from '../ring/index.ts'
 
 /** Includes the version of the format. */
 const MAGIC = 'hearsay map 1'
@@ -13,19 +13,16 @@ const BLOCK_BYTES = 256 * 1024
 const MAX_BLOCK_BYTES = 16 * MAX_SHARD_BYTES
 
 /** The first block of a file. */
-export interface MapFileHeader {
+export interface MapFileHeader extends Omit<SavedShards, 'shards'> {
   readonly name: string
-  /** The wall-clock time from which the TTLs count, in milliseconds. */
-  readonly savedAt: number
-  /** Whether no other machine can have had the map. */
-  readonly wasStandalone: boolean
+  readonly hadSeeds: boolean
+  /** The TTLs count from its time. */
   readonly cluster: ClusterStamp
 }
 
-/** A shard's number and its copy. */
-export type SavedShard = readonly [id: number, copy: ShardCopy]
+type SavedShard = SavedShards['shards'][number]
 
-/** Yields a file in pieces. @param now - The time of `savedAt` on the clock of the copies. */
+/** Yields a file in pieces. @param now - The header's time on the clock of the copies. */
 export function* encodeMapFile(
   header: MapFileHeader,
   shards: Iterable<SavedShard>,
@@ -49,13 +46,13 @@ export function* encodeMapFile(
 
 /**
  * Reads a whole file.
- * @param timeOf - Checks the header, and returns the time of its `savedAt` on the clock of the copies.
+ * @param timeOf - Checks the header, and returns its time on the clock of the copies.
  * @throws If the file is damaged or incomplete.
  */
 export async function readMapFile(
   file: FileHandle,
   timeOf: (header: MapFileHeader) => Promise<number>,
-): Promise<SavedShard[]> {
+): Promise<SavedShards> {
   const shards: SavedShard[] = []
   let position = 0
   const read = async (length: number): Promise<Uint8Array> => {
@@ -70,16 +67,18 @@ export async function readMapFile(
     if (checksumOf(bytes) !== prefix.getUint32(4)) throw new Error('it is damaged')
     return new ByteReader(bytes)
   }
-  const clock = { now: await timeOf(readHeader(await next())), maxVersion: 2 * MAX_TIME_US, maxView: 2 ** 53 }
+  const header = readHeader(await next())
+  const clock = { now: await timeOf(header), maxVersion: 2 * MAX_TIME_US, maxView: 2 ** 53 }
   for (let block = await next(); !block.isAtEnd; block = await next())
     while (!block.isAtEnd) shards.push([block.integer('a shard', 0, SHARD_COUNT - 1), ShardCopy.read(block, clock)])
-  return shards
+  return { shards, savedAt: header.savedAt, clearedAt: header.clearedAt }
 }
 
 function readHeader(block: ByteReader): MapFileHeader {
   if (block.text('the format') !== MAGIC) block.fail('it is from another version')
   const header = JSON.parse(block.text('the header')) as MapFileHeader
-  if (toStamp(header.cluster) === undefined || !Number.isFinite(header.savedAt)) block.fail('the header is invalid')
+  if (toStamp(header.cluster) === undefined || !Number.isFinite(header.savedAt + header.clearedAt))
+    block.fail('the header is invalid')
   return header
 }
 

@@ -3,21 +3,25 @@ import { fileError, writeFileAtomically } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import { type Context, log } from '../../plugin-api/context.ts'
-import { TOMBSTONE_MS } from '../ring/index.ts'
-import { encodeMapFile, type MapFileHeader, readMapFile, type SavedShard } from './map-file.ts'
+import { type Archive, type SavedShards, TOMBSTONE_MS } from '../ring/index.ts'
+import { encodeMapFile, type MapFileHeader, readMapFile } from './map-file.ts'
 
 const EXTENSION = '.shards'
 /** A file that cannot be used gets this suffix. */
 const SET_ASIDE = '.rejected'
+/** How often a node without seeds looks for the file of a predecessor that has stopped only after it had started. */
+const POLL_MS = 500
 
 /** The files in which a map outlasts a stop of all members. See README.md. */
-export class MapFolder {
+export class MapFolder implements Archive {
   readonly #context: Context
   readonly #folder: string
   readonly #name: string
   readonly #subject: string
   /** The start of the names of this map's files. A map's name may not be a valid one, or differ from another only in case. */
   readonly #prefix: string
+  /** The files that could not be used. One that could not be renamed either is not tried again. */
+  readonly #rejected = new Set<string>()
 
   constructor(
     context: Context,
@@ -31,59 +35,87 @@ export class MapFolder {
     this.#prefix = `${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${toHex(sha256(encodeUtf8(name)).subarray(0, 4))}.`
   }
 
-  /** Takes all of the map's files out of the folder, and resolves with their shards. Never rejects. */
-  async load(isWanted: () => boolean): Promise<SavedShard[]> {
+  /** Takes all of the map's files out of the folder. Never rejects. */
+  async load(isWanted: () => boolean): Promise<SavedShards[]> {
     const { files } = this.#context.host
-    let shards: SavedShard[] = []
+    const saved: SavedShards[] = []
     try {
       await files.createFolder(this.#folder)
-      const names = (await files.list(this.#folder)).filter((name) => name.startsWith(this.#prefix))
-      for (const name of names.sort()) {
+      for (const name of await this.#list()) {
         const path = `${this.#folder}/${name}`
-        if (name.endsWith(EXTENSION)) shards = shards.concat(await this.#take(path, isWanted))
-        else if (!name.endsWith(SET_ASIDE)) await this.#removeIfAbandoned(path)
+        if (name.endsWith(EXTENSION)) saved.push(...(await this.#take(path, isWanted)))
+        else if (name.endsWith('.tmp')) await this.#removeIfAbandoned(path)
       }
     } catch (error) {
       this.#warn(`its folder cannot be used, so a stop of all members may lose its keys`, error)
     }
-    return shards
+    return saved
   }
 
   /** @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`. */
-  async save(shards: readonly SavedShard[]): Promise<void> {
-    const { host, node, clusterId } = this.#context
-    const path = `${this.#folder}/${this.#prefix}${node.instance}-${host.random().toString(16)}${EXTENSION}`
-    const wasStandalone = lifecycleOf(node).isStandalone()
-    const header = { name: this.#name, savedAt: host.wallClock(), wasStandalone, cluster: clusterId.stamp }
-    const pieces = encodeMapFile(header, shards, host.elapsed())
-    await host.files
-      .createFolder(this.#folder)
-      .catch((error: unknown) => Promise.reject(fileError(error, this.#folder)))
-    await writeFileAtomically(host.files, path, 0, async (write) => {
+  async save(saved: SavedShards): Promise<void> {
+    const { files } = this.#context.host
+    const { path, pieces } = this.#encode(saved)
+    await files.createFolder(this.#folder).catch((error: unknown) => Promise.reject(fileError(error, this.#folder)))
+    await writeFileAtomically(files, path, 0, async (write) => {
       for (const piece of pieces) await write(piece)
     })
     log(this.#context, { map: this.#name, path }, 'map saved')
+  }
+
+  watch(reload: () => void, freeze: () => SavedShards | undefined): () => void {
+    const { host, node, settings } = this.#context
+    if (settings.join.length > 0) return () => {}
+    let isWatching = true
+    const poll = async (): Promise<void> => {
+      const names = await this.#list().catch(() => [])
+      if (!isWatching) return
+      if (names.some((name) => name.endsWith(EXTENSION) && !this.#rejected.has(`${this.#folder}/${name}`))) reload()
+      host.schedule(POLL_MS, () => void poll())
+    }
+    // Only a worker of the same application may go on without this node, and that will find the file.
+    const cancel = host.saveOnExit?.(() => {
+      const saved = lifecycleOf(node).isStandalone() && !this.#context.isHalted() ? freeze() : undefined
+      return saved && this.#encode(saved)
+    })
+    host.schedule(POLL_MS, () => void poll())
+    return () => {
+      isWatching = false
+      cancel?.()
+    }
+  }
+
+  async #list(): Promise<string[]> {
+    return (await this.#context.host.files.list(this.#folder)).filter((name) => name.startsWith(this.#prefix)).sort()
+  }
+
+  #encode({ shards, ...times }: SavedShards): { path: string; pieces: Iterable<Uint8Array> } {
+    const { host, node, settings, clusterId } = this.#context
+    const path = `${this.#folder}/${this.#prefix}${node.instance}-${host.random().toString(16)}${EXTENSION}`
+    const header = { name: this.#name, ...times, hadSeeds: settings.join.length > 0, cluster: clusterId.stamp }
+    return { path, pieces: encodeMapFile(header, shards, host.elapsed()) }
   }
 
   /**
    * A file is gone from the disk before any of its keys is served. Otherwise a crash could bring back a key that has been
    * deleted since. Of several workers that have read it, the one that can rename it gets it.
    */
-  async #take(path: string, isWanted: () => boolean): Promise<SavedShard[]> {
+  async #take(path: string, isWanted: () => boolean): Promise<SavedShards[]> {
     const { host, node } = this.#context
     const { files } = host
     const taken = `${path}.${node.instance}.tmp`
     try {
       const file = await files.open(path, 'r')
-      const shards = await readMapFile(file, (header) => this.#check(header)).finally(() => file.close())
+      const saved = await readMapFile(file, (header) => this.#check(header)).finally(() => file.close())
       if (!isWanted()) return []
       await files.rename(path, taken)
       await files.syncFolderOf(path)
       await files.remove(taken).catch(() => {})
       log(this.#context, { map: this.#name, path }, 'map loaded')
-      return shards
+      return [saved]
     } catch (error) {
       if (fileError(error, path).code === 'ERR_NO_SUCH_FILE') return []
+      this.#rejected.add(path)
       const isMoved = await files.rename(path, path + SET_ASIDE).then(
         () => true,
         () => false,
@@ -94,11 +126,11 @@ export class MapFolder {
   }
 
   /** Returns when a file was saved, on this node's monotonic clock. @throws If it must not be used. */
-  async #check({ savedAt, wasStandalone, cluster }: MapFileHeader): Promise<number> {
-    const { host, node, clusterId } = this.#context
+  async #check({ hadSeeds, cluster }: MapFileHeader): Promise<number> {
+    const { host, settings, clusterId } = this.#context
     if (!(await clusterId.admits(cluster))) throw new Error('another cluster has written it')
-    const ageMs = Math.max(0, host.wallClock() - savedAt)
-    if (ageMs < TOMBSTONE_MS || (wasStandalone && lifecycleOf(node).isStandalone())) return host.elapsed() - ageMs
+    const ageMs = Math.max(0, host.wallClock() - cluster.at)
+    if (ageMs < TOMBSTONE_MS || (!hadSeeds && settings.join.length === 0)) return host.elapsed() - ageMs
     throw new Error('it is more than an hour old, so other members may have deleted its keys and forgotten that')
   }
 
@@ -106,7 +138,7 @@ export class MapFolder {
   async #removeIfAbandoned(path: string): Promise<void> {
     const { host } = this.#context
     const { modifiedAtMs = Infinity } = (await host.files.stat(path)) ?? {}
-    if (path.endsWith('.tmp') && modifiedAtMs < host.wallClock() - TOMBSTONE_MS) await host.files.remove(path)
+    if (modifiedAtMs < host.wallClock() - TOMBSTONE_MS) await host.files.remove(path)
   }
 
   #warn(problem: string, cause: unknown): void {

@@ -276,7 +276,7 @@ export class MapService implements Service {
    * digest of the view, the number of owners, the next shard, the number of keys, and for `keys` the keys.
    */
   async scan(request: ByteReader): Promise<Uint8Array> {
-    const kind = request.integer('a kind of scan', 0, SCANS.clear)
+    const kind = request.integer('a kind of scan', 0, SCANS.markCleared)
     let next = request.integer('a shard', 0, SHARD_COUNT - 1)
     const { ownership } = this.#ring.context
     const backups = this.#backups
@@ -296,6 +296,10 @@ export class MapService implements Service {
     const keys: string[] = []
     const writes: Promise<boolean>[] = []
     let count = 0
+    if (kind === SCANS.markCleared) {
+      replication.clearedAt = replication.time
+      next = SHARD_COUNT
+    }
     if (kind === SCANS.size) {
       count = await this.#countKeys(now)
       if (replication.change !== change) return NOTHING

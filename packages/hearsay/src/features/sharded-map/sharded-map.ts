@@ -176,6 +176,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.ring.context.host.elapsed()
   }
 
+  /** @internal Whether a key that is absent may be on a member that is away. */
+  get mayLackKeys(): boolean {
+    return this.ring.backups?.replication.mayBeSplit === true
+  }
+
   /** @internal Throws if this node knows that it is cut off. */
   assertReachable(): void {
     const refusal = this.#client.checkReachable()
@@ -209,7 +214,13 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return (await this.#scan(SCANS.size, 0, options)).count
   }
 
+  /** @internal Call it before deleting all keys. It keeps a server that is still stopped from bringing its saved keys back. */
+  async markCleared(options: RequestOptions): Promise<void> {
+    if (this.service.archive !== undefined) await this.#scan(SCANS.markCleared, 0, options)
+  }
+
   async clear(options: RequestOptions = {}): Promise<void> {
+    await this.markCleared(options)
     for (let from = 0; from < SHARD_COUNT; ) from = (await this.#scan(SCANS.clear, from, options)).next
   }
 

@@ -43,7 +43,8 @@ type StoreKind = 'rate limiter' | 'session store' | 'Keyv store that evicts' | '
 export class StoreMap {
   /** Undefined until the promise has resolved. */
   current: OpenShardedMap<unknown> | undefined
-  readonly #promise: Promise<OpenShardedMap<unknown>>
+  readonly #promise: Promise<void>
+  readonly #waiting = new Set<() => unknown>()
   readonly #timeoutMs: number
 
   /**
@@ -57,13 +58,14 @@ export class StoreMap {
     timeoutMs: number = DEFAULT_TIMEOUT_MS,
     onMap?: (map: OpenShardedMap<unknown>) => void,
   ) {
-    const accept = (given: ShardedMap): OpenShardedMap<unknown> => {
+    const accept = (given: ShardedMap): void => {
       const map = reserve(given, kind)
       onMap?.(map)
-      return (this.current = map)
+      this.current = map
+      for (const run of this.#waiting) run() // at once, so that no later operation overtakes them
     }
-    const isPromise = typeof Reflect.get(Object(source), 'then') === 'function'
     this.#timeoutMs = timeoutMs
+    const isPromise = typeof Reflect.get(Object(source), 'then') === 'function'
     this.#promise = isPromise ? Promise.resolve(source).then(accept) : Promise.resolve(accept(source as ShardedMap))
     this.#promise.catch(() => {}) // each operation reports it
   }
@@ -71,12 +73,15 @@ export class StoreMap {
   /** Runs an operation now, or once the map is there. */
   use<T>(operation: (map: OpenShardedMap<unknown>) => Promise<T>): Promise<T> {
     if (this.current !== undefined) return operation(this.current)
-    return new Promise<OpenShardedMap<unknown>>((resolve, reject) => {
+    return new Promise((resolve, reject) => {
+      const run = (): unknown => this.#waiting.delete(run) && resolve((async () => this.use(operation))())
+      const fail = (error: Error): unknown => this.#waiting.delete(run) && reject(error)
       const message = `the promise of a sharded map has not resolved within ${this.#timeoutMs} ms`
       const deadline = AbortSignal.timeout(this.#timeoutMs)
-      deadline.addEventListener('abort', () => reject(new HearsayError('ERR_TIMEOUT', message)))
-      this.#promise.then(resolve, reject)
-    }).then(operation)
+      deadline.addEventListener('abort', () => fail(new HearsayError('ERR_TIMEOUT', message)))
+      this.#waiting.add(run)
+      this.#promise.catch(fail)
+    })
   }
 }
 

@@ -136,7 +136,7 @@ export class Snapshot {
     const former = new Map([...alive].filter(([name]) => name !== node.name))
     const known = [...former].flatMap(([name, address]) => seedsNaming(name, address))
     const hasMoved = before !== undefined && clusterId.hasOtherSeeds([...before.split('\t'), ...known])
-    const seeds = clusterId.seeds.join('\t').replaceAll('\n', ' ')
+    const seeds = clusterId.stamp.seeds.join('\t').replaceAll('\n', ' ')
     membership.setFormerMembers(former, hasMoved)
     const save = (): void => {
       if (hasMoved) this.#limitUnconfirmed(0)

@@ -5,15 +5,20 @@ import type { Keyring } from '../../transport/keyring.ts'
 const RANDOM_RANGE = 2 ** 20
 /** A stamp names this many members. Each new one rewrites the stamps on the disk. */
 const MAX_MEMBERS = 8
+/** For this long, a cluster that was started after some data was last used may be that data's own, started again. */
+const YOUNG_MS = 3_600_000
 
 /** Tells which cluster some data on a disk belongs to, and how its node reached that cluster. */
 export interface ClusterStamp {
   readonly id: number
+  /** The wall-clock time of the stamp, in milliseconds. */
+  readonly at: number
   readonly label: string
   /** The fingerprints of the keys. */
   readonly keys: readonly string[]
-  /** The seeds, and some members in the form in which a seed would name them. */
   readonly seeds: readonly string[]
+  /** Some members, in the forms in which a seed would name them. */
+  readonly members: readonly string[]
 }
 
 /** The interface that a {@link ClusterId} needs from its node. */
@@ -21,10 +26,11 @@ export interface ClusterIdContext {
   readonly instance: number
   readonly label: string | undefined
   readonly keyring: Keyring | undefined
-  seeds(): readonly string[]
-  wallClock(): number
+  /** Returns the entries of the option `join`, apart from the node itself. */
+  readonly seeds: () => readonly string[]
+  readonly wallClock: () => number
   /** Resolves when the node is in a cluster, or has closed. */
-  joined(): Promise<void>
+  readonly joined: () => Promise<void>
 }
 
 /**
@@ -36,10 +42,7 @@ export class ClusterId {
   value = 0
   readonly #context: ClusterIdContext
   readonly #listeners = new Set<() => void>()
-  /** The ids of the data that waits to be admitted. */
-  readonly #unverified: number[] = []
   readonly #members = new Set<string>()
-  #hasFounded = false
 
   constructor(context: ClusterIdContext) {
     this.#context = context
@@ -47,13 +50,9 @@ export class ClusterId {
   }
 
   get stamp(): ClusterStamp {
-    const { label = '', keyring, seeds } = this.#context
-    return { id: this.value, label, keys: keyring?.fingerprints ?? [], seeds: [...seeds(), ...this.#members] }
-  }
-
-  /** The entries of the option `join`. */
-  get seeds(): readonly string[] {
-    return this.#context.seeds()
+    const { label = '', keyring, seeds, wallClock } = this.#context
+    const keys = keyring?.fingerprints ?? []
+    return { id: this.value, at: wallClock(), label, keys, seeds: seeds(), members: [...this.#members] }
   }
 
   /** Calls `listener` whenever {@link stamp} has changed. Returns a function that ends that. */
@@ -62,13 +61,11 @@ export class ClusterId {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Call it when this node starts a cluster. It continues the one that its data is from. */
+  /** Call it when this node starts a cluster. */
   found(): void {
     const { wallClock, instance } = this.#context
-    this.#hasFounded = true
-    for (const id of this.#unverified) this.merge(id)
-    const seconds = Math.min(Math.max(1, Math.floor(wallClock() / 1000)), 2 ** 32)
-    if (this.value === 0) this.merge(seconds * RANDOM_RANGE + (instance % RANDOM_RANGE))
+    const seconds = Math.min(Math.max(1, Math.ceil(wallClock() / 1000)), 2 ** 32)
+    this.merge(seconds * RANDOM_RANGE + (instance % RANDOM_RANGE))
   }
 
   onMember(name: string, address: string): void {
@@ -83,28 +80,38 @@ export class ClusterId {
     this.#emit()
   }
 
-  /** Returns whether the node now has wholly other seeds or keys, or another label, than when it wrote some data. */
-  hasMoved(saved: ClusterStamp): boolean {
-    const { label, keys } = this.stamp
-    const hasSameKey = keys.length + saved.keys.length === 0 || keys.some((key) => saved.keys.includes(key))
-    return saved.label !== label || !hasSameKey || this.hasOtherSeeds(saved.seeds)
-  }
-
   /** Returns whether the node has seeds, and none of them is `known`. */
   hasOtherSeeds(known: readonly string[]): boolean {
-    return this.seeds.length > 0 && !this.seeds.some((seed) => known.includes(seed))
+    const seeds = this.#context.seeds()
+    return seeds.length > 0 && !seeds.some((seed) => known.includes(seed))
+  }
+
+  /** Returns whether the node now has wholly other seeds or keys, or another label, than when it wrote some data. */
+  hasMoved(saved: ClusterStamp): boolean {
+    return Object.values(this.#changesSince(saved)).includes(true)
   }
 
   /** Resolves with whether some data belongs to this node's cluster. If the node has moved, that is known once it has joined. */
   async admits(saved: ClusterStamp): Promise<boolean> {
     if (this.hasMoved(saved)) {
-      this.#unverified.push(saved.id)
       await this.#context.joined()
-      const isKnown = saved.id > 0 && this.value > 0
-      if (isKnown && saved.id !== this.value && !this.#hasFounded) return false
+      const { label, keys, seeds } = this.#changesSince(saved)
+      const isReplaced = label || (keys && seeds && saved.keys.length > 0 && saved.seeds.length > 0)
+      const startedAt = 1000 * Math.floor(this.value / RANDOM_RANGE)
+      const isSuccessor = !isReplaced && startedAt >= saved.at && this.#context.wallClock() - startedAt < YOUNG_MS
+      if (saved.id > 0 && this.value > 0 && saved.id !== this.value && !isSuccessor) return false
     }
     this.merge(saved.id)
     return true
+  }
+
+  #changesSince(saved: ClusterStamp): Record<'label' | 'keys' | 'seeds', boolean> {
+    const { label, keys } = this.stamp
+    return {
+      label: saved.label !== label,
+      keys: keys.length + saved.keys.length > 0 && !keys.some((key) => saved.keys.includes(key)),
+      seeds: this.hasOtherSeeds([...saved.seeds, ...saved.members]),
+    }
   }
 
   #emit(): void {
@@ -114,9 +121,9 @@ export class ClusterId {
 
 /** Returns a stamp that was read from a disk, or undefined if it has the wrong shape. */
 export function toStamp(value: unknown): ClusterStamp | undefined {
-  const { id, label, keys, seeds } = Object(value) as Partial<ClusterStamp>
-  const areTexts = (list: unknown): boolean => Array.isArray(list) && list.every((item) => typeof item === 'string')
-  return Number.isSafeInteger(id) && typeof label === 'string' && areTexts(keys) && areTexts(seeds)
+  const { id, at, label, keys, seeds, members } = Object(value) as Partial<ClusterStamp>
+  const hasLists = [keys, seeds, members].every((list) => Array.isArray(list))
+  return Number.isSafeInteger(id) && Number.isFinite(at) && typeof label === 'string' && hasLists
     ? (value as ClusterStamp)
     : undefined
 }

@@ -34,6 +34,18 @@ describe('a node starts a cluster only on evidence', () => {
     expect((await net.settle(restarted.increment('visits'))).value).toBe(101)
   })
 
+  it('waits for a member that probes it, while TCP is down', async () => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const net = dataNetwork({ seed })
+      const [first] = await startCluster(net, 'n', 2)
+      net.crash(first)
+      const restarted = await net.restart(first)
+      net.setTimeout(net.drop('tcp'), 3900)
+      await net.settle(restarted.ready())
+      expect(namesOf(restarted)).toEqual(['n0', 'n1'])
+    }
+  })
+
   it('waits for longer if the pause tolerance is higher', async () => {
     const net = dataNetwork()
     await net.settle((await net.createNode({ name: 'a', join: 'a', pauseToleranceMs: 20_000 })).ready())
@@ -111,7 +123,7 @@ describe('a durable folder', () => {
     const [production] = await startCluster(net, 'production', 1, { key: keyOf(1) })
     const flags = await openFlags(net, production)
     await net.settle(flags.set('db', 'production'))
-    const [host] = await startCluster(net, 'staging', 1, { key: keyOf(stagingKey) })
+    const [, host] = await startCluster(net, 'staging', 2, { key: keyOf(stagingKey) })
     await net.settle(host.crdt('hits', GCounter, { durable: '/hits' }))
     await writeAndStop(net, [host])
     const moved = await net.restart(host, { key: keyOf(1), join: 'production0' })
@@ -134,9 +146,31 @@ describe('a durable folder', () => {
     const nodes = await startCluster(net, 'n', 3, { key: keyOf(1) })
     await writeAndStop(net, nodes)
     const restarted = await Promise.all(nodes.map((node) => net.restart(node, options)))
-    const stores = await net.settle(Promise.all(restarted.map((node) => node.store('flags', { durable: '/flags' }))))
+    await net.settle(Promise.all(restarted.map((node) => node.ready())))
+    const stores = []
+    for (const node of restarted.reverse()) stores.push(await openFlags(net, node))
     expect(stores.map((flags) => flags.get('db')?.text)).toEqual(['n', 'n', 'n'])
   })
+
+  it('needs no operator if a single server gets a key and a second one, which starts first', async () => {
+    const net = dataNetwork()
+    const single = await net.createNode({ name: 'n0' })
+    await writeAndStop(net, [single])
+    const options = { join: ['n0', 'n1'], key: keyOf(1) }
+    await net.settle((await net.createNode({ name: 'n1', ...options })).ready())
+    expect((await openFlags(net, await net.restart(single, options))).get('db')?.text).toBe('n')
+  })
+
+  it.for<VirtualNodeOptions>([{ label: 'production' }, { key: keyOf(2) }])(
+    'is refused if its host starts another cluster, with %o',
+    async (options) => {
+      const net = dataNetwork()
+      const [, host] = await startCluster(net, 'staging', 2, { key: keyOf(1) })
+      await writeAndStop(net, [host])
+      const moved = await net.restart(host, { join: [host.name, 'production0'], ...options })
+      await expect(openFlags(net, moved)).rejects.toMatchObject({ code: 'ERR_FOREIGN_CLUSTER' })
+    },
+  )
 
   it('needs no operator if a seed with a new disk has started the cluster again', async () => {
     const net = dataNetwork()

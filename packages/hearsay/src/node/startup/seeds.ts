@@ -34,12 +34,12 @@ export interface SeedsContext {
   readonly joiner: Joiner
   readonly clusterId: ClusterId
   /** Runs an action on the layers, unless the node has closed. */
-  run(action: () => void): void
+  readonly run: (action: () => void) => void
   /** See `Swim.invite`. Sends one invitation for each key, because the recipient may have missed a key rotation. */
-  invite(peer: PeerId, name?: string): void
-  hasOldKeys(): boolean
-  isLeaving(): boolean
-  warn(warning: NodeWarning): void
+  readonly invite: (peer: PeerId, name?: string) => void
+  readonly hasOldKeys: () => boolean
+  readonly isLeaving: () => boolean
+  readonly warn: (warning: NodeWarning) => void
 }
 
 /** Does the I/O of a node's {@link Startup}, and describes its state. */
@@ -81,9 +81,9 @@ export class Seeds {
     const { members: former, hasMoved } = this.former
     const self = this.#describe(this.#host.network.self)
     const hasSeeds = settings.join.length > 0
-    const seeds = this.sources.map(({ text, announce }, index) => {
-      const isAnnounced = announce !== undefined
-      return { text, isAnnounced, listsSelf: isAnnounced && (index < settings.join.length || !hasSeeds) }
+    const seeds = this.sources.map((source, index) => {
+      const isAnnounced = source.announce !== undefined
+      return { text: source.text, isAnnounced, listsSelf: isAnnounced && (index < settings.join.length || !hasSeeds) }
     })
     const graceMs = !hasSeeds && former.size === 0 && this.#host.isAddressNew ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
@@ -328,6 +328,7 @@ export class Seeds {
   /** Joins a member that has found this node. That lets a restarted node rejoin without seeds. */
   #joinMember(member: PeerId): void {
     const now = this.#host.now()
+    this.#startup?.onFound()
     if (now < this.#nextJoinAt) return
     this.#nextJoinAt = now + this.#context.settings.swim.probeIntervalMs
     const replay = this.former.members.size > 0 && !this.#hasJoined

@@ -88,11 +88,13 @@ export function onStopRequest(target: Stoppable): () => void {
     if (cluster.worker !== undefined) cluster.worker.exitedAfterDisconnect = true // or Node.js would exit at once
     stop('disconnect')
   }
+  // The terminal was closed. An application with a listener of its own uses the signal for something else.
+  const onHangUp = (): unknown => process.listeners('SIGHUP').every((other) => OWN_LISTENER in other) && stop('SIGHUP')
   const onMessage = (message: unknown): unknown => message === 'shutdown' && stop('message from PM2')
 
   target.subscribe?.(stop)
   for (const signal of SIGNALS) process.on(signal, onSignal)
-  process.on('uncaughtExceptionMonitor', onCrash)
+  process.on('SIGHUP', Object.assign(onHangUp, { [OWN_LISTENER]: true })).on('uncaughtExceptionMonitor', onCrash)
   if (process.env['pm_id'] !== undefined)
     process.prependListener('unhandledRejection', Object.assign(onRejection, { [OWN_LISTENER]: true }))
   if (cluster.isWorker) process.prependListener('disconnect', onDisconnect)
@@ -101,6 +103,6 @@ export function onStopRequest(target: Stoppable): () => void {
     if (isStopping) return
     for (const signal of SIGNALS) process.off(signal, onSignal)
     process.off('uncaughtExceptionMonitor', onCrash).off('disconnect', onDisconnect).off('message', onMessage)
-    process.off('unhandledRejection', onRejection)
+    process.off('unhandledRejection', onRejection).off('SIGHUP', onHangUp)
   }
 }

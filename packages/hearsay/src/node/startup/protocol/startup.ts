@@ -288,6 +288,11 @@ export class Startup {
     if (this.#hasCluster) this.#retryAfter(graceOf(this.#options.swim))
   }
 
+  /** A probe or an invitation shows that a cluster is running, however long the join with its sender takes. */
+  onFound(): void {
+    this.#candidateSince = this.#env.now()
+  }
+
   /** Call it when this node has joined another one, for whatever reason. */
   onJoined(): void {
     this.#onSeedsTried()

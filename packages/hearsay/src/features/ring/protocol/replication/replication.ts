@@ -243,6 +243,22 @@ export class Replication {
     )
   }
 
+  /** See {@link History.clearedAt}. */
+  get clearedAt(): number {
+    return (this.#history.clearedAt = Math.min(this.#history.clearedAt, this.time))
+  }
+
+  set clearedAt(time: number) {
+    this.#history.clearedAt = Math.max(this.#history.clearedAt, time)
+  }
+
+  /** Starts a view change in which all members compare their copies with this node's, as if it had been away. */
+  reconnect(): void {
+    for (const link of [...this.#links.values()]) this.#replaceLink(link)
+    this.primary.resign()
+    this.#restart()
+  }
+
   /** Adds a copy from before this process, which then counts like that of a member which returns from a partition. */
   restore(id: number, copy: ShardCopy): void {
     const shard = this.table.open(id)
