@@ -70,6 +70,7 @@ it('a map with a folder outlasts a closed terminal, and a start that fails', asy
   first.signal('SIGHUP')
   await first.closed
   await spawn(['second', 'failing'], env).closed
+  await spawn(['first', 'exiting'], env).closed // just when it has taken the file
   await untilReport(spawn(['third'], env), { alive: 1, keys: ['first in 1', 'third in 1'] })
 })
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   createNode,
@@ -10,7 +11,7 @@ import {
   type ReplicatedStore,
 } from 'hearsay'
 import { checkOptions, TIMEOUT } from 'hearsay-common'
-import { DEFAULTS, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
+import { DEFAULTS, folderGuard, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
@@ -506,6 +507,12 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   })
 }
 
+/** Returns whether a data directory has registrations or a strong store. A replicated store's folder has its own guard. */
+function hasOwnData(dataDir: string, saved: SavedServices): boolean {
+  const keys = [...(saved?.records.keys() ?? [])]
+  return keys.some((key) => key.startsWith('service/')) || existsSync(join(dataDir, '.strong-store'))
+}
+
 async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: DataDirLock | undefined): Promise<Agent> {
   const { dataDir, logger } = options
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
@@ -520,8 +527,9 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   ])
   const gateway = { ...options, wan: options.wan && { ...options.wan, advertise: wanName.advertise } }
   const wan = await startWanNode(gateway, await defaultKeyring(dataDir, '.wan-keyring', options.wan?.key, log), log)
+  const guard = dataDir === undefined ? [] : [folderGuard(dataDir, hasOwnData(dataDir, saved))]
   const node = await createNode({
-    ...toNodeOptions(options, plugins, wan),
+    ...toNodeOptions(options, [...plugins, ...guard], wan),
     advertise: lanName.advertise,
     snapshot,
     keyring,
@@ -533,6 +541,9 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   })
   const agent = new Agent(options, node, log, saved, lock, wan)
   try {
+    // Otherwise there is no await, so that the node's first message announces the services.
+    const claiming = (node as { claimFolder?(): Promise<void> | undefined }).claimFolder?.()
+    if (claiming !== undefined) await claiming
     await agent.start()
     await lanName.onStarted?.(node, node.address, log)
     if (wan !== undefined) await wanName.onStarted?.(node, wan.address, log)

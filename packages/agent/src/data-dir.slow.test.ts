@@ -75,6 +75,17 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
     await waitUntil('the stores have merged', () => notes.get('greeting')?.text === 'hello')
   })
 
+  it("if it has no store, but another cluster's registrations", async () => {
+    const options = { dataDir: join(dataDir, '.other'), stores: {} }
+    await using production = await start({ name: 'production', dataDir: undefined, label: 'production' })
+    const first = await start(options)
+    await first.services.register({ name: 'staging-db' })
+    await first.close()
+    const moving = start({ ...options, label: 'production', join: production.node.address })
+    await expect(moving).rejects.toMatchObject({ code: 'ERR_FOREIGN_CLUSTER' })
+    expect(production.node.catalog.view.instances('staging-db')).toEqual([])
+  })
+
   it('if its metadata is damaged', async () => {
     writeFileSync(join(dataDir, '.meta.json'), '{"form')
     await expectRefusal({}, 'ERR_CORRUPT', /\.meta\.json is damaged: remove it/)

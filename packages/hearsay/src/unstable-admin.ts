@@ -229,3 +229,5 @@ export function saveBackup(
     return { store, ...counts }
   }).finally(() => chunks.return(undefined))
 }
+
+export { folderGuard } from './plugin-api/durable-folder.ts'

@@ -4,8 +4,8 @@ import { type VirtualNodeOptions, virtualNetwork } from '../../../packages/hears
 import { admissionAttacker } from './admission.ts'
 
 /** Starts an attacker, and honest members that join it. They have hardly probed each other when this returns. */
-async function cluster(size: number, options: VirtualNodeOptions = {}) {
-  const net = virtualNetwork({ seed: 1 })
+async function cluster(size: number, options: VirtualNodeOptions = {}, seed = 1) {
+  const net = virtualNetwork({ seed })
   const attacker = await net.createNode({ ...options, name: 'liar', plugins: [admissionAttacker()] })
   const nodes: HearsayNode[] = []
   for (const name of 'abcdefghijkl'.slice(0, size)) nodes.push(await net.createNode({ ...options, name, join: 'liar' }))
@@ -105,7 +105,7 @@ describe.each([true, false])('with admission: %s', (admission) => {
 
 describe('admission control', () => {
   it.each(['silent', 'answering'] as const)('removes %s members, and spares real ones', async (kind) => {
-    const { net, attacks, a, nodes, failed } = await cluster(8)
+    const { net, attacks, a, nodes, failed } = await cluster(8, {}, 2)
     attacks.vouchForAll()
     attacks.invent('a', kind === 'silent' ? 100 : 20, kind)
     await net.advance(60_000)

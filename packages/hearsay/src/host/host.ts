@@ -42,10 +42,10 @@ export interface Host {
    */
   track<T>(work: Promise<T>): Promise<T>
   /**
-   * @internal Writes the file that `produce` returns, if the process exits while the node is running. Returns a function that
+   * @internal Writes the files that `produce` returns, if the process exits while the node is running. Returns a function that
    * cancels this.
    */
-  saveOnExit?(produce: () => { readonly path: string; readonly pieces: Iterable<Uint8Array> } | undefined): () => void
+  saveOnExit?(produce: () => { readonly path: string; readonly pieces: Iterable<Uint8Array> }[]): () => void
   /** The memory that the process can keep on its JavaScript heap, in bytes. */
   readonly maxHeapBytes: number
   readonly crypto: HostCrypto

@@ -17,13 +17,13 @@ export function saveOnExit(produce: Produce): () => void {
 function saveAll(): void {
   for (const produce of producers) {
     try {
-      const { path, pieces = [] } = produce() ?? {}
-      if (path === undefined) continue
-      const file = openSync(`${path}.tmp`, 'wx', PRIVATE_FILE_MODE)
-      for (const piece of pieces) writeFileSync(file, piece)
-      fsyncSync(file)
-      closeSync(file)
-      renameSync(`${path}.tmp`, path)
+      for (const { path, pieces } of produce()) {
+        const file = openSync(`${path}.tmp`, 'wx', PRIVATE_FILE_MODE)
+        for (const piece of pieces) writeFileSync(file, piece)
+        fsyncSync(file)
+        closeSync(file)
+        renameSync(`${path}.tmp`, path)
+      }
     } catch (error) {
       process.stderr.write(`hearsay: a map could not be saved at the exit: ${errorMessage(error)}\n`)
       process.exitCode ||= 1

@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import type { ClosableStorage } from '../host/host.ts'
 import { type ClusterStamp, toStamp } from '../node/startup/cluster-id.ts'
+import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
 import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
@@ -9,7 +10,7 @@ const CLUSTER_FILE = 'cluster.json'
 /** How long a node that has moved waits to learn whether a folder belongs to its cluster, as `ready()` does. */
 const JOIN_TIMEOUT_MS = 60_000
 
-/** Returns whether {@link openDurableFolder} will wait until the node has joined. */
+/** Returns whether {@link admitFolder} will wait until the node has joined. */
 export function awaitsCluster(context: Context, folder: string): boolean {
   const saved = readStamp(context, folder)
   return saved !== undefined && context.clusterId.hasMoved(saved)
@@ -24,29 +25,24 @@ function readStamp({ host: { files } }: Context, folder: string): ClusterStamp |
 }
 
 /**
- * Like `host.openStorage()`, but refuses a folder that another cluster has written, and records this node's cluster in it.
- *
- * @throws {HearsayError} `ERR_FOREIGN_CLUSTER`; `ERR_TIMEOUT` if the node has other seeds or keys than the folder was written
- *   with, and cannot join; or an error of `host.openStorage()`.
+ * Resolves unless another cluster has written a folder.
+ * @throws {HearsayError} `ERR_FOREIGN_CLUSTER`, or `ERR_TIMEOUT` if the node has moved and cannot join.
  */
-export async function openDurableFolder(
-  context: Context,
-  folder: string,
-  onFailure: (error: Error) => void,
-  isReplica = true,
-): Promise<ClosableStorage> {
-  const { host, node, clusterId } = context
-  const path = `${folder}/${CLUSTER_FILE}`
+async function admitFolder(context: Context, folder: string): Promise<void> {
+  const { node, clusterId } = context
   const saved = readStamp(context, folder)
-  if (saved !== undefined) {
-    const admission = clusterId.admits(saved)
-    if (clusterId.hasMoved(saved)) await node.ready({ timeoutMs: JOIN_TIMEOUT_MS })
-    if (!(await admission)) {
-      const advice = `to merge it into this cluster, run "rm ${path}"; to discard it, run "rm -r ${folder}"`
-      throw new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of another cluster: ${advice}`)
-    }
-  }
-  const storage = await host.openStorage(folder, onFailure, isReplica)
+  if (saved === undefined) return
+  const admission = clusterId.admits(saved)
+  if (clusterId.hasMoved(saved)) await node.ready({ timeoutMs: JOIN_TIMEOUT_MS })
+  if (await admission) return
+  const advice = `to merge it into this cluster, run "rm ${folder}/${CLUSTER_FILE}"; to discard it, run "rm -r ${folder}"`
+  throw new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of another cluster: ${advice}`)
+}
+
+/** Keeps this node's cluster recorded in a folder. Resolves after the first write, with a function that makes the last. */
+async function stampFolder(context: Context, folder: string): Promise<() => Promise<void>> {
+  const { clusterId } = context
+  const path = `${folder}/${CLUSTER_FILE}`
   let writing = Promise.resolve()
   let isDue = false
   const write = (): Promise<void> | undefined => {
@@ -60,12 +56,50 @@ export async function openDurableFolder(
     return writing
   }
   const unsubscribe = clusterId.onChange(() => void save())
+  await save()
+  return () => {
+    unsubscribe()
+    return save()
+  }
+}
+
+/**
+ * Like `host.openStorage()`, but refuses a folder that another cluster has written, and records this node's cluster in it.
+ * @throws {HearsayError} An error of {@link admitFolder} or of `host.openStorage()`.
+ */
+export async function openDurableFolder(
+  context: Context,
+  folder: string,
+  onFailure: (error: Error) => void,
+  isReplica = true,
+): Promise<ClosableStorage> {
+  await admitFolder(context, folder)
+  const storage = await context.host.openStorage(folder, onFailure, isReplica)
+  const finish = await stampFolder(context, folder)
   const close = storage.close?.bind(storage)
   let closing: Promise<void> | undefined
-  await save()
-  storage.close = () => {
-    unsubscribe()
-    return (closing ??= save().then(close))
-  }
+  storage.close = () => (closing ??= finish().then(close))
   return storage
+}
+
+/**
+ * Ties a folder with other files than a storage to its cluster. Call `node.claimFolder()` before using them. Its promise is
+ * undefined unless the node must join first, and rejects like `node.store()`.
+ * @param hasData - Whether the folder has anything that another cluster must not get.
+ */
+export function folderGuard(folder: string, hasData: boolean): Plugin<{ claimFolder(): Promise<void> | undefined }> {
+  return {
+    name: 'folder-guard',
+    setup(context) {
+      let stamping: ReturnType<typeof stampFolder> | undefined
+      const stamp = (): undefined => void (stamping = stampFolder(context, folder))
+      context.hook('close', async () => (await stamping)?.())
+      const claimFolder = (): Promise<void> | undefined => {
+        if (hasData && awaitsCluster(context, folder)) return admitFolder(context, folder).then(stamp)
+        if (hasData) context.clusterId.merge(readStamp(context, folder)?.id ?? 0)
+        return stamp()
+      }
+      return { claimFolder }
+    },
+  }
 }

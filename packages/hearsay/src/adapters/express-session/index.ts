@@ -166,10 +166,15 @@ export class SessionStore extends Store {
   destroy(id: string): Promise<void>
   destroy(id: string, callback?: SessionCallback): void
   destroy(id: string, callback?: SessionCallback): Promise<void> | undefined {
-    const cookieId = this.#cookieIds.get(id) ?? this.#missed.getStore()
+    const cookieId = this.#cookieIds.get(id)
+    const missed = this.#missed.getStore()
     this.#cookieIds.delete(id)
-    const ids = cookieId === undefined ? [id] : [id, cookieId]
-    return this.#run(() => Promise.all(ids.map((one) => this.#destroy(keyOf(one)))).then(nothing), callback)
+    return this.#run(async () => {
+      // A callback can run in another request's context. A client with a session of its own has not missed one.
+      const isMissed = missed !== undefined && (await this.#load(keyOf(id))) === null
+      const ids = [id, cookieId ?? (isMissed ? missed : [])].flat()
+      await Promise.all(ids.map((one) => this.#destroy(keyOf(one))))
+    }, callback)
   }
 
   /** Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded. */
@@ -281,6 +286,9 @@ export class SessionStore extends Store {
   /** @param expected - The generation that the stored session must have. */
   async #save(id: string, session: AnySession, expected?: string): Promise<void> {
     const key = keyOf(id)
+    const missed = this.#missed.getStore()
+    // The response replaces that cookie, as a logout through `regenerate()` does.
+    if (missed !== undefined && missed !== id && isFromCookie(session, missed)) await this.#destroy(keyOf(missed))
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)

@@ -163,7 +163,7 @@ it('does not let a running request bring back a session whose key was deleted', 
 })
 
 it('refuses anything but a sharded map', () => {
-  expect(() => new SessionStore(node as never)).toThrow('must be a sharded map')
+  expect(() => new SessionStore(node as never)).toThrow('needs a sharded map')
 })
 
 it('keeps a session whose cookie ends with the browser, and lets no touch bring it back', async () => {

@@ -124,7 +124,7 @@ export class KeyvStore {
   clear(): Promise<void> {
     return this.#map.use(async (map) => {
       const remove = (key: string): unknown => key.startsWith(this.#prefix) && map.change(key, DELETE, this.#limits)
-      if (!this.#isShared && this.#evicts) await map.markCleared({ timeoutMs: this.#limits.timeoutMs })
+      if (!this.#isShared) await map.markCleared({ timeoutMs: this.#limits.timeoutMs }, this.#prefix)
       if (!this.#isShared) return forEachKey(map, this.#limits.timeoutMs, remove)
       map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)

@@ -62,7 +62,7 @@ export class Backups {
     this.#mustLoad = archive !== undefined
     this.#unwatch = archive?.watch(
       () => this.#reload(),
-      () => this.#freeze(),
+      () => this.#freeze(true),
     )
     this.replication = ring.replicate({
       instance: Number.parseInt(node.instance, 16),
@@ -242,7 +242,7 @@ export class Backups {
   /** Saves the shards that only this node will save, for a ring that has no owner left. @throws {HearsayError} */
   async save(): Promise<void> {
     await this.#loading
-    const saved = this.#freeze()
+    const saved = this.#freeze(false)
     if (saved !== undefined) await this.#ring.settings.service?.archive?.save(saved)
   }
 
@@ -252,14 +252,14 @@ export class Backups {
     this.#ring.run(() => this.replication.close())
   }
 
-  #freeze(): SavedShards | undefined {
+  #freeze(withBackups: boolean): SavedShards | undefined {
     this.#unwatch?.()
-    const shards = this.#ring.run(() => this.replication.freeze())
+    const shards = this.#ring.run(() => this.replication.freeze(withBackups))
     const isEmpty = shards.every(([, copy]) => copy.size + copy.tombstones === 0)
-    const { clearedAt, time } = this.replication
-    return isEmpty && (clearedAt === 0 || clearedAt < time - 1000 * TOMBSTONE_MS)
+    const { clears, time } = this.replication
+    return isEmpty && (clears.latest === 0 || clears.latest < time - 1000 * TOMBSTONE_MS)
       ? undefined
-      : { shards, savedAt: time, clearedAt }
+      : { shards, savedAt: time, clears }
   }
 
   #reload(): void {
@@ -275,8 +275,12 @@ export class Backups {
     const isWanted = (): boolean => !this.#isClosed && ownership.self.weight > 0
     this.#mustLoad = false
     const saved = await archive.load(isWanted)
-    for (const { clearedAt } of saved) replication.clearedAt = clearedAt
-    const shards = saved.flatMap((one) => (one.savedAt < replication.clearedAt ? [] : one.shards))
+    const { clears } = replication
+    for (const one of saved) clears.merge(one.clears)
+    for (const one of saved)
+      for (const [prefix, time] of clears.missedBy(one.clears, one.savedAt))
+        for (const [, copy] of one.shards) copy.clear(prefix, time)
+    const shards = saved.flatMap((one) => one.shards)
     // In one turn, because the process may exit at any other.
     if (!this.#isClosed) run(() => shards.forEach(([id, copy]) => replication.restore(id, copy)))
     await new Promise<void>((resolve) => host.defer(resolve))

@@ -322,3 +322,4 @@ async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> 
   const limits = { signal: forkSignal(signal) }
   for (const state of await open.conclude(await open.handOver(limits), limits)) report(state)
 }
+export { Clears, readPrefix } from './protocol/replication/clears.ts'

@@ -19,6 +19,7 @@ import { hasParts, type RequestContext } from '../rpc/index.ts'
 import type { BalanceOptions, RingOptions, RingState } from './api.ts'
 import { type Call, withChain } from './call-chain.ts'
 import { MAX_WEIGHT } from './protocol/protocol.ts'
+import type { Clears } from './protocol/replication/clears.ts'
 import type { ShardCopy } from './protocol/replication/shard-copy.ts'
 import { MAX_BACKUPS } from './protocol/replication/view.ts'
 
@@ -43,8 +44,7 @@ export interface Service {
 export interface SavedShards {
   readonly shards: readonly (readonly [id: number, copy: ShardCopy])[]
   readonly savedAt: number
-  /** When all keys were last deleted. */
-  readonly clearedAt: number
+  readonly clears: Clears
 }
 
 /** Where a ring's shards go when the last owner stops. */

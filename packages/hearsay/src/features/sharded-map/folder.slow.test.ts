@@ -2,6 +2,7 @@ import { Rng, randomInt } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { KEYS, type Member } from '../../../../../test/features/sharded-map/cluster.ts'
 import { bySize } from '../../../../../test/support/size.ts'
+import { KeyvStore } from '../../adapters/keyv/index.ts'
 import { shardedMap } from '../../plugins.ts'
 import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
 
@@ -181,6 +182,33 @@ describe('a map with a folder', () => {
     await servers.stop([0])
     await servers.start([0])
     expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('does not revive the keys of a predecessor that stops after a clear()', async () => {
+    const servers = new Servers(1)
+    const disk = new MemoryDisk()
+    await servers.fill(await servers.start([0], { disk }))
+    const next = await servers.start([1], { disk })
+    await servers.net.advance(1000)
+    await servers.net.settle(next.map.clear())
+    await servers.net.advance(1000)
+    await servers.stop([0])
+    await servers.net.advance(3000)
+    expect(await servers.keys(next)).toEqual([])
+  })
+
+  it.for([true, false])('clears only one Keyv namespace in a late file (evict: %s)', async (evict) => {
+    const servers = new Servers(2)
+    const open = ({ map }: Member, namespace: string) => Object.assign(new KeyvStore(map, { evict }), { namespace })
+    const first = await servers.start([0, 1])
+    for (const name of ['x', 'y'])
+      await servers.net.settle(Promise.all(KEYS.map((key) => open(first, name).set(key, 1))))
+    await servers.stop([0, 1])
+    await servers.net.settle(open(await servers.start([0]), 'x').clear())
+    const last = await servers.start([1])
+    const count = async (name: string): Promise<number> =>
+      (await servers.net.settle(Promise.all(KEYS.map((key) => open(last, name).get(key))))).filter(Boolean).length
+    expect([await count('x'), await count('y')]).toEqual([0, KEYS.length])
   })
 
   it('takes the file of a predecessor that stops only after this node has started', async () => {

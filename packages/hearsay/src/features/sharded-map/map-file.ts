@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter } from 'hearsay-common'
 import type { FileHandle } from 'hearsay-common/io'
 import { crc32 } from '../../codec/index.ts'
 import { type ClusterStamp, toStamp } from '../../node/startup/cluster-id.ts'
-import { MAX_SHARD_BYTES, MAX_TIME_US, type SavedShards, SHARD_COUNT, ShardCopy } from '../ring/index.ts'
+import { Clears, MAX_SHARD_BYTES, MAX_TIME_US, type SavedShards, SHARD_COUNT, ShardCopy } from '../ring/index.ts'
 
 /** Includes the version of the format. */
 const MAGIC = 'hearsay map 1'
@@ -13,7 +13,7 @@ const BLOCK_BYTES = 256 * 1024
 const MAX_BLOCK_BYTES = 16 * MAX_SHARD_BYTES
 
 /** The first block of a file. */
-export interface MapFileHeader extends Omit<SavedShards, 'shards'> {
+export interface MapFileHeader extends Pick<SavedShards, 'savedAt'> {
   readonly name: string
   readonly hadSeeds: boolean
   /** The TTLs count from its time. */
@@ -25,12 +25,13 @@ type SavedShard = SavedShards['shards'][number]
 /** Yields a file in pieces. @param now - The header's time on the clock of the copies. */
 export function* encodeMapFile(
   header: MapFileHeader,
-  shards: Iterable<SavedShard>,
+  { shards, clears }: SavedShards,
   now: number,
 ): Generator<Uint8Array> {
   let block = new ByteWriter()
   block.text(MAGIC)
   block.text(JSON.stringify(header))
+  clears.write(block)
   yield frame(block)
   block = new ByteWriter()
   for (const [id, copy] of shards) {
@@ -67,18 +68,19 @@ export async function readMapFile(
     if (checksumOf(bytes) !== prefix.getUint32(4)) throw new Error('it is damaged')
     return new ByteReader(bytes)
   }
-  const header = readHeader(await next())
+  const first = await next()
+  const header = readHeader(first)
+  const clears = Clears.read(first)
   const clock = { now: await timeOf(header), maxVersion: 2 * MAX_TIME_US, maxView: 2 ** 53 }
   for (let block = await next(); !block.isAtEnd; block = await next())
     while (!block.isAtEnd) shards.push([block.integer('a shard', 0, SHARD_COUNT - 1), ShardCopy.read(block, clock)])
-  return { shards, savedAt: header.savedAt, clearedAt: header.clearedAt }
+  return { shards, savedAt: header.savedAt, clears }
 }
 
 function readHeader(block: ByteReader): MapFileHeader {
   if (block.text('the format') !== MAGIC) block.fail('it is from another version')
   const header = JSON.parse(block.text('the header')) as MapFileHeader
-  if (toStamp(header.cluster) === undefined || !Number.isFinite(header.savedAt + header.clearedAt))
-    block.fail('the header is invalid')
+  if (toStamp(header.cluster) === undefined || !Number.isFinite(header.savedAt)) block.fail('the header is invalid')
   return header
 }
 

@@ -22,6 +22,8 @@ export class MapFolder implements Archive {
   readonly #prefix: string
   /** The files that could not be used. One that could not be renamed either is not tried again. */
   readonly #rejected = new Set<string>()
+  /** What the current load has read. It may have left the disk, and is not in the map yet. */
+  readonly #loading = new Set<SavedShards>()
 
   constructor(
     context: Context,
@@ -49,6 +51,7 @@ export class MapFolder implements Archive {
     } catch (error) {
       this.#warn(`its folder cannot be used, so a stop of all members may lose its keys`, error)
     }
+    this.#loading.clear()
     return saved
   }
 
@@ -75,8 +78,8 @@ export class MapFolder implements Archive {
     }
     // Only a worker of the same application may go on without this node, and that will find the file.
     const cancel = host.saveOnExit?.(() => {
-      const saved = lifecycleOf(node).isStandalone() && !this.#context.isHalted() ? freeze() : undefined
-      return saved && this.#encode(saved)
+      if (!lifecycleOf(node).isStandalone() || this.#context.isHalted()) return []
+      return [freeze() ?? [], ...this.#loading].flat().map((saved) => this.#encode(saved))
     })
     host.schedule(POLL_MS, () => void poll())
     return () => {
@@ -89,11 +92,16 @@ export class MapFolder implements Archive {
     return (await this.#context.host.files.list(this.#folder)).filter((name) => name.startsWith(this.#prefix)).sort()
   }
 
-  #encode({ shards, ...times }: SavedShards): { path: string; pieces: Iterable<Uint8Array> } {
+  #encode(saved: SavedShards): { path: string; pieces: Iterable<Uint8Array> } {
     const { host, node, settings, clusterId } = this.#context
     const path = `${this.#folder}/${this.#prefix}${node.instance}-${host.random().toString(16)}${EXTENSION}`
-    const header = { name: this.#name, ...times, hadSeeds: settings.join.length > 0, cluster: clusterId.stamp }
-    return { path, pieces: encodeMapFile(header, shards, host.elapsed()) }
+    const header = {
+      name: this.#name,
+      savedAt: saved.savedAt,
+      hadSeeds: settings.join.length > 0,
+      cluster: clusterId.stamp,
+    }
+    return { path, pieces: encodeMapFile(header, saved, host.elapsed()) }
   }
 
   /**
@@ -104,16 +112,19 @@ export class MapFolder implements Archive {
     const { host, node } = this.#context
     const { files } = host
     const taken = `${path}.${node.instance}.tmp`
+    let saved: SavedShards | undefined
     try {
       const file = await files.open(path, 'r')
-      const saved = await readMapFile(file, (header) => this.#check(header)).finally(() => file.close())
+      saved = await readMapFile(file, (header) => this.#check(header)).finally(() => file.close())
       if (!isWanted()) return []
+      this.#loading.add(saved)
       await files.rename(path, taken)
       await files.syncFolderOf(path)
       await files.remove(taken).catch(() => {})
       log(this.#context, { map: this.#name, path }, 'map loaded')
       return [saved]
     } catch (error) {
+      if (saved !== undefined) this.#loading.delete(saved)
       if (fileError(error, path).code === 'ERR_NO_SUCH_FILE') return []
       this.#rejected.add(path)
       const isMoved = await files.rename(path, path + SET_ASIDE).then(

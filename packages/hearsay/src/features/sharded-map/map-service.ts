@@ -12,6 +12,7 @@ import {
   RESULT_MS,
   type Service,
   SHARD_COUNT,
+  readPrefix,
   type Shard,
   type ShardCopy,
   type Stamp,
@@ -297,7 +298,7 @@ export class MapService implements Service {
     const writes: Promise<boolean>[] = []
     let count = 0
     if (kind === SCANS.markCleared) {
-      replication.clearedAt = replication.time
+      replication.clears.add(readPrefix(request), replication.time)
       next = SHARD_COUNT
     }
     if (kind === SCANS.size) {

@@ -214,9 +214,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return (await this.#scan(SCANS.size, 0, options)).count
   }
 
-  /** @internal Call it before deleting all keys. It keeps a server that is still stopped from bringing its saved keys back. */
-  async markCleared(options: RequestOptions): Promise<void> {
-    if (this.service.archive !== undefined) await this.#scan(SCANS.markCleared, 0, options)
+  /** @internal Call it before deleting all keys with a prefix. It keeps a server that is still stopped from bringing them back. */
+  async markCleared(options: RequestOptions, prefix = ''): Promise<void> {
+    if (this.service.archive !== undefined) await this.#scan(SCANS.markCleared, 0, options, prefix)
   }
 
   async clear(options: RequestOptions = {}): Promise<void> {
@@ -273,7 +273,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   /** Asks all owners for one page, until their answers come from the same view of the ring. */
-  async #scan(kind: number, from: number, options: RequestOptions): Promise<Page> {
+  async #scan(kind: number, from: number, options: RequestOptions, prefix?: string): Promise<Page> {
     const { context } = this.ring
     const { host, ownership, settings, call } = context
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT)
@@ -281,6 +281,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     const writer = writerFor(this.name)
     writer.integer(kind)
     writer.integer(from)
+    if (prefix !== undefined) writer.text(prefix)
     const ask = async (owner: string): Promise<ByteReader | undefined> => {
       const limits = { signal, timeoutMs: Math.max(1, deadline - host.now()) }
       const response = await call(owner, SCAN_METHOD, writer.toBytes(), limits).catch((error: unknown) =>

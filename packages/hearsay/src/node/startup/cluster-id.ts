@@ -96,10 +96,13 @@ export class ClusterId {
     if (this.hasMoved(saved)) {
       await this.#context.joined()
       const { label, keys, seeds } = this.#changesSince(saved)
-      const isReplaced = label || (keys && seeds && saved.keys.length > 0 && saved.seeds.length > 0)
+      const hadCompany = saved.seeds.length + saved.members.length > 0
+      const isReplaced = label || (keys && seeds && saved.keys.length > 0 && hadCompany)
       const startedAt = 1000 * Math.floor(this.value / RANDOM_RANGE)
       const isSuccessor = !isReplaced && startedAt >= saved.at && this.#context.wallClock() - startedAt < YOUNG_MS
-      if (saved.id > 0 && this.value > 0 && saved.id !== this.value && !isSuccessor) return false
+      // A node that stopped before it was ready has no id, but has shared data with the members that it met.
+      const isKnown = saved.id > 0 || (isReplaced && saved.members.length > 0)
+      if (isKnown && this.value > 0 && saved.id !== this.value && !isSuccessor) return false
     }
     this.merge(saved.id)
     return true

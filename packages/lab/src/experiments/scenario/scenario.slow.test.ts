@@ -134,12 +134,12 @@ faults: [{ kind: partition, at: 20000, groups: [[0], [1, 2, 3, 4, 5, 6, 7]], dur
   })
 
   it('runs identically in steps and in one piece, including the events of the last instant', async () => {
-    const events = Array.from({ length: 20_100 }, () => ({ at: 3000, node: 0 }))
-    const scenario = { ...readScenario('{ nodes: 3, durationMs: 3000 }', 's.yaml'), events }
+    const events = Array.from({ length: 20_100 }, () => ({ at: 6000, node: 0 }))
+    const scenario = { ...readScenario('{ nodes: 3, durationMs: 6000 }', 's.yaml'), events }
     const pieces = await runScenario(scenario, OPTIONS)
     const whole = await (await ScenarioRun.start(scenario, 'hash')).finish()
     expect(pieces.events.length).toBe(events.length)
-    expect([pieces.sim.traceHash, pieces.sim.now]).toEqual([whole.sim.traceHash, 3000])
+    expect([pieces.sim.traceHash, pieces.sim.now]).toEqual([whole.sim.traceHash, 6000])
     const { events: all } = whole.sim.counters
     const upTo = await runScenario(scenario, { ...OPTIONS, until: { event: all } })
     expect([upTo.sim.counters.events, upTo.sim.traceHash]).toEqual([all, whole.sim.traceHash])

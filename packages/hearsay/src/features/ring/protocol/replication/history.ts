@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
+import { Clears } from './clears.ts'
 import type { Ballot } from '../../../../core/ports.ts'
 import { SHARD_COUNT } from '../placement.ts'
 import type { Stamp } from './shard-copy.ts'
@@ -37,8 +38,7 @@ interface Outage {
 export class History {
   /** The ids of the members that are known not to return. */
   readonly exited: Set<number> = new Set()
-  /** When all keys were last deleted, on the ring's clock. No copy that was saved before then may return. */
-  clearedAt = 0
+  readonly clears: Clears = new Clears()
   #settled = 0
   #views: PastView[] = []
 
@@ -60,7 +60,7 @@ export class History {
     const others = other.#settled > this.#settled ? this.#views : other.#views
     if (other.#settled > this.#settled) this.#views = other.#views
     this.#settled = Math.max(this.#settled, other.#settled)
-    this.clearedAt = Math.max(this.clearedAt, other.clearedAt)
+    this.clears.merge(other.clears)
     this.#insert(others)
     for (const id of other.exited) this.exited.add(id)
   }
@@ -94,7 +94,8 @@ export class History {
   }
 
   write(into: ByteWriter): void {
-    for (const number of [this.clearedAt, this.#settled, this.#views.length]) into.integer(number)
+    this.clears.write(into)
+    for (const number of [this.#settled, this.#views.length]) into.integer(number)
     for (const { view, uncollected } of this.#views) {
       view.write(into)
       for (const { id } of view.members) into.integer(uncollected.has(id) ? 1 + Number(this.exited.has(id)) : 0)
@@ -104,7 +105,7 @@ export class History {
   /** @throws {DecodeError} */
   static read(from: ByteReader, maxNumber: number): History {
     const history = new History()
-    history.clearedAt = from.integer('a time')
+    history.clears.merge(Clears.read(from))
     history.#settled = from.integer('a view number', 0, maxNumber)
     for (let left = from.count('views'), room = MAX_MEMBERS; left > 0; left--) {
       const view = View.read(from, maxNumber, room)

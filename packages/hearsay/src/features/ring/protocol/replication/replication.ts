@@ -6,6 +6,7 @@ import { digestOf, type Ownership, type RingContext } from '../ownership.ts'
 import { candidate, type Placement } from '../placement.ts'
 import { BATCH_KINDS, type BatchHeader, RING_TAGS, RING_TIMERS, type RingBatch } from '../protocol.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
+import type { Clears } from './clears.ts'
 import { Link, type LinkOwner, type Participant } from './link.ts'
 import { Primary, type PrimaryOwner } from './primary.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
@@ -232,24 +233,21 @@ export class Replication {
   /**
    * Takes no part in any further view, and returns the shards of which this node was the last owner that is left. No other
    * member returns the same ones. A new owner waits until this node has closed.
+   * @param withBackups - Whether to return all copies, because their owners may be gone without this node knowing.
    */
-  freeze(): (readonly [id: number, copy: ShardCopy])[] {
+  freeze(withBackups: boolean): (readonly [id: number, copy: ShardCopy])[] {
     this.#isFrozen = true
     this.primary.resign()
     this.#restart()
-    const isOwn = (owner: number): boolean => owner === 0 || this.#ownership.hasFailed(owner)
+    const isOwn = (owner: number): boolean => withBackups || owner === 0 || this.#ownership.hasFailed(owner)
     return [...this.table].flatMap(({ id, copy, servedBy }) =>
       copy.version > 0 && isOwn(servedBy) ? [[id, copy]] : [],
     )
   }
 
-  /** See {@link History.clearedAt}. */
-  get clearedAt(): number {
-    return (this.#history.clearedAt = Math.min(this.#history.clearedAt, this.time))
-  }
-
-  set clearedAt(time: number) {
-    this.#history.clearedAt = Math.max(this.#history.clearedAt, time)
+  get clears(): Clears {
+    this.#history.clears.limitTo(this.time)
+    return this.#history.clears
   }
 
   /** Starts a view change in which all members compare their copies with this node's, as if it had been away. */

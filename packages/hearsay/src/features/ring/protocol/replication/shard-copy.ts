@@ -199,6 +199,12 @@ export class ShardCopy implements Stamp {
     return copy
   }
 
+  /** Removes the values that were written before a time, under the keys with a prefix. */
+  clear(prefix: string, before: number): void {
+    for (const [key, { version, isTombstone }] of this.entries)
+      if (version <= before && !isTombstone && key.startsWith(prefix)) this.#set(key, undefined)
+  }
+
   /** Returns the keys that have expired, and updates {@link nextExpiry}. */
   expired(now: number): string[] {
     const keys: string[] = []
