@@ -240,7 +240,10 @@ class Model {
     for (const address of added.length > 0 ? process.members : []) {
       const other = this.#processes.get(address)
       const delayMs = this.#outageMs(process.address, address) + this.#int(400)
-      if (other !== undefined) this.#on(other, delayMs, () => this.#learn(other, [process.address, ...process.members]))
+      // A process that has stopped knows only of processes from before, and so announces no successor at their addresses.
+      const gossip = (to: Process): unknown =>
+        process.isRunning && this.#learn(to, [process.address, ...process.members])
+      if (other !== undefined) this.#on(other, delayMs, () => gossip(other))
     }
   }
 
