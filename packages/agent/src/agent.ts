@@ -44,6 +44,7 @@ import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, 
 import { Readiness, READY_TIMEOUT_MS } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import type { AgentServices } from './services/agent-services.ts'
+import { listStoreFolders } from './store-folders.ts'
 import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
 import { invitationsOf, storeInvitations } from './store-invitations.ts'
 import { restartPolicy } from './strong/catalog-keys.ts'
@@ -507,10 +508,20 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   })
 }
 
-/** Returns whether a data directory has registrations or a strong store. A replicated store's folder has its own guard. */
-function hasOwnData(dataDir: string, saved: SavedServices): boolean {
+/** Returns whether a data directory has registrations or stores. */
+async function hasData(dataDir: string, saved: SavedServices): Promise<boolean> {
+  if ((await listStoreFolders(dataDir).catch(() => [])).length > 0) return true
   const keys = [...(saved?.records.keys() ?? [])]
   return keys.some((key) => key.startsWith('service/')) || existsSync(join(dataDir, '.strong-store'))
+}
+
+function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(new HearsayError('ERR_ABORTED', 'the agent was aborted during startup'))
+    if (signal?.aborted === true) abort()
+    signal?.addEventListener('abort', abort, { once: true })
+    work.then(resolve, reject)
+  })
 }
 
 async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: DataDirLock | undefined): Promise<Agent> {
@@ -527,7 +538,7 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   ])
   const gateway = { ...options, wan: options.wan && { ...options.wan, advertise: wanName.advertise } }
   const wan = await startWanNode(gateway, await defaultKeyring(dataDir, '.wan-keyring', options.wan?.key, log), log)
-  const guard = dataDir === undefined ? [] : [folderGuard(dataDir, hasOwnData(dataDir, saved))]
+  const guard = dataDir === undefined ? [] : [folderGuard(dataDir, await hasData(dataDir, saved))]
   const node = await createNode({
     ...toNodeOptions(options, [...plugins, ...guard], wan),
     advertise: lanName.advertise,
@@ -543,7 +554,10 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   try {
     // Otherwise there is no await, so that the node's first message announces the services.
     const claiming = (node as { claimFolder?(): Promise<void> | undefined }).claimFolder?.()
-    if (claiming !== undefined) await claiming
+    if (claiming !== undefined) {
+      log.info({ dataDir }, 'waiting to join, because the data directory was written with other seeds, keys or label')
+      await unlessAborted(claiming, options.signal)
+    }
     await agent.start()
     await lanName.onStarted?.(node, node.address, log)
     if (wan !== undefined) await wanName.onStarted?.(node, wan.address, log)

@@ -101,6 +101,29 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
   })
 })
 
+it('an agent that waits to learn whether its data belongs to its new cluster can be stopped', async () => {
+  await expect(start({ join: '127.0.0.1:1', signal: AbortSignal.timeout(500) })).rejects.toMatchObject({
+    code: 'ERR_ABORTED',
+  })
+})
+
+it('an agent keeps its data if the hosts get a new key one by one', async () => {
+  const seed = await start({ name: 'seed', dataDir: undefined, key: new Uint8Array(32) })
+  const bind = seed.node.address
+  const options = { dataDir: join(dataDir, '.other'), join: bind }
+  const first = await start({ ...options, key: new Uint8Array(32) })
+  await first.node.ready()
+  await seed.close()
+  await sleep(1100)
+  const key = new Uint8Array(32).fill(1)
+  await using renewed = await start({ name: 'seed', dataDir: undefined, bind, key })
+  renewed.node.bootstrap()
+  await sleep(1100) // the two clusters run at the same time
+  await first.close()
+  await using second = await start({ ...options, key })
+  expect(second.node.members()).toHaveLength(2)
+})
+
 // regression: wrong-datacenter-restarts-in-a-loop
 it('an agent without stores moves to the corrected datacenter, and keeps its registrations', async () => {
   const options = { dataDir: join(dataDir, '.other'), stores: {} }

@@ -4,10 +4,9 @@ import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setInterval } from 'node:timers'
 import { formatHostPort, type HostPort } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
-import { errorCode } from 'hearsay-common/node'
+import { errorCode, setTimeout, type Timeout } from 'hearsay-common/node'
 import type { SeedSource } from '../host/seed-source.ts'
 import type { Plugin } from '../node/plugin.ts'
 import { discoveryError } from './discovery/discovery-error.ts'
@@ -35,7 +34,7 @@ export class WorkerSeedSource implements SeedSource {
   readonly #prefix: string
   #self: HostPort | undefined
   #path: string | undefined
-  #timer: NodeJS.Timeout | undefined
+  #timer: Timeout | undefined
 
   /** @param group - What the nodes have in common, apart from their application. */
   constructor(application: string, group: unknown) {
@@ -44,7 +43,10 @@ export class WorkerSeedSource implements SeedSource {
 
   announce(self: HostPort): void {
     this.#self = self
-    this.#timer = setInterval(() => existsSync(this.#path ?? '') || this.find().catch(() => {}), CHECK_MS).unref()
+    this.#timer = setTimeout(() => {
+      if (!existsSync(this.#path ?? '')) this.find().catch(() => {})
+      this.announce(self)
+    }, CHECK_MS).unref()
   }
 
   async find(): Promise<readonly HostPort[]> {

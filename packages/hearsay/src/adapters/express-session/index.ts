@@ -288,7 +288,7 @@ export class SessionStore extends Store {
     const key = keyOf(id)
     const missed = this.#missed.getStore()
     // The response replaces that cookie, as a logout through `regenerate()` does.
-    if (missed !== undefined && missed !== id && isFromCookie(session, missed)) await this.#destroy(keyOf(missed))
+    if (missed !== undefined && missed !== id && hasCookieOf(session, missed)) await this.#destroy(keyOf(missed))
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
@@ -402,10 +402,20 @@ function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: s
 
 /** `@fastify/session` 11.1 copies a loaded session into a new object, so only its request shows that it is not new. */
 function isFromCookie(session: AnySession, id: string): boolean {
-  if (session.isModified === undefined) return false
+  return cookiesOf(session).some((value) => value.includes(`${id}.`))
+}
+
+/** Like {@link isFromCookie}, but also for version 11.2, whose cookie has the id in base64. */
+function hasCookieOf(session: AnySession, id: string): boolean {
+  const encoded = cookiesOf(session).map((value) => Buffer.from(value.split('.')[1] ?? '', 'base64url').toString())
+  return isFromCookie(session, id) || encoded.some((text) => text.includes(JSON.stringify(id)))
+}
+
+function cookiesOf(session: AnySession): string[] {
+  if (session.isModified === undefined) return []
   const field = Object.getOwnPropertySymbols(session).find(({ description }) => description === 'request')
   const { cookies } = (field && (Reflect.get(session, field) as { cookies?: Record<string, string> | null })) ?? {}
-  return Object.values(cookies ?? {}).some((value) => value.includes(`${id}.`))
+  return Object.values(cookies ?? {})
 }
 
 /** An application that calls the store itself may pass a number. */

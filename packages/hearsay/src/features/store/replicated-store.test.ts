@@ -356,7 +356,8 @@ describe('store errors', () => {
     ] as const) {
       await expect(node.store('y', options as OpenStoreOptions)).rejects.toThrow(message)
     }
-    await expect(node.store('x')).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    expect(await node.store('x')).toBe(store)
+    await expect(node.store('x', { maxKeys: 2 })).rejects.toMatchObject({ code: 'ERR_BUSY' })
     expect(node.stores().map(({ name }) => name)).toEqual(['x'])
   })
 

@@ -99,7 +99,9 @@ export class ClusterId {
       const hadCompany = saved.seeds.length + saved.members.length > 0
       const isReplaced = label || (keys && seeds && saved.keys.length > 0 && hadCompany)
       const startedAt = 1000 * Math.floor(this.value / RANDOM_RANGE)
-      const isSuccessor = !isReplaced && startedAt >= saved.at && this.#context.wallClock() - startedAt < YOUNG_MS
+      // Hosts that get a new key one by one run their old cluster for a while beside the new one.
+      const isLater = seeds ? startedAt >= saved.at : this.value > saved.id
+      const isSuccessor = !isReplaced && isLater && this.#context.wallClock() - startedAt < YOUNG_MS
       // A node that stopped before it was ready has no id, but has shared data with the members that it met.
       const isKnown = saved.id > 0 || (isReplaced && saved.members.length > 0)
       if (isKnown && this.value > 0 && saved.id !== this.value && !isSuccessor) return false
