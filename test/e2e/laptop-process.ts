@@ -19,7 +19,7 @@ if (role === 'primary' && cluster.isPrimary) {
   const node = await createNode({ ...optionsFromEnv(), plugins: [shardedMap()] })
   const sessions = role === 'publisher' ? undefined : node.shardedMap('sessions', { folder: process.env['FOLDER'] })
   if (role === 'exiting') {
-    const { rename } = NODE_FILES
+    const rename = NODE_FILES.rename.bind(NODE_FILES)
     NODE_FILES.rename = (...paths) => rename(...paths).then(() => process.exit(1))
   }
   if (role === 'failing') await sessions?.ready().then(() => Promise.reject(new Error('no database')))

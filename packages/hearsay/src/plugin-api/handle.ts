@@ -345,7 +345,7 @@ export function reuse<H extends Pick<Handle, 'name' | 'isClosed'>>(kind: string,
 /** Compares plain objects and arrays by their contents. */
 function isSame(a: unknown, b: unknown): boolean {
   const entriesOf = (value: unknown): [string, unknown][] | undefined =>
-    Array.isArray(value) || value?.constructor === Object ? Object.entries(value as object) : undefined
+    Array.isArray(value) || value?.constructor === Object ? Object.entries(value) : undefined
   const ours = a === b ? undefined : entriesOf(a)
   if (ours === undefined || ours.length !== entriesOf(b)?.length) return a === b
   return ours.every(([key, value]) => isSame(value, Reflect.get(b as object, key)))
