@@ -36,6 +36,8 @@ const PORT = 7946
 const SERVICE = 'app'
 const MAX_SLOTS = 16
 const GRACE_PERIOD_MS = 30 * SECOND
+/** The pause tolerance in a layout with pauses. */
+export const RAISED_TOLERANCE_MS = 4500
 const STRANGER_MS = 2 * MINUTE
 const READY_TIMEOUT_MS = 3 * MINUTE
 /** The times that a process needs to load its code. */
@@ -249,6 +251,8 @@ export class Orchestrator {
       disk: slot.disk,
       snapshot: hasSnapshot && '/snapshot',
       partition: { expected: size },
+      // By default, a quorum lease lasts 2 seconds. The guide says to raise the tolerance if processes pause for longer.
+      ...(this.#layout.steps.includes('pause') && { swim: { pauseToleranceMs: RAISED_TOLERANCE_MS } }),
     }
   }
 

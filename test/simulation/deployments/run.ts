@@ -8,7 +8,7 @@ import type { RunOutcome } from '../../support/seed.ts'
 import { HOUR, MINUTE, pick, randomStream, SECOND } from '../whole-node/plan.ts'
 import { type Application, CONCURRENT_MS, type History } from './application.ts'
 import type { Layout, Step } from './layout.ts'
-import { Orchestrator, type Slot } from './orchestrator.ts'
+import { Orchestrator, RAISED_TOLERANCE_MS, type Slot } from './orchestrator.ts'
 
 /** The result of a run. */
 export interface Outcome extends RunOutcome {
@@ -27,7 +27,7 @@ const MAX_SIZE = 6
 /** The time between two requests. They slow down during a long wait, which keeps the run cheap. */
 const REQUEST_MS = { busy: 250, waiting: 3 * SECOND }
 const OUTAGES_MS = [0, 3 * SECOND, 20 * SECOND, 90 * SECOND]
-const PAUSES_MS = [2500, 3900]
+const PAUSES_MS = [2500, RAISED_TOLERANCE_MS - 100]
 /** How long after a crash the members may still send requests to the dead process. */
 const DETECTION_MS = 15 * SECOND
 /** The time that an operator needs to read a finding. */
@@ -52,6 +52,8 @@ class Run {
   readonly #random: () => number
   readonly #applied: Step[] = []
   readonly #disturbances: Disturbance[] = []
+  /** A process whose event loop is blocked runs no request. */
+  readonly #blocked = new Set<Slot>()
   #requestMs = REQUEST_MS.busy
   #startsWithoutAMachine = 0
 
@@ -68,7 +70,7 @@ class Run {
     const { violations } = this.#history
     const random = randomStream(this.#layout.seed, 'requests')
     const request = (): void => {
-      const ready = this.#applications(this.#platform.used.filter(({ isReady }) => isReady))
+      const ready = this.#applications(this.#platform.used.filter((slot) => slot.isReady && !this.#blocked.has(slot)))
       if (ready.length > 0) pick(ready, random).serve(random)
       stopRequests = net.setTimeout(request, this.#requestMs)
     }
@@ -203,6 +205,8 @@ class Run {
     await this.#stopAll([first])
     await platform.start(platform.reserve(first.host), () => {
       for (const { node } of this.#applications(others)) platform.net.block(node, pauseMs)
+      for (const slot of others) this.#blocked.add(slot)
+      platform.net.setTimeout(() => this.#blocked.clear(), pauseMs + 1)
     })
   }
 
