@@ -11,13 +11,18 @@ describe('a cluster of more than 33 members', () => {
     const rings = (await net.createCluster(SIZE, options)).map((node) => node.ring('jobs'))
     await net.settle(Promise.all(rings.map((jobs) => jobs.ready())))
     const owners = (): number[] => [...new Set(rings.map((jobs) => jobs.members().length))]
+    expect(net.counters.streamsOpened).toBe(0)
     const late = await net.createNode({ ...options, join: 'node-1' })
+    await net.settle(late.ready())
+    await net.advance(10)
+    const { streamsOpened } = net.counters // the join's push-pull, and another if a probe overtakes its response
+    expect(streamsOpened).toBeLessThanOrEqual(2)
     await net.settle(late.ring('jobs').ready())
     expect(owners()).toEqual([SIZE + 1])
     const { streamBytes } = net.counters
     await net.settle(late.leave())
     expect(owners()).toEqual([SIZE])
-    expect(net.counters).toMatchObject({ streamsOpened: 1, streamBytes }) // the join's push-pull
+    expect(net.counters).toMatchObject({ streamsOpened, streamBytes })
   })
 
   it('renews registrations with trackers in datagrams, and on a connection after a loss', async () => {

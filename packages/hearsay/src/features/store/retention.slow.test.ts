@@ -34,7 +34,8 @@ class Cluster {
     })
     const warnings: string[] = []
     node.on('warning', ({ code }) => code.startsWith('ERR_STORE') && warnings.push(code))
-    const store = await node.store('s', { durable: '/s', ...this.#options })
+    const opening = node.store('s', { durable: '/s', ...this.#options })
+    const store = await (copyOf === undefined ? opening : net.settle(opening)) // with another seed, it first joins
     return { node, store, disk: net.disk(node), warnings }
   }
 
@@ -327,6 +328,7 @@ describe('an old copy of a store', () => {
     const [x, y] = await cluster.startAll(2, ['own'])
     await x.store.delete('own')
     await cluster.pass(32 * DAY_MS)
+    a.disk.remove('/s/cluster.json') // adopts it, because the empty replicas have started another cluster
     const back = await cluster.start(x, a)
     expect([await cluster.converge(x, y, back), back.warnings]).toEqual([keys, []])
   })
