@@ -177,7 +177,7 @@ describe('an agent with a data directory', () => {
       const after = await start({ name: 'b', dataDir, snapshot: undefined })
       await waitUntil('b sees a again', () => after.node.member('a')?.status === 'alive')
       await after.close() // before closing, a temporary snapshot file may exist
-      expect(readdirSync(dataDir)).toEqual(['.lock', '.meta.json', '.snapshot'])
+      expect(readdirSync(dataDir)).toEqual(['.cluster.json', '.lock', '.meta.json', '.snapshot'])
     } finally {
       await Promise.all(running.splice(0).map((agent) => agent.close()))
       rmSync(dataDir, { recursive: true, force: true })

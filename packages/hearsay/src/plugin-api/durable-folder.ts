@@ -11,14 +11,14 @@ const CLUSTER_FILE = 'cluster.json'
 const JOIN_TIMEOUT_MS = 60_000
 
 /** Returns whether {@link admitFolder} will wait until the node has joined. */
-export function awaitsCluster(context: Context, folder: string): boolean {
-  const saved = readStamp(context, folder)
+export function awaitsCluster(context: Context, folder: string, file: string = CLUSTER_FILE): boolean {
+  const saved = readStamp(context, folder, file)
   return saved !== undefined && context.clusterId.hasMoved(saved)
 }
 
-function readStamp({ host: { files } }: Context, folder: string): ClusterStamp | undefined {
+function readStamp({ host: { files } }: Context, folder: string, file: string): ClusterStamp | undefined {
   try {
-    return toStamp(readJson(files, `${folder}/${CLUSTER_FILE}`, undefined))
+    return toStamp(readJson(files, `${folder}/${file}`, undefined))
   } catch {
     return undefined // opening the storage says what is wrong with the folder
   }
@@ -28,21 +28,21 @@ function readStamp({ host: { files } }: Context, folder: string): ClusterStamp |
  * Resolves unless another cluster has written a folder.
  * @throws {HearsayError} `ERR_FOREIGN_CLUSTER`, or `ERR_TIMEOUT` if the node has moved and cannot join.
  */
-async function admitFolder(context: Context, folder: string): Promise<void> {
+async function admitFolder(context: Context, folder: string, file = CLUSTER_FILE): Promise<void> {
   const { node, clusterId } = context
-  const saved = readStamp(context, folder)
+  const saved = readStamp(context, folder, file)
   if (saved === undefined) return
   const admission = clusterId.admits(saved)
   if (clusterId.hasMoved(saved)) await node.ready({ timeoutMs: JOIN_TIMEOUT_MS })
   if (await admission) return
-  const advice = `to merge it into this cluster, run "rm ${folder}/${CLUSTER_FILE}"; to discard it, run "rm -r ${folder}"`
+  const advice = `to merge it into this cluster, run "rm ${folder}/${file}"; to discard it, run "rm -r ${folder}"`
   throw new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of another cluster: ${advice}`)
 }
 
 /** Keeps this node's cluster recorded in a folder. Resolves after the first write, with a function that makes the last. */
-async function stampFolder(context: Context, folder: string): Promise<() => Promise<void>> {
+async function stampFolder(context: Context, folder: string, file = CLUSTER_FILE): Promise<() => Promise<void>> {
   const { clusterId } = context
-  const path = `${folder}/${CLUSTER_FILE}`
+  const path = `${folder}/${file}`
   let writing = Promise.resolve()
   let isDue = false
   const write = (): Promise<void> | undefined => {
@@ -88,15 +88,16 @@ export async function openDurableFolder(
  * @param hasData - Whether the folder has anything that another cluster must not get.
  */
 export function folderGuard(folder: string, hasData: boolean): Plugin<{ claimFolder(): Promise<void> | undefined }> {
+  const file = `.${CLUSTER_FILE}` // the other names are those of stores
   return {
     name: 'folder-guard',
     setup(context) {
       let stamping: ReturnType<typeof stampFolder> | undefined
-      const stamp = (): undefined => void (stamping = stampFolder(context, folder))
+      const stamp = (): undefined => void (stamping = stampFolder(context, folder, file))
       context.hook('close', async () => (await stamping)?.())
       const claimFolder = (): Promise<void> | undefined => {
-        if (hasData && awaitsCluster(context, folder)) return admitFolder(context, folder).then(stamp)
-        if (hasData) context.clusterId.merge(readStamp(context, folder)?.id ?? 0)
+        if (hasData && awaitsCluster(context, folder, file)) return admitFolder(context, folder, file).then(stamp)
+        if (hasData) context.clusterId.merge(readStamp(context, folder, file)?.id ?? 0)
         return stamp()
       }
       return { claimFolder }
