@@ -96,6 +96,7 @@ export type {
   PushPullReply,
   Refusal,
   Stamped,
+  StartupHeader,
   StreamAck,
   StreamPing,
   Suspect,

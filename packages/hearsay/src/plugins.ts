@@ -95,7 +95,7 @@ export type {
   ShardedMapOptions,
   ShardedMapSetOptions,
 } from './features/sharded-map/api.ts'
-export { shardedMap } from './features/sharded-map/index.ts'
+export { shardedMap, type ShardedMapSource } from './features/sharded-map/index.ts'
 
 // Strong stores
 export type {

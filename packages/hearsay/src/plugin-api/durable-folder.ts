@@ -86,6 +86,8 @@ export async function openDurableFolder(
  * Ties a folder with other files than a storage to its cluster. Call `node.claimFolder()` before using them. Its promise is
  * undefined unless the node must join first, and rejects like `node.store()`.
  * @param hasData - Whether the folder has anything that another cluster must not get.
+ * @example
+ * const plugins = [folderGuard('/var/lib/hearsay', true)]
  */
 export function folderGuard(folder: string, hasData: boolean): Plugin<{ claimFolder(): Promise<void> | undefined }> {
   const file = `.${CLUSTER_FILE}` // the other names are those of stores
