@@ -23,6 +23,7 @@ if (role === 'primary' && cluster.isPrimary) {
     NODE_FILES.rename = (...paths) => rename(...paths).then(() => process.exit(1))
   }
   if (role === 'failing') await sessions?.ready().then(() => Promise.reject(new Error('no database')))
+  if (role === 'publisher') await node.ready() // its seed may be killed once it has reported
   const greetings = node.topic('greetings').on('message', () => {})
   const report = async (): Promise<void> => {
     const keys: string[] = []
