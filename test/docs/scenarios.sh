@@ -31,8 +31,8 @@ test_migrate_from_redis() {
   fragment docs/how-to/migrate-from-redis.md createAdapter |
     sed "s/ secret,/ secret: 'secret',/; s/^app.get(/app.get('\/login', (request, response) => response.json((request.session.user = 'asha')))\n&/" > app.mjs
   ln -s "$PROJECT/packages/hearsay" "$PROJECT"/node_modules/{express,express-rate-limit,express-session,socket.io} node_modules
-  fragment docs/how-to/migrate-from-redis.md HEARSAY_JOIN > start.sh
-  . ./start.sh > /run/log/servers 2>&1
+  export HEARSAY_JOIN=127.0.0.1:7001,127.0.0.1:7002
+  for n in 1 2; do PORT=808$n HEARSAY_NAME=app-$n HEARSAY_BIND=127.0.0.1:700$n node app.mjs >> /run/log/servers 2>&1 & done
   for port in 8081 8082; do await 200 curl -s -o /dev/null -w '%{http_code}' "127.0.0.1:$port/readyz"; done
   curl -fs -c cookies 127.0.0.1:8082/login > /dev/null
   kill -9 $!

@@ -58,7 +58,7 @@ export class ExternalNodes {
     this.#tokenDir = tokenDir
     this.#warn = warn
     catalogHooks(node.catalog).loadLocalNodes((isInUse) =>
-      isInUse ? this.#load() : this.#opening?.then(() => (this.#isUnread ? this.#load() : undefined)),
+      isInUse ? this.#load() : this.#openSaved()?.then(() => (this.#isUnread ? this.#load() : undefined)),
     )
     invitationsOf(node).accept(STORE, () =>
       this.#open().catch((error: unknown) => {
@@ -70,7 +70,11 @@ export class ExternalNodes {
 
   /** Loads the saved external nodes from the data directory, and adds them to the catalog. */
   async start(): Promise<void> {
-    if (this.#folder !== undefined && existsSync(this.#folder)) await this.#open()
+    await this.#openSaved()
+  }
+
+  #openSaved(): Promise<unknown> | undefined {
+    return this.#folder !== undefined && existsSync(this.#folder) ? this.#open() : this.#opening
   }
 
   /**

@@ -55,6 +55,8 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   readonly view: CatalogView
   /** @internal See {@link CatalogHooks.loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
+  /** @internal Runs that loader. It is defined once this node has its first copy of the catalog. */
+  runLoader: (() => void) | undefined
   /** @internal See {@link CatalogHooks.onReturn}. */
   onReturn: (() => void) | undefined
   /** @internal See {@link CatalogHooks.withReservedRoom}. */
@@ -98,12 +100,14 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
         resolve()
         this.#waiters.notify()
       }
-      mounted.on('ready', () => {
+      const load = (): void => {
         const loading = this.localNodeLoader?.(listing.hasLocalNodes)
+        this.runLoader = load
         this.#isLoading = true
         if (loading === undefined) onLoaded()
         else void loading.then(onLoaded, onLoaded)
-      })
+      }
+      mounted.on('ready', load)
     })
     this.#watches = new Watches(this.view, ready)
     context.hook('start', () => {
@@ -367,7 +371,10 @@ export function catalogHooks(catalog: Catalog): CatalogHooks {
         target.isRoomReserved = false
       }
     },
-    loadLocalNodes: (load) => void (target.localNodeLoader = load),
+    loadLocalNodes(load) {
+      target.localNodeLoader = load
+      target.runLoader?.() // a node that is alone has its copy at once
+    },
     onReturn: (action) => void (target.onReturn = action),
   }
 }
