@@ -6,7 +6,8 @@ const [options, seedOptions] = JSON.parse(process.argv[2] ?? '') as NodeOptions[
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 createSocket('udp4').bind(53, '127.0.0.1') // a name server that never responds
-await createNode({ name: 'seed', bind: '127.0.0.1:7000', insecure: true, ...seedOptions })
+const seed = await createNode({ name: 'seed', bind: '127.0.0.1:7000', insecure: true, ...seedOptions })
+seed.bootstrap() // it would wait for the members that an earlier test has left at this address
 try {
   const node = await createNode({ insecure: true, ...options })
   print(`advertises ${node.address}`)
