@@ -203,11 +203,18 @@ it('does not overwrite any of many values that a store has read as absent', asyn
 })
 
 describe('a wildcard', () => {
-  it('is refused in the name of a topic', async () => {
-    const node = await virtualNetwork().createNode()
-    for (const name of ['orders.*', 'orders*', '*', 'orders.>', 'orders/#', 'rooms/+/heat', 'a.**.b', 'user:*:inbox'])
-      expect(() => node.topic(name), name).toThrow(/has a wildcard.*exact name/)
-    for (const name of ['c++', 'lang:c#', '#general', '2*2', 'a->b']) expect(node.topic(name).name).toBe(name)
+  it('causes a warning in the name of a topic', async () => {
+    const net = virtualNetwork()
+    const warns = async (name: string): Promise<boolean> => {
+      const messages: string[] = []
+      const node = (await net.createNode()).on('warning', ({ message }) => messages.push(message))
+      expect(node.topic(name).name).toBe(name)
+      await net.advance(10)
+      return /has a wildcard.*exact name/.test(messages.join())
+    }
+    for (const name of ['orders.*', 'orders*', '*', 'orders.>', 'room:#', 'rooms/+/heat', 'a.**.b', 'user:*:inbox'])
+      expect(await warns(name), name).toBe(true)
+    for (const name of ['c++', 'lang:c#', '#general', '2*2', 'a->b']) expect(await warns(name), name).toBe(false)
   })
 
   it.each(['entries', 'watch', 'invalidatePrefix'] as const)('causes a warning in %s()', async (method) => {

@@ -4,7 +4,7 @@ import { type DataNetwork, dataNetwork, type DataNode } from './data-node.ts'
 /** A list of at least three. */
 export type Three<T> = [T, T, T, ...T[]]
 /** The node options that the tests of quarantine vary. */
-export type Options = Pick<NodeOptions, 'reputation' | 'partition'>
+export type Options = Pick<NodeOptions, 'reputation' | 'partition' | 'snapshot'>
 
 /** Starts n0, n1 and so on. */
 export async function cluster(size = 3, options: Options = {}): Promise<{ net: DataNetwork; nodes: Three<DataNode> }> {

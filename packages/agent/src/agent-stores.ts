@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os'
 import {
   type Codec,
+  type Finding,
   HearsayError,
   type HearsayNode,
   type OpenStoreOptions,
@@ -10,8 +11,8 @@ import {
 import { isVisitor, nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/plugin-api'
 import type { StoreApi } from 'hearsay/plugins'
-import { surveyStores } from './diagnosis/inventory.ts'
-import { diskOf } from './faults.ts'
+import { assertMayWrite, surveyStores } from './diagnosis/inventory.ts'
+import { diskOf, sourcesOf } from './faults.ts'
 import { RequestError } from './http/request-error.ts'
 import {
   hasLastingFolder,
@@ -69,6 +70,8 @@ export class AgentStores {
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
   readonly #opened = new Map<string, Slot>()
   readonly #removing = new Map<string, Promise<void>>()
+  /** The findings about stores that could not be opened at start-up, by name. */
+  readonly #damaged = new Map<string, Finding>()
   readonly #synced = new WeakSet<ReplicatedStore>()
 
   /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
@@ -80,6 +83,7 @@ export class AgentStores {
     this.#node = node
     this.#dataDir = dataDir
     this.#settings = new Map(Object.entries(stores))
+    sourcesOf(node).push(() => [...this.#damaged.values()])
     invitationsOf(node).onOffer = (name) => this.use(name, (store) => store.ready())
   }
 
@@ -116,7 +120,15 @@ export class AgentStores {
     }
     const attempt = (name: string): Promise<void> =>
       diskOf(this.#node).attempt(`store "${name}"`, storeFolder(this.#dataDir ?? '', name), () => open(name))
-    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map(attempt))
+    const names = [...new Set([...this.#settings.keys(), ...saved])]
+    await Promise.all(names.map((name) => attempt(name).catch((error: unknown) => this.#reportDamage(name, error))))
+  }
+
+  /** A damaged store must not take DNS and the other stores down with it. Each request tries to open it again. */
+  #reportDamage(name: string, error: unknown): void {
+    if (!(error instanceof HearsayError) || error.code !== 'ERR_CORRUPT') throw error
+    const advice = `Restore its folder or move it away, and then run "hearsay store ls --store ${name}" to open it`
+    this.#damaged.set(name, { code: error.code, message: `store "${name}" is unavailable: ${error.message}`, advice })
   }
 
   /**
@@ -141,6 +153,11 @@ export class AgentStores {
   /** Runs `action` on a store, and creates the store if it does not exist. @throws {HearsayError} */
   use<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
     return this.#use(name ?? this.defaultName, (store) => action(store))
+  }
+
+  /** Call it before each write. @throws {HearsayError} `ERR_NO_QUORUM` or `ERR_UNAVAILABLE`, but only in a visitor. */
+  assertMayWrite({ name }: ReplicatedStore): Promise<void> {
+    return assertMayWrite(this.#node, name)
   }
 
   /**
@@ -267,6 +284,7 @@ export class AgentStores {
   #open(name: string): Slot {
     const opening = this.#openStore(name).then(({ store, isProvisional }) => {
       slot.isProvisional = isProvisional
+      this.#damaged.delete(name)
       const synced = this.synced(store, FIRST_SYNC_TIMEOUT_MS).then(
         () => true,
         () => false,

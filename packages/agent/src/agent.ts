@@ -10,7 +10,7 @@ import {
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
-import { checkOptions, TIMEOUT } from 'hearsay-common'
+import { checkOptions, errorMessage, TIMEOUT } from 'hearsay-common'
 import { DEFAULTS, folderGuard, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
@@ -26,7 +26,7 @@ import { defaultKeyring } from './default-keyring.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
-import { agentFaults, diskOf, sourcesOf } from './faults.ts'
+import { agentFaults, diskOf, faultsOf, sourcesOf } from './faults.ts'
 import { attachFederation } from './federation/consul-federation.ts'
 import { remoteLookup } from './federation/dns-federation.ts'
 import { checkFederation, startWanNode } from './federation/wan-node.ts'
@@ -301,6 +301,22 @@ export class Agent implements AsyncDisposable {
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
+    try {
+      const result = await this.#reload()
+      faultsOf(this.node).delete(this)
+      return result
+    } catch (error) {
+      const message = `the last reload failed, so the next start may fail too: ${errorMessage(error)}`
+      const advice = 'Correct the configuration, check it with "hearsay validate", and reload again'
+      const { code } = error as NodeJS.ErrnoException
+      // A certificate has its own finding, which ends when the files are replaced.
+      if (code === 'ERR_BAD_CERTIFICATE' || this.#options.reload === undefined) faultsOf(this.node).delete(this)
+      else faultsOf(this.node).set(this, { code: 'ERR_BAD_CONFIG', message, advice })
+      throw error
+    }
+  }
+
+  async #reload(): Promise<ReloadResult> {
     const files = this.#servers.tls?.files
     files?.refresh()
     const configure: Reconfigurable['configure'] = async (options, onAccepted) => {

@@ -141,3 +141,16 @@ it.for(['.meta.json', '.lock/records.mdb'])('an agent replaces an empty %s', asy
   await expectData()
   expect(readFileSync(join(dataDir, file))).not.toHaveLength(0)
 })
+
+it('an agent starts without a damaged store, reports it, and opens it once its folder is gone', async () => {
+  const file = Object.keys(contents()).find((path) => path.endsWith('.mdb')) as string
+  writeFileSync(file, readFileSync(file).fill(7))
+  await using agent = await start({ stores: { notes: {}, other: {} } })
+  const damaged = () => agent.node.findings().filter(({ code }) => code === 'ERR_CORRUPT')
+  expect(damaged()).toMatchObject([{ message: expect.stringContaining('"notes"') }])
+  await expect(agent.store('notes')).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
+  await (await agent.store('other')).set('greeting', 'hello')
+  rmSync(join(file, '..'), { recursive: true })
+  await agent.store('notes')
+  expect(damaged()).toEqual([])
+})

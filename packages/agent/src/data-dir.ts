@@ -89,7 +89,10 @@ async function lockDataDir(path: string, datacenter: string, isRunning = false):
     const lockFile = join(path, '.lock', 'records.mdb')
     if (isEmpty(lockFile)) await rm(lockFile, { force: true })
     lock = await lockFolder(join(path, '.lock'))
-    for (const folder of folders) await checkFolder(folder, folder === strong ? 'strong' : 'replicated')
+    for (const folder of folders)
+      await checkFolder(folder, folder === strong ? 'strong' : 'replicated').catch((error: HearsayError) => {
+        if (error.code !== 'ERR_CORRUPT' || !stores.includes(folder)) throw error // the agent runs without such a store
+      })
     if (hasMoved && !isRunning) await rm(join(path, SNAPSHOT_FILE), { force: true }) // it lists the former members
     const metadata = Buffer.from(`${JSON.stringify({ format: FORMAT, datacenter })}\n`)
     if (recorded !== datacenter) await writeFileAtomically(NODE_FILES, file, Date.now(), (write) => write(metadata))

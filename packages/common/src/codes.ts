@@ -29,7 +29,7 @@ export interface Codes {
    * A flag, an environment variable or a configuration file is invalid.
    * Remedy: Correct the setting at the location that the message gives. `hearsay validate` checks a configuration.
    */
-  ERR_BAD_CONFIG: 'ConfigError' | 'http'
+  ERR_BAD_CONFIG: 'ConfigError' | 'finding' | 'http'
   /**
    * A member sent an invalid network coordinate. Its ack still counts.
    * Remedy: None, unless it persists: then restart that member.
@@ -110,7 +110,7 @@ export interface Codes {
    * Remedy: Follow the message. Usually, move the file away so that the node fetches the data from its peers, or
    * restore a backup.
    */
-  ERR_CORRUPT: 'HearsayError'
+  ERR_CORRUPT: 'HearsayError' | 'finding'
   /**
    * Gateways from another LAN pool use the name of this datacenter.
    * Remedy: Give each LAN pool its own datacenter name, or join those gateways to this pool.
@@ -142,7 +142,7 @@ export interface Codes {
    */
   ERR_ENCRYPTED: 'WireError'
   /**
-   * There are so many more voters than `partition.expected` that a second majority could form.
+   * There are more voters than `partition.expected`, so a second majority could form.
    * Remedy: Raise `partition.expected` in a rolling deploy.
    */
   ERR_EXPECTED_TOO_LOW: 'warning' | 'finding'

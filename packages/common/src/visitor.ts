@@ -4,8 +4,12 @@
  */
 export const VISITOR_PREFIX = 'hearsay-visitor-'
 
-/** The rpc methods that tell a visitor what it cannot learn by joining. Their responses are JSON. */
-export const VISITOR_METHODS = { node: 'hearsay.node.describe', stores: 'hearsay.stores.describe' } as const
+/** The rpc methods for what a visitor cannot learn or do by joining. Their responses are JSON. */
+export const VISITOR_METHODS = {
+  node: 'hearsay.node.describe',
+  stores: 'hearsay.stores.describe',
+  recover: 'hearsay.node.recover',
+} as const
 
 /** The most items in each list of those responses. */
 export const MAX_DESCRIBED = 256

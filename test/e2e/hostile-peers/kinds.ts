@@ -5,7 +5,7 @@ import { toNode, toService } from '../../../packages/hearsay/src/features/catalo
 import { DATACENTERS, ENTRY, OUTCOME, PULL, PULLED } from '../../../packages/hearsay/src/features/federation/wire.ts'
 import { inProject } from '../../support/project.ts'
 import { type Attack, type Format, fixed, JSON_FORMAT, PAGE, STRUCTURED } from './attacks.ts'
-import type { Role, Scene } from './scene.ts'
+import { MALLORY, type Role, type Scene } from './scene.ts'
 
 /** A kind of request that an agent sends to its peers. */
 export interface Kind {
@@ -59,9 +59,9 @@ function catalogOf(name: string, chunks: number, meta: Record<string, string>, t
 /** The requests whose responses an agent reads, by method or query name. */
 export const KINDS: Readonly<Record<string, Kind>> = {
   _hearsay_survey: json('hearsay/views', 'hearsay/doctor'),
-  _hearsay_opinion: json('hearsay/why?node=mallory&all=true'),
+  _hearsay_opinion: json(`hearsay/why?node=${MALLORY}&all=true`),
   _hearsay_view: {
-    ...json('hearsay/view?of=mallory'),
+    ...json(`hearsay/view?of=${MALLORY}`),
     attacks: [
       {
         name: 'endless slow pages',
@@ -176,6 +176,8 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
     ...'request nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
     'hearsay.map.scan',
     'hearsay.node.describe',
+    'hearsay.node.recover',
+    'hearsay.builtIn',
     '_hearsay_find_payloads',
     '_hearsay_offer_payload',
     'hearsay.writeGuards',

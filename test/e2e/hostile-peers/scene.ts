@@ -1,4 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto'
+import { BUILT_IN } from '../../../packages/hearsay/src/features/rpc/index.ts'
 import { Resolver } from 'node:dns/promises'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -25,6 +26,8 @@ const DEADLINE_MS = 45_000
 const SAFE_TYPE = /^(?:application\/(?:json|x-ndjson)|text\/plain; charset=utf-8)/
 const SAFE_HEADER =
   /^(?:date|connection|keep-alive|cache-control|transfer-encoding|content-(?:type|length|security-policy)|x-content-type-options|x-consul-(?:index|knownleader|lastcontact|effective-consistency))$/
+/** The hostile member, which is certified as a gateway. */
+export const MALLORY = 'hearsay-gateway-mallory'
 const bind = '127.0.0.1:0'
 const secret = (): string => randomBytes(32).toString('base64')
 
@@ -240,21 +243,21 @@ export class Scene {
     const isStrict = this.role === 'strict member'
     const address = await this.#intercepted(async () => {
       const node = await createNode({
-        name: 'mallory',
+        name: MALLORY,
         bind,
         key: this.key,
-        ...(isStrict && { strict: this.#identity('mallory') }),
+        ...(isStrict && { strict: this.#identity(MALLORY) }),
         plugins: [
           store(),
           catalog({ datacenter: 'paris' }),
           federation({ wan }),
           shardedMap(),
-          embeddedStore({ server: 'mallory' }),
+          embeddedStore({ server: MALLORY }),
         ],
       })
       this.#nodes.push(node, wan)
       this.#peer = node
-      node.handle('hearsay.agent.kv', (id) => id)
+      node.handle('hearsay.agent.kv', (id) => id, { [BUILT_IN]: true } as object)
       // A session that lacks most fields.
       const value = Buffer.from('{"node":"victim","agent":"victim"}')
       const key = `${FOLDERS.session}${randomUUID()}`
@@ -276,7 +279,7 @@ export class Scene {
       `--strict-certificate-file=${this.#file('certificate', certificate)}`,
       `--strict-operator=${this.#operator.publicKey}`,
     ]
-    return ['--join', address, '--strong-store', 'embedded:mallory', ...(isStrict ? strict : [])]
+    return ['--join', address, '--strong-store', `embedded:${MALLORY}`, ...(isStrict ? strict : [])]
   }
 
   /** Wraps every rpc and query handler of the nodes that `start` creates. */

@@ -68,7 +68,7 @@ export async function runScenario(deployment: Deployment, rooms: number): Promis
   await waitUntil('b2 is disconnected', () => !inboxes.has('b2'))
   common['disconnectSockets'] = await call('c', 'fetchSockets', [])
 
-  const pending = call('a', 'askServers', 'ask slowly').catch(() => 'timeout')
+  const pending = call('a', 'askServers', 'ask slowly').catch(() => 'rejected')
   await waitUntil('c has been asked', async () => (await call('c', 'notes')).includes('asked'))
   await deployment.kill('c')
   beyondRedis['a call during a kill'] = await pending

@@ -55,6 +55,39 @@ it("writes only what the store's codec can read", async () => {
   expect(flags.get('k')?.value).toEqual({ on: true })
 })
 
+// regression: visitor-writes-in-a-minority, advice-cannot-be-followed-without-an-agent
+it("writes nothing in a minority, and can follow the doctor's advice", async () => {
+  const options = { bind: '127.0.0.1:0', key: KEY, partition: { expected: 2 }, plugins: [store()] } as const
+  await using first = await createNode({ ...options, name: 'first' })
+  const second = await createNode({ ...options, name: 'second', join: first.address })
+  const config = await first.store('config', { codec: 'text', policy: 'read-only-minority' })
+  const visit = (...args: string[]) => runCli([...args, '--join', first.address])
+  const hasMajority = (): boolean => first.partition?.view.quorumStatus === 'majority'
+  const set = async (): Promise<unknown> => [
+    (await visit('store', 'set', 'k', 'v', '--store', 'config')).code,
+    config.get('k')?.value,
+  ]
+  await waitUntil('there is a majority', hasMajority)
+  await second.close()
+  await waitUntil('it has failed', () => !hasMajority() && first.member('second')?.status === 'failed')
+  expect(await set()).toEqual([6, undefined])
+  expect(await visit('why', 'second')).toMatchObject({ code: 0, stdout: expect.stringContaining('second') })
+  expect((await visit('forget-missing')).code).toBe(0)
+  await waitUntil('there is a majority again', hasMajority)
+  expect(await set()).toEqual([0, 'v'])
+  expect((await visit('remove', 'second')).code).toBe(0)
+  await waitUntil('it is removed', () => first.member('second')?.status !== 'failed')
+})
+
+it('starts a cluster whose seed never answers', async () => {
+  await using waiting = await createNode({ bind: '127.0.0.1:0', key: KEY, join: '127.0.0.1:1' })
+  expect(await runCli(['bootstrap', '--join', waiting.address])).toMatchObject({
+    code: 0,
+    stdout: 'started a cluster\n',
+  })
+  await waiting.ready()
+})
+
 it('finds a store that the list has no room for', async () => {
   await using many = await createNode({ bind: '127.0.0.1:0', key: KEY, plugins: [store()] })
   for (let i = 0; i < 257; i++) await many.store(`s${i}`)

@@ -254,8 +254,11 @@ describe('access to the Consul-compatible API', () => {
     const reload = (): Promise<Answer> => call(agent, 'agent/reload', { ...withToken, method: 'PUT' })
     configure(SECRET, 'agent::wirte')
     expect(await reload()).toMatchObject({ status: 500, body: expect.stringMatching(/hearsay.json:1.*agent::wirte/) })
+    // regression: failed-reload-is-invisible-until-restart
+    expect(agent.node.findings()).toMatchObject([{ code: 'ERR_BAD_CONFIG', message: expect.stringContaining('wirte') }])
     configure(`new-${SECRET}`, 'agent::write')
     expect([(await reload()).status, (await reload()).status]).toEqual([200, 403])
+    expect(agent.node.findings()).toEqual([])
   })
 })
 

@@ -21,8 +21,11 @@ const storeList = list(
     codec: v.optional(text(16)),
     conflicts: list(v.tuple([text(1024), v.picklist(['all', 'last-writer'])])),
     limits: v.object({ tombstoneMs: count, maxValueBytes: count, maxKeys: count, causalMs: count }),
+    isReadOnly: v.optional(v.boolean()),
   }),
 )
+
+const recovery = v.object({ started: v.optional(v.boolean()), forgotten: v.optional(list(text(128))) })
 
 const transport = v.picklist(['up', 'down', 'unknown'])
 const nodeReport = v.object({
@@ -60,6 +63,36 @@ export async function surveyStores(node: HearsayNode, only = ''): Promise<Cluste
   }
   const isTruncated = answers.some(([, own]) => own.length === MAX_DESCRIBED)
   return { schema: SCHEMA, isTruncated, stores: [...stores.values()].sort(byName), silent }
+}
+
+/**
+ * A visitor has no vote, so the members' partition policy decides whether it may write.
+ * @throws {HearsayError} `ERR_NO_QUORUM`, or `ERR_UNAVAILABLE` if no member with the store has answered.
+ */
+export async function assertMayWrite(node: HearsayNode, store: string): Promise<void> {
+  if (!isVisitor(node.name)) return
+  const { answers } = await askMembers(node, VISITOR_METHODS.stores, store, storeList)
+  const [member] = answers.find(([, own]) => own.some(({ isReadOnly }) => isReadOnly)) ?? []
+  if (member !== undefined)
+    throw new HearsayError('ERR_NO_QUORUM', `store "${store}" is read-only on ${member}, which has no quorum`)
+  if (answers.every(([, own]) => own.length === 0))
+    throw new HearsayError('ERR_UNAVAILABLE', `no member with store "${store}" has answered, so nothing was written`)
+}
+
+/**
+ * Has the members do for a visitor what an agent does itself.
+ * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` if a member has not answered.
+ */
+export async function recoverMembers(
+  node: HearsayNode,
+  action: 'bootstrap' | 'forget-missing',
+): Promise<{ started: boolean; forgotten: string[] | undefined }> {
+  const { answers, silent } = await askMembers(node, VISITOR_METHODS.recover, action, recovery)
+  if (silent.length > 0)
+    throw new HearsayError('ERR_OUTCOME_UNKNOWN', `${silent.join(', ')} did not answer: run "hearsay doctor"`)
+  const lists = answers.flatMap(([, { forgotten }]) => (forgotten === undefined ? [] : [forgotten]))
+  const forgotten = lists.length === 0 ? undefined : [...new Set(lists.flat())]
+  return { started: answers.some(([, { started }]) => started), forgotten }
 }
 
 /**

@@ -1,10 +1,11 @@
 import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } from 'hearsay'
-import { encodeUtf8 } from 'hearsay-common'
+import { encodeUtf8, isVisitor } from 'hearsay-common'
 import { DIAGNOSTICS } from 'hearsay/unstable/admin'
 import { describeHistory, type TimelineEntry } from './describe-history.ts'
 import { explainQuarantine } from './explain-quarantine.ts'
 import { describeRefusals, explainRevocation, revokedMembers } from './explain-strict.ts'
 import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span, wasRefused } from './explain.ts'
+import { takeInventory } from './inventory.ts'
 import { type OpinionResponse, readOpinion } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
 
@@ -39,8 +40,7 @@ export async function explainMember(
   name: string,
   all: boolean,
 ): Promise<MemberExplanation | undefined> {
-  const member = node.member(name)
-  const history = node.diagnosis.history(name)
+  const { member, history } = await lookUp(node, name)
   if (member === undefined && history.entries.length === 0) return undefined
   const nearby = concurrentFailures(node, name, history.entries)
   const [witnesses, selfReport, opinions, alsoFailed] = await Promise.all([
@@ -72,6 +72,18 @@ export async function explainMember(
     timeline: describeHistory(entries, history.lastAck),
     opinions,
   }
+}
+
+/** A visitor has not seen what happened before it joined, so it takes the history from a member. */
+async function lookUp(
+  node: HearsayNode,
+  name: string,
+): Promise<{ member: Member | undefined; history: MemberHistory }> {
+  const own = { member: node.member(name), history: node.diagnosis.history(name) }
+  if (!isVisitor(node.name)) return own
+  const [{ members }, witnesses] = await Promise.all([takeInventory(node), askWitnesses(node, name)])
+  const { entries } = witnesses.find((witness) => witness.entries.length > 0) ?? own.history
+  return { member: members.find((member) => member.name === name) ?? own.member, history: { ...own.history, entries } }
 }
 
 /** Asks a few other live members what they know about the member `name`. */

@@ -63,6 +63,12 @@ export class TokenDecrypter {
   }
 }
 
+/** Returns a MAC of a response, which only a gateway that could read the request's token can compute. */
+export function responseMac(token: string, { nonce }: EncryptedToken, status: number, body: Uint8Array): string {
+  const context = JSON.stringify(['hearsay-response', nonce, status])
+  return createHmac('sha256', token).update(context).update(body).digest('base64')
+}
+
 function decrypt(key: Buffer, bytes: Buffer): string {
   try {
     const decipher = createDecipheriv('aes-256-gcm', key, IV, { authTagLength: TAG_BYTES })

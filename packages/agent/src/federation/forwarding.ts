@@ -10,12 +10,16 @@ import { responseBody, SANDBOX_HEADERS } from '../consul/response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type Permissions } from '../consul/route.ts'
 import { errorResponse, queryOf, routeOf } from '../consul/router.ts'
 import { readPeerJson } from '../peer-json.ts'
-import { encryptToken, TokenDecrypter } from './encrypted-token.ts'
+import { encryptToken, responseMac, TokenDecrypter } from './encrypted-token.ts'
 
 const METHOD = 'hearsay.agent.consul'
 /** The timeout of a forwarded request. A blocking query's wait time is added to it. */
 const TIMEOUT_MS = 15_000
 const CATALOG_RULES = ['service::read', 'node::read']
+/** The routes that a gateway serves without knowing the token. */
+const CATALOG_PATH = /^\/v1\/(?:catalog|health|coordinate|status)\//
+/** The statuses that are an answer, and not a failure. */
+const RESULTS = [200, 404, 409]
 /** Replaces a token that this agent cannot decrypt, so that the request does not count as anonymous. */
 const UNKNOWN_TOKEN = 'unknown token'
 
@@ -34,6 +38,7 @@ const digits = v.exactOptional(v.pipe(v.string(), v.regex(/^\d{1,20}$/)))
 const flag = v.exactOptional(v.picklist(['true', 'false']))
 /** The JSON header of a response. Of its HTTP headers, only the metadata of a query is read. */
 const responseHead = v.object({
+  mac: v.optional(word),
   status: v.union([v.literal(200), v.pipe(v.number(), v.integer(), v.minValue(400), v.maxValue(599))]),
   headers: v.object({
     'X-Consul-Index': digits,
@@ -64,7 +69,12 @@ export async function forward(
     const response = unpack(responseHead, await federation.request(datacenter, METHOD, payload, options))
     if (response === undefined)
       throw new Error(`Datacenter "${datacenter}" sent an invalid response: check its gateways`)
-    const { status } = response.head
+    const { status, mac } = response.head
+    const needsMac = encrypted !== undefined && RESULTS.includes(status) && (!idempotent || !CATALOG_PATH.test(path))
+    if (needsMac && mac !== responseMac(token, encrypted, status, response.body))
+      throw new Error(
+        `The outcome of the request is unknown, because the response does not prove that datacenter "${datacenter}" knows the token: add it to "acl.tokens" on its gateways`,
+      )
     const headers = { ...response.head.headers, ...SANDBOX_HEADERS }
     if (response.body.length === 0) return { status, headers }
     const isRaw =
@@ -92,6 +102,7 @@ export function serveForwarded(
     request: v.InferOutput<typeof requestHead>,
     body: Buffer,
     signal: AbortSignal,
+    onToken: (token: string) => void,
   ): Promise<ConsulResponse> => {
     const { method, url, encrypted, readsCatalog } = request
     const match = consul.router.match(url)
@@ -104,6 +115,7 @@ export function serveForwarded(
       throw new ConsulError(403, 'Permission denied: this endpoint is not available to other datacenters')
     const hashes = [...access.tokens.map(sha256), ...consul.acl.secretHashes]
     const token = encrypted ? (decrypter.decrypt(encrypted, { method, url, body }, hashes) ?? UNKNOWN_TOKEN) : ''
+    if (token !== UNKNOWN_TOKEN) onToken(token)
     const call = { method, url, query, body, signal, headers: { 'x-consul-token': token }, isLoopback: false }
     let granted: Permissions = new RulePermissions([])
     let unknownToken: unknown
@@ -126,10 +138,14 @@ export function serveForwarded(
   federation.handle(METHOD, async (payload, { signal }) => {
     const request = unpack(requestHead, payload)
     if (request === undefined) throw new HearsayError('ERR_UNDECODABLE', 'the forwarded request is invalid')
-    const response = await dispatch(request.head, request.body, signal).catch(errorResponse)
+    let token = ''
+    const response = await dispatch(request.head, request.body, signal, (known) => (token = known)).catch(errorResponse)
     const { body } = responseBody(response, queryOf(request.head.url).has('pretty'))
     if (!(body instanceof Uint8Array)) throw new Error('a stream cannot be forwarded')
-    return pack({ status: response.status ?? 200, headers: response.headers ?? {} }, body)
+    const { status = 200, headers = {} } = response
+    const { encrypted } = request.head
+    const mac = encrypted && token !== '' ? responseMac(token, encrypted, status, body) : undefined
+    return pack({ status, headers, mac }, body)
   })
 }
 

@@ -50,7 +50,7 @@ test.each([
 ])('another datacenter chooses no header of %s with status %i', async (path, status, type) => {
   const headers = { 'Content-Type': 'text/html', 'X-Consul-Token': 'planted', 'X-Consul-Index': '7' }
   answer = `${JSON.stringify({ status, headers })}\n<script></script>`
-  const response = await ask(`${path}dc=london`)
+  const response = await fetch(`http://${paris.httpAddress}/v1/${path}dc=london`)
   expect(Object.fromEntries(response.headers)).toMatchObject({
     'content-type': type,
     'content-security-policy': 'sandbox',
@@ -89,6 +89,16 @@ test('a gateway cannot alter, repeat or save up a request that it relays', async
   const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 600_000)
   onTestFinished(() => clock.mockRestore())
   expect(await relay(captured)).toMatch(/:403,.*clocks/s)
+})
+
+test.each([
+  ['GET', 200],
+  ['GET', 404],
+  ['PUT', 200],
+])('a gateway that lacks the token cannot answer a %s with %i', async (method, status) => {
+  answer = `${JSON.stringify({ status, headers: {} })}\ntrue`
+  const response = await ask('kv/lock?dc=london', SECRET, { method })
+  expect(`${response.status} ${await response.text()}`).toMatch(/^500 .*does not prove/)
 })
 
 test('a gateway ignores a token that is not encrypted', async () => {

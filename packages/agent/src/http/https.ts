@@ -9,6 +9,7 @@ import {
   readAuthorities,
   readCredentials,
   setServerCredentials,
+  VerifiedSockets,
   WatchedFiles,
   withCurrentAuthorities,
 } from 'hearsay-common/node'
@@ -60,8 +61,7 @@ export function readHttpsFiles({ cert, key, clientCa }: HttpsFiles): Credentials
 export class Https {
   readonly files: WatchedFiles<Credentials | undefined>
   readonly #needsCertificate: boolean
-  readonly #sockets = new Set<Socket>()
-  #authorities: readonly string[] = []
+  readonly #sockets = new VerifiedSockets()
 
   constructor(files: HttpsFiles, log: Logger) {
     let served: string | undefined
@@ -70,27 +70,18 @@ export class Https {
       const { subjectAltName: names, issuer, validTo: expires } = new X509Certificate(loaded.cert)
       if ((served ?? loaded.cert) !== loaded.cert) log.info({ names, issuer, expires }, 'HTTPS certificate replaced')
       served = loaded.cert
-      return this.#trust(loaded)
+      return this.#sockets.trust(loaded)
     }
     this.files = new WatchedFiles<Credentials | undefined>(
       Object.values(files),
       load,
-      (previous) => previous && this.#trust(withCurrentAuthorities(previous, files.clientCa)),
+      (previous) => previous && this.#sockets.trust(withCurrentAuthorities(previous, files.clientCa)),
       ({ message, ...fields }) => log.warn(fields, message),
       () => undefined,
     )
     this.files.refresh()
     served ??= '' // so that a recovery is logged
     this.#needsCertificate = files.clientCa !== undefined
-  }
-
-  /** A client is verified only in its handshake, so all clients must reconnect when a CA is removed. */
-  #trust(credentials: Credentials): Credentials {
-    const authorities = (credentials.ca ?? '').split(/(?=-----BEGIN)/)
-    if (this.#authorities.some((old) => !authorities.includes(old)))
-      for (const socket of this.#sockets) socket.destroy()
-    this.#authorities = authorities
-    return credentials
   }
 
   /**
@@ -111,7 +102,7 @@ export class Https {
         if (this.files.current === undefined) return destroy()
         socket.setTimeout(0).pause().unshift(bytes)
         if (loaded !== this.files.current) setServerCredentials(server, (loaded = this.files.current))
-        this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)))
+        this.#sockets.add(socket)
         startTls.call(server, socket)
       })
     })

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent, TraceOptions } from 'hearsay'
 import { badOption, isVisitor } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
-import { takeInventory } from '../diagnosis/inventory.ts'
+import { recoverMembers, takeInventory } from '../diagnosis/inventory.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
@@ -151,7 +151,8 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     const { addresses, replay = false } = validate(joinBody, request.body)
     return node.join(addresses, { replay }).then((result) => ({ schema: SCHEMA, ...result }))
   })
-  http.post('/v1/hearsay/bootstrap', (): BootstrapResponse => {
+  http.post('/v1/hearsay/bootstrap', async (): Promise<BootstrapResponse> => {
+    if (isVisitor(node.name)) return { schema: SCHEMA, started: (await recoverMembers(node, 'bootstrap')).started }
     const started = [node.bootstrap(), agent.wan?.bootstrap()].includes(true)
     return { schema: SCHEMA, started }
   })
@@ -165,7 +166,12 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     const unlisted = pool.member(name) === undefined
     return pool.remove(name, options).then(() => ({ schema: SCHEMA, removed: true, ...(unlisted && { unlisted }) }))
   })
-  http.post('/v1/hearsay/forget-missing', (): ForgetMissingResponse => {
+  http.post('/v1/hearsay/forget-missing', async (): Promise<ForgetMissingResponse> => {
+    if (isVisitor(node.name)) {
+      const { forgotten } = await recoverMembers(node, 'forget-missing')
+      if (forgotten !== undefined) return { schema: SCHEMA, forgotten }
+      throw badOption('no member is a voter, because all lack the "partition" option')
+    }
     const { partition } = node
     if (partition === undefined) throw badOption('this agent has no voters, because it lacks the "partition" setting')
     const forgotten = partition.view.missing

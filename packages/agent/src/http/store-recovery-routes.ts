@@ -116,7 +116,10 @@ async function restore(stores: AgentStores, request: FastifyRequest, reply: Fast
   try {
     const options = { ...query, keys, signal, onProgress, onChange }
     const result = await withUpload(request.raw, stores.uploadFolder, (read) =>
-      stores.use(name, (store) => store.restore(read, options).catch(rethrowRestoreError)),
+      stores.use(name, async (store) => {
+        if (query.dryRun !== true) await stores.assertMayWrite(store)
+        return store.restore(read, options).catch(rethrowRestoreError)
+      }),
     )
     void send({ type: 'done', ...result })
   } catch (error) {

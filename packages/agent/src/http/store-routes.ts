@@ -72,11 +72,11 @@ function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
   http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
     const { store, key, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
     const write = { key, value: decodePayload(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
-    return stores.use(store, (open) => applyWrite(open, write, { replicas, timeoutMs }))
+    return stores.use(store, (open) => applyWrite(stores, open, write, { replicas, timeoutMs }))
   })
   http.delete('/v1/hearsay/store', (request): Promise<WriteResponse> => {
     const { store, key, ...ack } = validate(deleteQuery, request.query)
-    return stores.useExistingOrDefault(store, (open) => applyWrite(open, { key, value: undefined }, ack))
+    return stores.useExistingOrDefault(store, (open) => applyWrite(stores, open, { key, value: undefined }, ack))
   })
 }
 
@@ -87,7 +87,13 @@ async function read(stores: AgentStores, store: ReplicatedStore, key: string): P
   throw new RequestError(404, 'ERR_NO_SUCH_KEY', `key "${key}" not found in store "${store.name}"`)
 }
 
-async function applyWrite(store: ReplicatedStore, write: StoredWrite, ack: WriteAckOptions): Promise<WriteResponse> {
+async function applyWrite(
+  stores: AgentStores,
+  store: ReplicatedStore,
+  write: StoredWrite,
+  ack: WriteAckOptions,
+): Promise<WriteResponse> {
+  await stores.assertMayWrite(store)
   await store.batch([write], ack)
   return { schema: SCHEMA, version: store.version }
 }

@@ -5,6 +5,7 @@ import type { ConsulApi } from '../consul/consul-api.ts'
 import { ConsulError, type ConsulRoute } from '../consul/route.ts'
 import { invitationsOf } from '../store-invitations.ts'
 import { GossipKv, KV_STORE } from './gossip-kv.ts'
+import { rivalOf } from './kv-peers.ts'
 import { kvRoutes } from './kv-routes.ts'
 import type { KvTarget, StrongParts } from './kv-target.ts'
 import { SessionMonitor } from './session-monitor.ts'
@@ -35,7 +36,7 @@ export class AgentKv {
     if (store !== undefined) {
       const sessions = new Sessions(store, signal)
       const monitor = new SessionMonitor(store, sessions, node.catalog, node.name, signal)
-      this.#strong = { store, sessions, monitor, kv: new StrongKv(store, sessions, signal) }
+      this.#strong = { store, sessions, monitor, kv: new StrongKv(store, sessions, signal, () => rivalOf(node)) }
     }
     const target: KvTarget = {
       agentName: node.name,

@@ -21,7 +21,7 @@ class KvPeers {
   readonly #request: (member: string, identity: string) => Promise<Uint8Array>
   /** The members that are known not to be hearsay agents, such as Serf agents and applications. */
   readonly #notAgents = new Set<string>()
-  readonly #mismatches = new Map<string, string>()
+  readonly #mismatches = new Map<string, { readonly message: string; readonly isRival: boolean }>()
   #timer: NodeJS.Timeout | undefined
   #neighbors = ''
 
@@ -41,10 +41,15 @@ class KvPeers {
       if (this.#timer !== undefined && this.#affectsNeighbors(event.member.name)) void this.#askNeighbors()
     })
     context.diagnose(() =>
-      Array.from(this.#mismatches.values(), (message) => ({ code: 'ERR_KV_SPLIT', message, advice: ADVICE })),
+      Array.from(this.#mismatches.values(), ({ message }) => ({ code: 'ERR_KV_SPLIT', message, advice: ADVICE })),
     )
     context.hook('start', () => void context.node.seedsTried.then(() => this.#start()))
     context.hook('close', () => clearInterval(this.#timer))
+  }
+
+  /** An agent that has another strong store than this one. */
+  get rival(): string | undefined {
+    return [...this.#mismatches].find(([, { isRival }]) => isRival)?.[0]
   }
 
   get #store(): StrongStore | undefined {
@@ -109,7 +114,7 @@ class KvPeers {
     const other =
       theirs === GOSSIP ? 'has no strong store' : own === GOSSIP ? 'has a strong store' : 'has another strong store'
     const message = `the KV store is split: unlike this agent, ${peer} ${other}`
-    this.#mismatches.set(peer, message)
+    this.#mismatches.set(peer, { message, isRival: own !== GOSSIP && theirs !== GOSSIP })
     this.#context.warn({ code: 'ERR_KV_SPLIT', message: `${message}. ${ADVICE}`, peer })
   }
 }
@@ -136,8 +141,12 @@ export function kvPeers(): Plugin {
   return {
     name: 'kv-peers',
     setup(context) {
-      void new KvPeers(context)
-      return {}
+      return { kvPeers: new KvPeers(context) }
     },
   }
+}
+
+/** Returns an agent that would grant the same locks as a node with the {@link kvPeers} plugin, from another store. */
+export function rivalOf(node: object): string | undefined {
+  return (node as { readonly kvPeers: KvPeers }).kvPeers.rival
 }

@@ -178,8 +178,11 @@ describe('agents with different stores', () => {
     await waitUntil('both have noticed', () => splits(a).length + splits(b).length === 2)
     expect(splits(a)[0]).toContain(`b ${difference}`)
     expect(a.agent.status().warnings.map(({ code }) => code)).toContain('ERR_KV_SPLIT')
+    const lock = `PUT kv/lock?acquire=${await a.session()}`
+    expect((await a.call(lock)).status).toBe('strongStore' in options ? 503 : 200) // only a strong store grants locks
     await b.agent.leave()
     await waitUntil('the finding is gone', () => splits(a).length === 0)
+    expect(await a.text(lock)).toBe('true')
   })
 })
 

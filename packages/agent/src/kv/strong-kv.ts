@@ -1,4 +1,5 @@
 import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import { ConcurrencyLimit } from '../concurrency-limit.ts'
 import { isUuid } from '../consul/query.ts'
 import { ConsulError } from '../consul/route.ts'
 import { shareReads } from '../shared-reads.ts'
@@ -13,44 +14,6 @@ const MAX_RUNNING = 32
 const MAX_WAIT_MS = 5000
 
 /**
- * Limits the number of concurrent requests to the strong store. Without a limit, a burst of requests would cause
- * timeouts and delay session renewals.
- */
-class ConcurrencyLimit {
-  /** One function per waiting request, oldest first. Calling a function starts its request. */
-  readonly #waiting = new Set<() => void>()
-  #running = 0
-
-  /** @throws ConsulError 503 if the action could not start within 5 seconds. */
-  async run<T>(action: () => Promise<T>): Promise<T> {
-    if (this.#running < MAX_RUNNING) this.#running++
-    else await this.#turn()
-    try {
-      return await action()
-    } finally {
-      const [next] = this.#waiting
-      if (next === undefined) this.#running--
-      else next()
-    }
-  }
-
-  #turn(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.#waiting.delete(start)
-        reject(new ConsulError(503, 'the request was not applied: too many are waiting for the strong store'))
-      }, MAX_WAIT_MS)
-      const start = (): void => {
-        this.#waiting.delete(start)
-        clearTimeout(timer)
-        resolve()
-      }
-      this.#waiting.add(start)
-    })
-  }
-}
-
-/**
  * Implements keys, locks and transactions on a strong store. Every write is an optimistic transaction: the agent reads
  * the keys involved, computes the result, and commits only if those keys have not changed. Indexes are the store's
  * revisions.
@@ -59,14 +22,21 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #store: StrongStore
   readonly #sessions: Sessions
   readonly #reader: StrongReader
-  readonly #limit = new ConcurrencyLimit()
+  /** Without a limit, a burst of requests would cause timeouts and delay session renewals. */
+  readonly #limit = new ConcurrencyLimit(MAX_RUNNING, {
+    ms: MAX_WAIT_MS,
+    error: () => new ConsulError(503, 'the request was not applied: too many are waiting for the strong store'),
+  })
+  readonly #rival: () => string | undefined
   /**
    * The last queued transaction for each key. A transaction is queued under the first of its keys. Each queue runs one
    * transaction at a time, to avoid conflicts.
    */
   readonly #queues = new Map<string, Promise<unknown>>()
 
-  constructor(store: StrongStore, sessions: Sessions, signal: AbortSignal) {
+  /** @param rival - Returns an agent that grants locks from another strong store, if there is one. */
+  constructor(store: StrongStore, sessions: Sessions, signal: AbortSignal, rival: () => string | undefined) {
+    this.#rival = rival
     this.#store = store
     this.#sessions = sessions
     this.#reader = new StrongReader(store, FOLDERS.kv, signal)
@@ -102,6 +72,11 @@ export class StrongKv implements Watchable<KvEntry> {
    * @throws {HearsayError} The errors of the strong store.
    */
   transact(steps: readonly KvOperation[]): Promise<Outcome> {
+    const rival = steps.some(({ verb }) => verb === 'lock') ? this.#rival() : undefined
+    if (rival !== undefined)
+      return Promise.reject(
+        new ConsulError(503, `no lock was granted, because ${rival} has another strong store: run "hearsay doctor"`),
+      )
     const startedAt = performance.now()
     const key = steps[0]?.key ?? ''
     const run = (): Promise<Outcome> =>

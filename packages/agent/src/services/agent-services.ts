@@ -10,8 +10,8 @@ import { type Change, Registry, type RegistryContext } from './registry.ts'
  * `agent.services`: the services and health checks of this agent, which it publishes to the catalog.
  *
  * A change takes effect as soon as you call the method. The returned promise resolves once the change is saved in the
- * `dataDir` and the `strongStore`, if they are configured. If saving fails, the promise rejects with `ERR_FILE`,
- * `ERR_DISK_FULL` or `ERR_UNAVAILABLE`, but the change stays in effect and the agent keeps trying. A change that is
+ * `dataDir` and the `strongStore`, if they are configured. If saving fails, the promise rejects with
+ * `ERR_OUTCOME_UNKNOWN`: the change stays in effect and the agent keeps trying. A change that is
  * rejected with `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED` has no effect.
  *
  * @example

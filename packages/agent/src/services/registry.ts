@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Finding, Logger, NodeWarning } from 'hearsay'
-import { errorMessage } from 'hearsay-common'
+import { type Finding, HearsayError, type Logger, type NodeWarning } from 'hearsay'
+import { errorMessage, plural } from 'hearsay-common'
 import { catalogHooks } from 'hearsay/unstable/admin'
 import type { Catalog, HealthStatus } from 'hearsay/plugins'
 import { bootId, monotonicMs } from '../boot.ts'
@@ -87,7 +87,14 @@ export class Registry {
     const { nodeName, catalog, options, log } = context
     this.#context = context
     const tls = new CheckTls(options.checkTls, log)
-    context.faultSources?.push(() => tls.findings())
+    context.faultSources?.push(
+      () => tls.findings(),
+      () => {
+        const message = `the saved registrations of ${plural(this.#unrestored.size, 'service')} do not fit beside the configured ones`
+        const advice = 'Remove some services, and run "hearsay reload": nothing has been deleted'
+        return this.#unrestored.size > 0 ? [{ code: 'ERR_TOO_LARGE', message, advice }] : []
+      },
+    )
     this.#host = {
       nodeName,
       bootId: bootId(),
@@ -129,19 +136,32 @@ export class Registry {
    * check's saved status.
    */
   restore(configured: Definitions, nodeMeta: NodeMeta): void {
-    const records = this.#context.saved?.records ?? new Map<string, unknown>()
-    const saved = <T>(kind: string): T[] =>
-      [...records].flatMap(([key, value]) => (key.startsWith(kind) ? [value as T] : []))
-    const add = (services: readonly LocalService[], checks: readonly Check[], isConfigured: boolean): void => {
-      const run = (check: Check): RunningCheck =>
-        new RunningCheck(check, isConfigured, this.#host, records.get(`state/${check.id}`) as SavedState | undefined)
-      const entries: Entries = {
-        services: new Map(services.map((service) => [service.id, { service, isConfigured }])),
-        checks: new Map(checks.map((check) => [check.id, run(check)])),
-      }
-      this.#commit(entries, isConfigured ? { nodeMeta } : {})
+    this.#add(configured.services, configured.checks, { nodeMeta })
+    this.#restoreSaved([...(this.#context.saved?.records ?? [])])
+    this.#startSaving()
+    catalogHooks(this.#context.catalog).onReturn(() => {
+      for (const check of this.#checks.values()) check.discardCrashedStatus()
+      this.#publishBatch()
+    })
+  }
+
+  /** Adds services and checks with their saved status. With `configured`, they come from the configuration. */
+  #add(services: readonly LocalService[], checks: readonly Check[], configured?: { nodeMeta: NodeMeta }): void {
+    const isConfigured = configured !== undefined
+    const run = (check: Check): RunningCheck => {
+      const state = this.#context.saved?.records.get(`state/${check.id}`) as SavedState | undefined
+      return new RunningCheck(check, isConfigured, this.#host, state)
     }
-    add(configured.services, configured.checks, true)
+    const entries: Entries = {
+      services: new Map(services.map((service) => [service.id, { service, isConfigured }])),
+      checks: new Map(checks.map((check) => [check.id, run(check)])),
+    }
+    this.#commit(entries, configured ?? {})
+  }
+
+  #restoreSaved(records: readonly (readonly [string, unknown])[]): void {
+    const saved = <T>(kind: string): T[] =>
+      records.flatMap(([key, value]) => (key.startsWith(kind) ? [value as T] : []))
     const services = new Map(saved<LocalService>('service/').map((service) => [service.id, service]))
     const checksOf = groupByService(saved<Check>('check/').filter(({ id }) => !this.#checks.has(id)))
     for (const id of new Set([...checksOf.keys(), ...services.keys()])) {
@@ -150,26 +170,21 @@ export class Registry {
       const service = isPresent ? undefined : services.get(id)
       if (!isPresent && service === undefined) continue // it was removed from the configuration
       try {
-        add(service ? [service] : [], checks, false)
+        this.#add(service ? [service] : [], checks)
       } catch (error) {
         const maintenance = checks.filter(({ type }) => isPresent && type === 'maintenance')
-        add([], maintenance, false) // it always fits
+        this.#add([], maintenance) // it always fits
         const keys = checks.flatMap((check) =>
           maintenance.includes(check) ? [] : [`check/${check.id}`, `state/${check.id}`],
         )
         this.#unrestored.set(id, service ? [`service/${id}`, ...keys] : keys)
         const what = service ? `service "${id}"` : `checks of ${id ? `service "${id}"` : 'the node'}`
-        const message = `could not restore the saved ${what}: ${errorMessage(error)}. Nothing was deleted: make room and restart the agent`
+        const message = `could not restore the saved ${what}: ${errorMessage(error)}. Nothing was deleted: make room and reload the agent`
         const { code = 'ERR_INTERNAL' } = error as Partial<NodeWarning>
         this.#context.log.error({ code }, message)
         this.#context.warn({ code, message })
       }
     }
-    this.#startSaving()
-    catalogHooks(this.#context.catalog).onReturn(() => {
-      for (const check of this.#checks.values()) check.discardCrashedStatus()
-      this.#publishBatch()
-    })
   }
 
   #startSaving(): void {
@@ -196,6 +211,9 @@ export class Registry {
     const removedServices = [...this.#services].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
     const removedChecks = [...this.#checks].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
     this.apply({ ...definitions, removedServices, removedChecks, isConfigured: true, nodeMeta, onAccepted })
+    const waiting = new Set([...this.#unrestored.values()].flat())
+    this.#unrestored.clear()
+    this.#restoreSaved([...(this.#context.saved?.records ?? [])].filter(([key]) => waiting.has(key)))
   }
 
   /**
@@ -231,10 +249,13 @@ export class Registry {
     this.#journal?.set(`state/${id}`, check && { ...check.saved, listedUntil })
   }
 
-  /** Resolves when all changes are published and durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
+  /** Resolves when all changes are published and durable. @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` */
   async flushed(): Promise<void> {
     if (this.#unpublished.size > 0) await nextTurn().then(() => this.#publishBatch())
-    await this.#journal?.flushed()
+    await this.#journal?.flushed().catch((cause: unknown) => {
+      const message = `the change is in effect, but a restart undoes it until the agent has saved it: ${errorMessage(cause)}`
+      throw new HearsayError('ERR_OUTCOME_UNKNOWN', message, { cause })
+    })
     await this.#context.confirmed?.()
   }
 

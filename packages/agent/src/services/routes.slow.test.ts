@@ -57,7 +57,7 @@ describe.concurrent('the routes of the agent’s services', () => {
     await agent.services.register({ name: 'saved' })
     rmSync(join(dataDir, '.services'))
     mkdirSync(join(dataDir, '.services'))
-    await expect(agent.services.register({ name: 'web' })).rejects.toMatchObject({ code: 'ERR_FILE' })
+    await expect(agent.services.register({ name: 'web' })).rejects.toMatchObject({ code: 'ERR_OUTCOME_UNKNOWN' })
     expect(agent.node.findings()).toMatchObject([{ code: 'ERR_FILE' }])
     rmSync(join(dataDir, '.services'), { recursive: true })
     await waitUntil('the finding is gone', () => agent.node.findings().length === 0)

@@ -62,7 +62,9 @@ export class RunningCheck {
   constructor(definition: Check, isConfigured: boolean, host: CheckHost, saved: SavedState | undefined) {
     const state = (saved ?? definition) as Partial<SavedState>
     const { status = 'critical', output = '', bootId = host.bootId, ttlEndsAt, listedUntil } = state
-    const isStale = bootId !== host.bootId || (listedUntil ?? Infinity) <= monotonicMs()
+    // The agent cannot run a TTL check itself, so a report stands until its TTL ends, as in Consul.
+    const isUnlisted = definition.type !== 'ttl' && (listedUntil ?? Infinity) <= monotonicMs()
+    const isStale = bootId !== host.bootId || isUnlisted
     const hasExpired = definition.type === 'ttl' && (ttlEndsAt ?? Infinity) < monotonicMs()
     const lapsed = isStale ? UNVERIFIED : hasExpired ? this.#expired(output) : undefined
     this.definition = definition

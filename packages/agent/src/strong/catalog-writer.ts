@@ -88,14 +88,14 @@ export class CatalogWriter {
   }
 
   /**
-   * Resolves when all changes made so far are in the store. @throws {HearsayError} `ERR_UNAVAILABLE` or `ERR_CLOSED`
+   * Resolves when all changes made so far are in the store. @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` or `ERR_CLOSED`
    */
   async confirmed(): Promise<void> {
     const version = this.#version
     this.#waiters.notify()
     if (await this.#waiters.wait(() => this.#confirmedVersion >= version, { timeoutMs: CONFIRM_TIMEOUT_MS })) return
     const message = `the change is in effect, but consistent reads may not see it yet; the agent keeps trying to copy it to the strong store: ${errorMessage(this.#problem)}`
-    throw new HearsayError('ERR_UNAVAILABLE', message)
+    throw new HearsayError('ERR_OUTCOME_UNKNOWN', message)
   }
 
   /**

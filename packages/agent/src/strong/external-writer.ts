@@ -35,7 +35,7 @@ export async function copyExternalNodes(
  * Applies `edit` to the strong store's entry for an external node. Uses compare-and-swap, because several agents can
  * change the node concurrently.
  *
- * @throws {HearsayError} `ERR_UNAVAILABLE`; the errors of `edit`.
+ * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN`; the errors of `edit`.
  */
 export async function writeExternalNode(
   store: StrongStore,
@@ -59,6 +59,6 @@ export async function writeExternalNode(
     if (!(cause instanceof HearsayError)) throw cause
     const problem = signal.aborted ? 'no response' : cause.message
     const message = `the change is in effect, but consistent reads may not see it; repeat the request, because the strong store did not confirm it: ${problem}`
-    throw new HearsayError('ERR_UNAVAILABLE', message, { cause })
+    throw new HearsayError('ERR_OUTCOME_UNKNOWN', message, { cause })
   }
 }

@@ -1,5 +1,6 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
+import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, type SecureContextOptions, type Server } from 'node:tls'
 import { HearsayError } from '../error-classes.ts'
 import { errorMessage } from '../errors.ts'
@@ -90,6 +91,26 @@ export function withCurrentAuthorities<T extends Pick<Credentials, 'ca' | 'conte
     return ca === previous.ca ? previous : { ...previous, ca, context: createTlsContext({ ...previous, ca }) }
   } catch {
     return previous
+  }
+}
+
+/** A peer is verified only in its handshake, so all connections must be made again when a CA is removed. */
+export class VerifiedSockets {
+  readonly #sockets = new Set<Socket>()
+  #authorities: readonly string[] = []
+
+  add<T extends Socket>(socket: T): T {
+    this.#sockets.add(socket)
+    return socket.once('close', () => this.#sockets.delete(socket))
+  }
+
+  /** Closes all sockets if `credentials` lacks a CA that the previous ones had. */
+  trust(credentials: Credentials): Credentials {
+    const authorities = (credentials.ca ?? '').split(/(?=-----BEGIN)/)
+    if (this.#authorities.some((old) => !authorities.includes(old)))
+      for (const socket of this.#sockets) socket.destroy()
+    this.#authorities = authorities
+    return credentials
   }
 }
 

@@ -57,8 +57,10 @@ export function eventLog(logger: Logger): Plugin {
       let joinedAt = Number.POSITIVE_INFINITY
       void context.joined.then(() => (joinedAt = context.host.now()))
       context.membership.serf.on('join', ({ member: { node, peer } }) => {
-        if (isVisitor(node))
-          limited.info({ visitor: node, address: context.membership.addressOf(peer) }, 'visitor joined')
+        if (!isVisitor(node)) return
+        const publicKey = context.trust?.publicKeyOf(node)
+        const address = context.membership.addressOf(peer)
+        limited.info({ visitor: node, address, ...(publicKey !== undefined && { publicKey }) }, 'visitor joined')
       })
       context.onEvent((baseEvent) => {
         const event = baseEvent as NodeEvent

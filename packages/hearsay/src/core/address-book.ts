@@ -1,4 +1,4 @@
-import { formatHostPort, formatIp, normalizeIp, parseIp } from 'hearsay-common'
+import { formatHostPort, formatIp, isLoopback, normalizeIp, parseIp, sameBytes } from 'hearsay-common'
 import type { PeerId } from './env.ts'
 
 /** The IP address and port on which a peer listens. */
@@ -61,6 +61,12 @@ export class AddressBook {
   /** Returns the peer's IP address as text, for use with a socket. */
   hostOf(peer: PeerId): string {
     return this.#hosts[peer] ?? ''
+  }
+
+  /** Returns whether two peers have the same IP address, or both a loopback address. */
+  isSameHost(a: PeerId, b: PeerId): boolean {
+    const [one, other] = [this.addressOf(a).ip, this.addressOf(b).ip]
+    return sameBytes(one, other) || (isLoopback(one) && isLoopback(other))
   }
 
   /** Returns the peer's address as `host:port`, for display. */

@@ -1,4 +1,4 @@
-import { type NodeWarning, randomInt, sameBytes } from 'hearsay-common'
+import { isVisitor, type NodeWarning, randomInt, sameBytes } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type {
   MemberGoneEvent,
@@ -52,6 +52,7 @@ interface Group {
   readonly advertised: Uint8Array
   /** Whether a quarantine separates this node from the group's members. */
   readonly isExcluded: boolean
+  readonly hasVisitors: boolean
   readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
@@ -69,6 +70,7 @@ const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, a
  * unless the older member proves that it is still running.
  */
 export class MemberDirectory {
+  readonly exclusionListeners: ((peer: PeerId) => void)[] = []
   readonly #owner: DirectoryOwner
   readonly #mounted: { readonly protocol: Protocol; readonly notify: (event: PeerEvent) => void }[] = []
   /** Maps each peer id to the latest instance at that address, whether or not the instance is live. */
@@ -144,11 +146,12 @@ export class MemberDirectory {
     const instance = member && this.#liveAt(member.peer)
     if (member === undefined || instance?.name !== name || instance.group?.isExcluded === isExcluded) return
     const before = this.#leaveGroup(instance)
-    const after = this.#groupFor(before.advertised, isExcluded)
+    const after = this.#groupFor(before.advertised, name)
     instance.group = after
     instance.index = after.peers.push(instance.peer) - 1
     if (isExcluded) this.#notify(before, { type: 'member-gone', member: { ...member, state: 'dead' } }, after)
     else this.#notify(after, { type: 'member-joined', member }, before)
+    if (isExcluded) for (const listener of this.exclusionListeners) listener(member.peer)
   }
 
   /**
@@ -263,7 +266,7 @@ export class MemberDirectory {
 
   #add(member: MemberView, { instance: id, location, protocols }: Trailer): void {
     const { node: name, peer } = member
-    const group = this.#groupFor(protocols, this.#excluded.has(name))
+    const group = this.#groupFor(protocols, name)
     const previous = this.#byPeer[peer]
     if (previous !== undefined) this.#senders.delete(previous.id)
     while (this.#byPeer.length < peer) this.#byPeer.push(undefined) // a gap would turn the array into a hash table
@@ -302,9 +305,12 @@ export class MemberDirectory {
       if (versions.has(protocol.id) && except?.versions.has(protocol.id) !== true) notify(event)
   }
 
-  #groupFor(advertised: Uint8Array, isExcluded: boolean): Group {
+  #groupFor(advertised: Uint8Array, name: string): Group {
+    const isExcluded = this.#excluded.has(name)
+    const hasVisitors = isVisitor(name)
     const known = this.#groups.find(
-      (group) => group.isExcluded === isExcluded && sameBytes(group.advertised, advertised),
+      (group) =>
+        group.isExcluded === isExcluded && group.hasVisitors === hasVisitors && sameBytes(group.advertised, advertised),
     )
     if (known !== undefined) return known
     const remote = readProtocols(advertised)
@@ -313,6 +319,7 @@ export class MemberDirectory {
     for (const { protocol } of this.#mounted) {
       const theirs = remote.get(protocol.id)
       if (theirs === undefined || (isExcluded && protocol.bypassesQuarantine !== true)) continue
+      if (hasVisitors && protocol.excludesVisitors === true) continue
       const mismatch = findMismatch(protocol, theirs)
       if (mismatch === undefined) versions.set(protocol.id, Math.min(protocol.version, theirs.version))
       else mismatches.set(protocol.id, mismatch)
@@ -320,6 +327,7 @@ export class MemberDirectory {
     const group = {
       advertised,
       isExcluded,
+      hasVisitors,
       isReceiver: remote.has(TUNNEL_PROTOCOL.id),
       versions,
       mismatches,

@@ -301,6 +301,11 @@ export interface PluginMembership {
   peerOf(name: string): PeerId | undefined
   /** Returns a peer's address as `host:port`. */
   addressOf(peer: PeerId): string
+  /**
+   * @internal Returns whether two peers are on one host. Only then does a refused connection prove that a process has
+   *   exited: between hosts, a firewall that rejects connections looks the same.
+   */
+  isSameHost(a: PeerId, b: PeerId): boolean
   /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   /**
@@ -317,6 +322,8 @@ export interface PluginMembership {
    * see the member. The member stays hidden even if it restarts. Do not call this method from a layer's handler.
    */
   exclude(name: string, isExcluded: boolean): void
+  /** @internal Calls `listener` when a member is hidden by {@link exclude}. */
+  onExcluded(listener: (peer: PeerId) => void): void
   /** Returns whether this node has quarantined a peer, or that peer has quarantined this node. */
   isExcluded(peer: PeerId): boolean
   /**

@@ -1,6 +1,6 @@
 import { VISITOR_PREFIX } from 'hearsay-common'
 import { expect, it } from 'vitest'
-import { store } from '../plugins.ts'
+import { shardedMap, store } from '../plugins.ts'
 import { virtualNetwork } from '../testing/index.ts'
 
 async function start(size: number) {
@@ -69,4 +69,25 @@ it.each([false, true])('gives a visitor the new key of a rotation (strict: %s)',
   await net.settle(rotate())
   expect(visitor.keys.ring).toEqual(app.keys.ring)
   if (strict) expect(Object.keys(app.publicKeys())).toContain(visitor.name) // so that it can be revoked
+})
+
+// regression: visitor-owns-keys-and-escapes-revocation
+it('gives a visitor no keys and no vote, whatever it runs, and revokes it by name after it has gone', async () => {
+  const net = virtualNetwork({ seed: 1, strict: true, plugins: [shardedMap()] })
+  const open = (name: string) => net.createNode({ name, join: ['a', 'b'], partition: { expected: 2 } })
+  const [a, b] = [await open('a'), await open('b')]
+  const maps = [a, b].map((node) => node.shardedMap('sessions'))
+  await net.settle(Promise.all(Array.from({ length: 40 }, (_, i) => maps[0]?.set(`session-${i}`, i))))
+  const visitor = await open(`${VISITOR_PREFIX}ops`)
+  visitor.shardedMap('sessions', { weight: 1000 })
+  await net.advance(30_000)
+  const owned = [a, b].reduce(
+    (sum, node) => sum + ((node.stats() as { rings?: { keys: number }[] }).rings?.[0]?.keys ?? 0),
+    0,
+  )
+  expect([owned, a.partition?.view.members]).toEqual([40, 2])
+  await net.settle(visitor.leave())
+  await net.advance(30_000)
+  await net.settle(a.revoke(visitor.name, { operatorKey: net.operator.privateKey }))
+  expect(a.revocations()).toHaveLength(1)
 })

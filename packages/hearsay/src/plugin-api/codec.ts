@@ -34,7 +34,7 @@ export interface Codec<T> {
 
 /**
  * The built-in codecs. `'structured'` preserves primitives, arrays, plain objects, `Uint8Array`s, `Date`s, `Map`s and
- * `Set`s. It rejects any other value with `ERR_NOT_PLAIN`. A `Buffer` arrives as a `Uint8Array`.
+ * `Set`s. It rejects any other value with `ERR_NOT_PLAIN`.
  */
 export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 

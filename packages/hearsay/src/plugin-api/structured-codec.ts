@@ -13,16 +13,33 @@ const NATIVE_TEXT_LENGTH = 128
 
 const COLLISIONS = 'too many numbers in a Set or a Map have the same hash'
 
+/** A browser has no `Buffer`, and gets a `Uint8Array` instead. */
+const NODE_BUFFER = Reflect.get(globalThis, 'Buffer') as
+  | { isBuffer(value: unknown): boolean; from(buffer: ArrayBufferLike, offset: number, length: number): Uint8Array }
+  | undefined
+
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** The type tags. The first byte of an encoded value is either a type tag or an index into `CONSTANTS`. */
-const TYPES = { integer: 4, double: 5, text: 6, bytes: 7, array: 8, object: 9, date: 10, bigint: 11, map: 12, set: 13 }
+const TYPES = {
+  integer: 4,
+  double: 5,
+  text: 6,
+  bytes: 7,
+  array: 8,
+  object: 9,
+  date: 10,
+  bigint: 11,
+  map: 12,
+  set: 13,
+  buffer: 14,
+}
 const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
 
 /**
  * Encodes a value so that {@link decodeStructured} returns an equal value. It throws for an unsupported type, such as a
- * class instance, which JSON would silently change. Symbol keys, and extra properties of collections, are not encoded.
+ * class instance or a symbol key, which JSON would silently change. Extra properties of collections are not encoded.
  *
  * @throws {HearsayError} `ERR_NOT_PLAIN`
  * @example
@@ -94,6 +111,8 @@ function write(value: unknown, into: ByteWriter, nesting: number): void {
 function writeObject(value: object, into: ByteWriter, nesting: number): void {
   if (isPlainObject(value) && !Array.isArray(value)) {
     const names = Object.keys(value)
+    if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key)))
+      throw unsupported('a property whose key is a symbol')
     into.byte(TYPES.object)
     into.integer(names.length)
     for (const name of names) {
@@ -101,7 +120,7 @@ function writeObject(value: object, into: ByteWriter, nesting: number): void {
       write(Reflect.get(value, name), into, nesting)
     }
   } else if (isUint8Array(value)) {
-    into.byte(TYPES.bytes)
+    into.byte(NODE_BUFFER?.isBuffer(value) === true ? TYPES.buffer : TYPES.bytes)
     into.bytes(value)
   } else if (Array.isArray(value) && isDirectInstance(value)) writeItems(TYPES.array, value, into, nesting)
   else if (isBuiltIn(value, 'Date', Date.prototype, 'getTime')) {
@@ -180,6 +199,10 @@ function readObject(type: number, from: ByteReader, nesting: number, usage: Usag
   switch (type) {
     case TYPES.bytes:
       return from.bytes('a byte array')
+    case TYPES.buffer: {
+      const bytes = from.bytes('a byte array')
+      return NODE_BUFFER?.from(bytes.buffer, bytes.byteOffset, bytes.length) ?? bytes
+    }
     case TYPES.array:
       return readItems(from, nesting, usage)
     case TYPES.object:

@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../../../hearsay/src/features/rpc/index.ts'
 import { createNode, type HearsayNode } from 'hearsay'
 import { type Ring, ring, shardedMap } from 'hearsay/plugins'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -116,7 +117,7 @@ describe('hearsay ring', () => {
   it('exits with 4 and names a member that gives no valid answer', async () => {
     const node = await createNode({ name: 'odd', bind: '127.0.0.1:0', join: agent.node.address })
     nodes.push(node)
-    node.handle('hearsay.ring.describe', () => 'nonsense')
+    node.handle('hearsay.ring.describe', () => 'nonsense', { [BUILT_IN]: true } as object)
     await waitUntil('the agent knows the member', () => agent.node.member('odd') !== undefined)
     const expected = { code: 4, stdout: expect.stringContaining('carts'), stderr: expect.stringContaining('from: odd') }
     expect(await run([])).toMatchObject(expected)

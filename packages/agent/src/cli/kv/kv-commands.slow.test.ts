@@ -32,6 +32,11 @@ function kv(commandLine: string, environment?: CliEnvironment): Promise<ProgramR
 }
 
 describe('hearsay kv', () => {
+  it('stores a value that begins with a dash', async () => {
+    expect([(await kv('put opts -Xmx512m --flags 1')).code, (await kv('get opts')).stdout]).toEqual([0, '-Xmx512m'])
+    for (const line of ['put opts v --flgas 1', 'put --recurse opts']) expect((await kv(line)).code).toBe(2)
+  })
+
   it('reads, writes and deletes keys', async () => {
     for (const command of ['put /x/../a?b 1', 'cas x/c/d 0 2']) expect((await kv(command)).code).toBe(0)
     expect((await kv('get x/../a?b')).stdout).toBe('1')

@@ -39,10 +39,24 @@ export function writeCommands(): Record<'put' | 'cas' | 'del', Command> {
     .option('--cas <INDEX>', 'delete only if this is the ModifyIndex of the key; needs a strong store', digits)
     .action((key: string, options: WriteOptions) => write(key, undefined, options))
   return {
-    put: examples(addClientOptions(put), ['hearsay kv put app/color blue', 'hearsay kv put app/config @config.json']),
-    cas: examples(addClientOptions(cas), ['hearsay kv cas app/owner 0 web-1', 'hearsay kv cas app/owner 17 web-2']),
+    put: examples(addClientOptions(allowDashInValue(put)), [
+      'hearsay kv put app/color blue',
+      'hearsay kv put app/config @config.json',
+    ]),
+    cas: examples(addClientOptions(allowDashInValue(cas)), [
+      'hearsay kv cas app/owner 0 web-1',
+      'hearsay kv cas app/owner 17 web-2',
+    ]),
     del: examples(addClientOptions(del), ['hearsay kv del app/color', 'hearsay kv del app/ --recurse']),
   }
+}
+
+/** A value may begin with a dash, as in `-Xmx512m`. A misspelled option is still an argument too many, or the key. */
+function allowDashInValue(command: Command): Command {
+  return command.allowUnknownOption().hook('preAction', () => {
+    const [key = ''] = command.args
+    if (key.startsWith('-')) throw new CliError(EXIT.usage, `unknown option '${key}'; write such a key as /${key}`)
+  })
 }
 
 async function write(key: string, body: Buffer | undefined, options: WriteOptions): Promise<void> {

@@ -1,5 +1,6 @@
 import { SocketBudget } from 'hearsay-common/io'
 import { socketShare } from 'hearsay-common/node'
+import { ConcurrencyLimit } from '../../concurrency-limit.ts'
 import { formatGoDuration } from '../../consul/go-duration.ts'
 import { TurnQueue } from '../../turn-queue.ts'
 import { setDeadline } from '../deadline.ts'
@@ -27,15 +28,19 @@ export class ProbeScheduler {
   readonly #due = new TurnQueue(STARTS_PER_TURN)
   readonly #running = new Set<Promise<unknown>>()
   readonly #loaded = new Map<string, Promise<Probe>>()
-  readonly #budget = new SocketBudget(LIMITS, () => 0, socketShare('checks'))
+  readonly #budget: SocketBudget
+  /** Runs the probes again that had to make room, and lets them finish. */
+  readonly #retries: ConcurrencyLimit
   readonly #tls: CheckTls
   readonly #ownerOf: (check: Check) => string
 
   /**
    * @param ownerOf - Returns the service that a check belongs to. When file descriptors run short, the scheduler finds
-   *   the service that is running the most probes. It cancels that service's oldest probe.
+   *   the service that is running the most probes. It cancels that service's oldest probe, and queues it to run again.
    */
-  constructor(tls: CheckTls, ownerOf: (check: Check) => string = () => '') {
+  constructor(tls: CheckTls, ownerOf: (check: Check) => string = () => '', maxRunning: number = socketShare('checks')) {
+    this.#budget = new SocketBudget(LIMITS, () => 0, Math.ceil(maxRunning / 2))
+    this.#retries = new ConcurrencyLimit(Math.ceil(maxRunning / 2))
     this.#tls = tls
     this.#ownerOf = ownerOf
   }
@@ -55,7 +60,7 @@ export class ProbeScheduler {
     }
     const run = (): void => {
       controller = new AbortController()
-      const running: Promise<void> = this.#run(check, controller)
+      const running: Promise<void> = this.#run(check, controller.signal)
         .then(finish)
         .finally(() => this.#running.delete(running))
       this.#running.add(running)
@@ -74,21 +79,29 @@ export class ProbeScheduler {
     await Promise.all(this.#running)
   }
 
-  async #run(check: Check, controller: AbortController): Promise<CheckResult> {
+  async #run(check: Check, stopped: AbortSignal): Promise<CheckResult> {
+    const evicted = new AbortController()
+    const slot = this.#budget.add(this.#ownerOf(check), () => evicted.abort())
+    const result = await this.#probe(check, AbortSignal.any([stopped, evicted.signal]))
+    this.#budget.release(slot)
+    return evicted.signal.aborted
+      ? this.#retries.run(() => (stopped.aborted ? Promise.resolve(result) : this.#probe(check, stopped)))
+      : result
+  }
+
+  async #probe(check: Check, stopped: AbortSignal): Promise<CheckResult> {
+    const controller = new AbortController()
+    const signal = AbortSignal.any([stopped, controller.signal])
     const timeoutMs = check.timeoutMs || (check.type === 'script' ? 30_000 : 10_000)
     const cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
-    const slot = this.#budget.add(this.#ownerOf(check), (reason) =>
-      controller.abort(`stopped, because ${reason}: raise the agent's limit on open files`),
-    )
     try {
       const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
       const run = await probe
       this.#loaded.set(check.type, probe)
-      return await run(check, controller.signal, this.#tls)
+      return await run(check, signal, this.#tls)
     } catch (error) {
-      return failure(`${check.type} check`, error, controller.signal)
+      return failure(`${check.type} check`, error, signal)
     } finally {
-      this.#budget.release(slot)
       cancel()
     }
   }

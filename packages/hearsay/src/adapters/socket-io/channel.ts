@@ -1,6 +1,7 @@
 import { badOption, errorMessage, HearsayError } from 'hearsay-common'
 import { detached, safely } from 'hearsay-common/io'
 import type { Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
+import { BUILT_IN } from '../../features/rpc/index.ts'
 import type { Member } from '../../node/api.ts'
 import {
   type CallId,
@@ -125,7 +126,8 @@ export class Channel {
   }
 
   /**
-   * Publishes a command, and resolves when each server has responded or is gone.
+   * Publishes a command, and resolves when each server has responded or has stopped. It rejects if one fails before
+   * that, because it may only be unreachable, and still have clients.
    *
    * @throws {HearsayError} Throws synchronously, like {@link publish}.
    */
@@ -179,6 +181,8 @@ export class Channel {
     if (this.#node.isClosed) return call.settle(new HearsayError('ERR_CLOSED', 'the node was closed during the call'))
     for (const member of call.waiting ?? []) {
       const isDone = call.nextParts.get(member.instance) === Infinity
+      if (!isDone && this.#node.member(member.name)?.status === 'failed')
+        return call.settle(new HearsayError('ERR_MEMBER_LOST', `${member.name} failed before it had responded`))
       if (isDone || !this.#servers.isLive(member)) call.waiting?.delete(member)
     }
     if (call.waiting?.size === 0) call.settle()
@@ -193,7 +197,8 @@ export class Channel {
     const node = this.#node
     const controller = new AbortController()
     const { signal } = controller
-    node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload), { signal })
+    const options = { signal, [BUILT_IN]: true }
+    node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload), options)
     node
       .topic(this.#name, { includeOwn: false, signal })
       .on('message', (message) => this.#onMessage(message))

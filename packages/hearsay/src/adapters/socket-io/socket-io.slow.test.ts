@@ -229,7 +229,7 @@ describe('calls', () => {
     restarts: (net, { node }) => net.restart(node),
   }
 
-  describe.each(Object.entries(exits))('stop waiting for a server that %s', (_name, exit) => {
+  describe.each(Object.entries(exits))('stop waiting for a server that %s', (name, exit) => {
     it.each(['before', 'during'])('%s them', async (when) => {
       const { net, a, b, c, fetchIds } = await start({}, NEVER)
       await net.settle(fetchIds(a.io))
@@ -246,7 +246,7 @@ describe('calls', () => {
         fetchIds(a.io),
       ])
       let isSettled = false
-      void results.then(() => (isSettled = true))
+      const outcome = results.catch(() => 'failed').finally(() => (isSettled = true))
       if (exiting === undefined) await net.advance(100)
       await (exiting ?? exit(net, c))
       const isKnown = (): boolean => {
@@ -258,7 +258,9 @@ describe('calls', () => {
       await net.until(isKnown)
       await net.advance(10)
       expect(isSettled).toBe(true)
-      expect(await results).toEqual([idsOf(a, b), ['b'], expect.arrayContaining(idsOf(a, b))])
+      // A failed server may only be unreachable, and still have clients.
+      const hasFailed = name === 'crashes' || name === 'loses power'
+      expect(await outcome).toEqual(hasFailed ? 'failed' : [idsOf(a, b), ['b'], expect.arrayContaining(idsOf(a, b))])
       expect(await net.settle(fetchIds(a.io), 20)).toEqual(idsOf(a, b))
     })
   })

@@ -1,4 +1,5 @@
 import { checkOptions, positiveNumbers } from 'hearsay-common'
+import type { PeerId } from '../../core/env.ts'
 import type { RuntimeEvent } from '../../core/event.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
@@ -48,7 +49,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const mounted = context.mount(INVALIDATION_PROTOCOL, (env, peers) => {
         const isReady = (): boolean => state.isReady && peers.incompatible.length === 0
         const isStrict = context.trust !== undefined
-        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady, isStrict })
+        const isLocal = (peer: PeerId): boolean => membership.isSameHost(membership.self, peer)
+        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady, isStrict, isLocal })
       })
       const { layer } = mounted
       /** The caches that have invalidations waiting for Redis. */

@@ -325,6 +325,23 @@ describe('a node that joins', () => {
     const late = await start('late', a.name)
     expect(summary(await net.settle(late.catalog.discover('db')))).toBe('n1/db passing')
   })
+
+  it('is not declared ready by a member that has only just heard of an owner', async () => {
+    const { net, start, a } = await cluster(2)
+    const owner = await net.createNode({ name: 'owner', plugins: [catalog()] })
+    owner.catalog.register({ name: 'web', meta: { pad: 'x'.repeat(4000) } })
+    await net.settle(owner.join(a.address))
+    const repairs = [net.drop('tcp', [owner], undefined), net.drop('tcp', undefined, [owner])]
+    const seen = follow((await start('late', a.name)).catalog.watch('web'))
+    await net.advance(8000)
+    expect(seen).toEqual([])
+    await net.advance(8000)
+    expect(a.findings()).toContainEqual(
+      expect.objectContaining({ message: expect.stringMatching(/services of owner/) }),
+    )
+    for (const repair of repairs) repair()
+    await net.until(() => seen.at(-1) === 'owner/web passing', 60_000)
+  })
 })
 
 describe('an external node', () => {

@@ -55,6 +55,13 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
       let isClosed = false
       context.hook('start', () => void context.joined.then(() => isClosed || context.run(() => layer.onJoined())))
       context.hook('closing', () => void (isClosed = true))
+      context.diagnose(() =>
+        layer.unreadable.slice(0, 5).map((name) => ({
+          code: 'ERR_NOT_CAUGHT_UP',
+          message: `the catalog lacks the services of ${name}, which is alive but does not send them`,
+          advice: `check that TCP connections to it are allowed: run "hearsay reach ${name}"`,
+        })),
+      )
       context.stats(() => {
         const { table, restarting } = listing
         const instances = { passing: 0, warning: 0, critical: 0 }

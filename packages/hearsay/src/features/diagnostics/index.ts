@@ -7,7 +7,7 @@ import { queryEngine } from '../serf/index.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { JoinRefusals } from './join-refusals.ts'
 import { MemberHistoryLog } from './member-history-log.ts'
-import { describeNode, handleDiagnosticQueries, REPORT, respondWithReport } from './responders.ts'
+import { describeNode, handleDiagnosticQueries, recover, REPORT, respondWithReport } from './responders.ts'
 
 export type { Diagnosis } from './diagnosis.ts'
 export type * from './history-api.ts'
@@ -33,11 +33,17 @@ export function diagnostics(): Plugin<DiagnosticsApi> {
       const queries = context.use(queryEngine())
       const refusals = new JoinRefusals(context)
       const history = recordHistory(context, refusals)
-      handleDiagnosticQueries(queries, context, history, context.use(partition()).partition)
+      const voting = context.use(partition()).partition
+      handleDiagnosticQueries(queries, context, history, voting)
       // Not during setup, because that would install rpc early, and change the order of the leave hooks.
       context.hook('start', () => {
         context.use(rpc()).handle(REPORT, (payload) => respondWithReport(context, history, payload))
         context.use(rpc()).handle(VISITOR_METHODS.node, (_payload, { from }) => describeNode(context, from))
+        context
+          .use(rpc())
+          .handle(VISITOR_METHODS.recover, (action, { from }) => recover(context, voting, action, from), {
+            codec: 'text',
+          })
       })
       return { diagnosis: new Diagnosis(context, queries, history, refusals) }
     },

@@ -2,6 +2,7 @@ import { decodeUtf8, encodeUtf8, HearsayError, isVisitor, MAX_DESCRIBED } from '
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
+import { log } from '../../plugin-api/context.ts'
 import type { Partition } from '../partition/index.ts'
 import type { QueryEngine } from '../serf/index.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
@@ -72,6 +73,22 @@ export function describeNode({ node }: PluginContext, caller: string): string {
     finding.code === 'ERR_NO_SEED' ? { ...finding, message: 'it is waiting for its seeds' } : finding,
   )
   return JSON.stringify({ findings: findings.slice(0, MAX_DESCRIBED), gone: gone.slice(0, MAX_DESCRIBED) })
+}
+
+/** Runs `hearsay bootstrap` or `hearsay forget-missing` for a visitor, and returns its result. */
+export function recover(
+  context: PluginContext,
+  partition: Partition | undefined,
+  action: string,
+  caller: string,
+): string {
+  if (!isVisitor(caller)) throw new HearsayError('ERR_UNSUPPORTED', 'a node takes this request only from visitors')
+  if (action === 'bootstrap') return JSON.stringify({ started: context.node.bootstrap() })
+  if (action !== 'forget-missing' || partition === undefined) return '{}'
+  const forgotten = partition.view.missing.slice(0, MAX_DESCRIBED)
+  log(context, { visitor: caller, forgotten }, 'a visitor has declared the missing voters gone')
+  partition.forgetMissing()
+  return JSON.stringify({ forgotten })
 }
 
 function buildSurvey(

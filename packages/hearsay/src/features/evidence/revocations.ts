@@ -1,5 +1,14 @@
 import { concatBytes } from '@noble/hashes/utils.js'
-import { checkOptions, checkString, errorMessage, HearsayError, plural, toHex } from 'hearsay-common'
+import {
+  BoundedMap,
+  checkOptions,
+  checkString,
+  errorMessage,
+  HearsayError,
+  isVisitor,
+  plural,
+  toHex,
+} from 'hearsay-common'
 import { formatPublicKey } from '../../node/identity.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -13,6 +22,7 @@ import type { Spreader } from './proofs.ts'
 import { idOf } from './protocol/proof.ts'
 
 const MAX_REVOCATIONS = 16_384
+const MAX_VISITORS = 256
 const RETRY_MS = 10_000
 /** The method with which a leaving node passes on its revocations, and the number of them in one request. */
 const HANDOVER = { method: 'hearsay.revocations', batch: 128 }
@@ -35,6 +45,8 @@ export class Revocations {
   readonly #queries: QueryEngine
   readonly #path: string | undefined
   readonly #byId = new Map<string, Revocation>()
+  /** The public keys of the latest visitors, by name. A visitor is removed from the member list within seconds. */
+  readonly #visitors = new BoundedMap<string, string | undefined>(MAX_VISITORS)
   #saving: Promise<void> = Promise.resolve()
   #savedCount = 0
   #isRetrying = false
@@ -50,6 +62,9 @@ export class Revocations {
     this.#queries.handle(NOTICE, (payload) => void this.receive(payload))
     context.diagnose(() => (trust.isRevoked(trust.publicKey) ? [REVOKED] : []))
     context.use(rpc()).handle(HANDOVER.method, (batch) => this.#takeOver(batch))
+    context.membership.serf.on('join', ({ member: { node } }) => {
+      if (isVisitor(node)) this.#visitors.set(node, trust.publicKeyOf(node))
+    })
     context.hook('drain', (drain) => this.#handOver(drain))
     context.hook('close', () => this.#saving)
     if (this.#path !== undefined) this.#load(this.#path)
@@ -145,7 +160,8 @@ export class Revocations {
   }
 
   #sign(target: string, operatorKey: string): string {
-    const publicKey = this.#trust.publicKeyOf(target) ?? (target.trim().startsWith('hs-') ? target.trim() : undefined)
+    const known = this.#trust.publicKeyOf(target) ?? this.#visitors.get(target)
+    const publicKey = known ?? (target.trim().startsWith('hs-') ? target.trim() : undefined)
     if (publicKey !== undefined) return signRevocation(this.#context.host.crypto, publicKey, operatorKey)
     throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${target}": pass its public key instead`)
   }

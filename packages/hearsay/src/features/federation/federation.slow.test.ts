@@ -8,10 +8,11 @@ import {
 } from '../../../../../test/features/federation/virtual-datacenters.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { catalog } from '../catalog/index.ts'
+import { BUILT_IN } from '../rpc/index.ts'
 import { decodeText } from '../../plugin-api/codec.ts'
 import type { FederatedInstances, FederationOptions } from './api.ts'
 import { federation } from './index.ts'
-import { CALL, METHODS } from './wire.ts'
+import { CALL, METHODS, OUTCOME } from './wire.ts'
 
 /** The farthest datacenter from `home` has the first name, so that an order by name is wrong. */
 const POSITIONS_MS: Readonly<Record<string, number>> = { home: 0, near: 10, far: 60 }
@@ -239,6 +240,19 @@ describe('a gateway that restarts', () => {
     expect(new Set(watches.flat().map(summary))).toEqual(new Set(['far:replicated', 'far:fetched']))
     const sizes = imports.map((all) => all.find(({ name }) => name === 'far')?.services?.size)
     expect(new Set(sizes.slice(sizes.indexOf(1)))).toEqual(new Set([1]))
+  })
+
+  test.each([0, 20_000, 400_000])('with all others, after %i ms: no service appears to be gone', async (downMs) => {
+    const { net, asker, home, far } = await start()
+    far.member.catalog.register({ name: 'web', replicate: true })
+    await net.advance(3000)
+    for (const { gateways } of [home, far]) for (const node of [gateways[0].lan, gateways[0].wan]) net.crash(node)
+    await net.advance(downMs)
+    for (const one of [home, far]) await one.restart(one.gateways[0], [])
+    const seen = [asker, home.gateways[0].lan.federation].map((one) => collect(one.watch('web', { datacenter: 'far' })))
+    await net.advance(60_000)
+    const served = seen.flat().filter(({ unavailable }) => unavailable.length === 0)
+    expect(new Set(served.map(summary))).toEqual(new Set(['far:web']))
   })
 
   /** Restarts both gateways of `far` with each other as seeds, while the member that has its services is unreachable. */
@@ -505,3 +519,22 @@ test('two LAN pools with the same datacenter name are reported', async () => {
 function randomTexts(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${i}-${Math.sin(i + 1)}-${Math.cos(i + 1)}`)
 }
+
+test('in strict mode, only a member that is certified as a gateway is one', async () => {
+  const net = virtualNetwork({ strict: true })
+  const wan = await net.createNode({ name: 'wan', profile: 'wan', label: 'wan' })
+  const refused = net.createNode({ name: 'web', plugins: [federation({ wan })] })
+  await expect(refused).rejects.toThrow(/certify the name "hearsay-gateway-web"/)
+  const member = await net.createNode({ name: 'member', plugins: [federation()] })
+  const mallory = await net.createNode({ name: 'mallory', join: 'member', plugins: [catalog()] })
+  mallory.catalog.register({ name: 'hearsay-gateway' })
+  const forged = OUTCOME.encode({ gateway: 'wan', payload: Uint8Array.of(1) })
+  for (const method of [METHODS.ping, METHODS.call])
+    mallory.handle(method, () => forged, { [BUILT_IN]: true } as object)
+  await net.advance(10_000)
+  await expect(net.settle(member.federation.request('dc1', 'count'))).rejects.toThrow(/has no gateway/)
+  const gateway = await net.createNode({ name: 'hearsay-gateway-1', join: 'member', plugins: [federation({ wan })] })
+  gateway.federation.handle('count', () => Uint8Array.of(2))
+  await net.advance(10_000)
+  expect(await net.settle(member.federation.request('dc1', 'count'))).toEqual(Uint8Array.of(2))
+})

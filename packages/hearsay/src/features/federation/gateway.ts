@@ -9,6 +9,7 @@ import { GatewayPool } from './gateway-pool.ts'
 import { Mirror, type MirrorContext, type Timing } from './mirror.ts'
 import { ScopeCache } from './scope-cache.ts'
 import { ServingGuard } from './serving.ts'
+import { BUILT_IN, type RequestHandlerOptions } from '../rpc/index.ts'
 import { WanDirectory } from './wan-directory.ts'
 import { CALL, DATACENTERS, GATEWAY_SERVICE, METHODS, OUTCOME, PULL, PULLED, type Scope } from './wire.ts'
 
@@ -76,7 +77,8 @@ export class Gateway {
       [METHODS.pull]: (payload, { signal }) => this.#pull(payload, signal, true),
       [METHODS.call]: (payload, request) => this.#call(payload, request, true),
     }
-    const handles = Object.entries(wanHandlers).map(([method, handler]) => wan.handle(method, handler))
+    const options = { [BUILT_IN]: true } as RequestHandlerOptions
+    const handles = Object.entries(wanHandlers).map(([method, handler]) => wan.handle(method, handler, options))
     this.#removeHandlers = () => handles.forEach((handle) => void handle.close())
     this.#tick()
   }

@@ -1,4 +1,4 @@
-import { checkName, checkOptions, checkText, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
+import { badOption, checkName, checkOptions, checkText, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { BoundedStream, Waiters } from 'hearsay-common/io'
 import type { Plugin } from '../../node/plugin.ts'
 import { CODEC } from '../../plugin-api/codec.ts'
@@ -14,6 +14,7 @@ import type {
   FederationStats,
 } from './api.ts'
 import { lookUp } from './failover.ts'
+import { GATEWAY_PREFIX } from './wire.ts'
 import { Gateway } from './gateway.ts'
 import type { Mirror } from './mirror.ts'
 import { checkDatacenter, checkQuery, timeoutOf, timingOf } from './options.ts'
@@ -44,6 +45,12 @@ export function federation(
   return {
     name: 'federation',
     setup(context) {
+      if (wan !== undefined && context.trust !== undefined && !context.node.name.startsWith(GATEWAY_PREFIX)) {
+        const advice = `certify the name "${GATEWAY_PREFIX}${context.node.name}" and set it as "name", or remove "wan"`
+        throw badOption(
+          `in strict mode, members trust only gateways whose name begins with "${GATEWAY_PREFIX}": ${advice}`,
+        )
+      }
       const { catalog } = context.use(catalogPlugin())
       const lan = context.use(rpc())
       const handlers = new Map<string, FederationHandler>()

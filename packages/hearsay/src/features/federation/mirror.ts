@@ -14,6 +14,7 @@ const MAX_RETRY_MS = 2000
 const MAX_BYTES = 64 * 1024 * 1024
 /** Small items cost more time and memory than their bytes suggest, so each counts as at least this much. */
 const MIN_BYTES = { entry: 2048, item: 256 }
+const MAX_ENTRIES_PER_TURN = 100
 const RTT_SAMPLES = 5
 const START: Cursor = { epoch: '', sequence: 0, base: 0 }
 
@@ -173,7 +174,9 @@ export class Mirror {
       staged.bytes += size
     }
     if (staged.bytes + (staged.isReset ? 0 : this.#bytes) > MAX_BYTES) this.#refuse(staged.isReset)
-    if (chunk.hasMore) return false
+    // A gateway's own lookups need no I/O, so a large copy would otherwise be read and applied in one turn.
+    if (staged.entries.length > MAX_ENTRIES_PER_TURN) await new Promise<void>((resolve) => host.defer(resolve))
+    if (chunk.hasMore || staged !== this.#staged) return false
     this.#staged = { isReset: false, bytes: 0, entries: [] }
     this.#confirmedAt = answeredAt - chunk.ageMs
     this.witnesses = chunk.witnesses

@@ -1,12 +1,12 @@
 import { HearsayError, KeyedListeners } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
-import type { Catalog } from '../catalog/index.ts'
+import type { Catalog, ServiceInstance } from '../catalog/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { Datacenter } from './api.ts'
 import { GatewayPool } from './gateway-pool.ts'
 import { Mirror, type MirrorContext, type Timing } from './mirror.ts'
 import { ScopeCache } from './scope-cache.ts'
-import { DATACENTERS, GATEWAY_SERVICE, MAX_DATACENTERS, METHODS, type Scope } from './wire.ts'
+import { DATACENTERS, GATEWAY_PREFIX, GATEWAY_SERVICE, MAX_DATACENTERS, METHODS, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
 /** The maximum age of the cached list of datacenters. An older list is refreshed on its next use. */
@@ -62,7 +62,7 @@ export class RemoteCatalogs {
   async list(timeoutMs: number, signal?: AbortSignal): Promise<readonly Datacenter[]> {
     const { view, isReady } = this.#catalog
     const name = view.datacenter
-    if (isReady && view.instances(GATEWAY_SERVICE).length === 0)
+    if (isReady && this.#listedGateways().length === 0)
       return [{ name, isLocal: true, state: 'current', ageMs: 0, rttMs: 0, gateways: [] }]
     const { payload } = await this.pool.call(name, METHODS.list, new Uint8Array(), {
       timeoutMs,
@@ -108,11 +108,19 @@ export class RemoteCatalogs {
 
   #gateways(datacenter: string): string[] {
     const { view, isReady } = this.#catalog
-    const gateways = view.instances(GATEWAY_SERVICE)
+    const gateways = this.#listedGateways()
     if (gateways.length > 0) return gateways.filter(({ status }) => status !== 'critical').map(({ node }) => node.name)
     if (!isReady) throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this node does not have the catalog yet')
     const message = `datacenter "${datacenter}" is unknown, because "${view.datacenter}" has no gateway`
     throw new HearsayError('ERR_NO_SUCH_DATACENTER', message)
+  }
+
+  /** Any member can register the gateways' service, but only an operator can certify a name. */
+  #listedGateways(): readonly ServiceInstance[] {
+    const listed = this.#catalog.view.instances(GATEWAY_SERVICE)
+    return this.#context.trust === undefined
+      ? listed
+      : listed.filter(({ node }) => node.name.startsWith(GATEWAY_PREFIX))
   }
 
   #startTicks(): void {

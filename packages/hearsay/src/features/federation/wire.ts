@@ -16,6 +16,8 @@ export const METHODS = {
 
 /** The service name that gateways register in their datacenter's catalog. */
 export const GATEWAY_SERVICE = 'hearsay-gateway'
+/** In strict mode, only a member whose certified name begins with this is a gateway. */
+export const GATEWAY_PREFIX = 'hearsay-gateway-'
 /** The maximum number of datacenters that a gateway tracks. */
 export const MAX_DATACENTERS = 512
 /** The maximum number of entries in one {@link Chunk}. */

@@ -1,7 +1,12 @@
 import { parseAddress } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { type Identity, type SavedVoters, type VoterLog, voterLog } from '../../plugin-api/voter-log.ts'
+import {
+  type Identity,
+  type SavedVoters,
+  type SnapshotRecords,
+  snapshotRecords,
+} from '../../plugin-api/snapshot-records.ts'
 import type { PartitionEvent } from './partition-api.ts'
 import type { VotersEvent } from './protocol/events.ts'
 
@@ -11,18 +16,13 @@ import type { VotersEvent } from './protocol/events.ts'
  */
 export class FormerVoters {
   readonly #context: PluginContext<PartitionEvent>
-  readonly #log: VoterLog
+  readonly #log: SnapshotRecords['voters']
   /** The addresses that have refused a connection. */
   readonly #refused = new Set<string>()
 
   constructor(context: PluginContext<PartitionEvent>) {
     this.#context = context
-    this.#log = context.use(voterLog())
-  }
-
-  /** Whether the node has a snapshot. */
-  get areSaved(): boolean {
-    return this.#log.save !== undefined
+    this.#log = context.use(snapshotRecords()).voters
   }
 
   /** Whether the voters of the previous run still matter. */
@@ -54,12 +54,12 @@ export class FormerVoters {
     return [...new Map(silent)]
   }
 
-  /** Tries to connect to a former voter. It is no longer silent if its address refuses. */
+  /** Tries to connect to a former voter. It is no longer silent if its address refuses, and is on this host. */
   async check([name, address]: Identity): Promise<void> {
     const { membership } = this.#context
     const { host, port } = parseAddress(address)
     const [peer] = await membership.resolve(host, port)
-    if (peer === undefined) return
+    if (peer === undefined || !membership.isSameHost(membership.self, peer)) return
     this.#context.run(() => membership.swim.layer.checkExit({ node: name, peer }, () => this.#refused.add(address)))
   }
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { NodeEvent } from '../../index.ts'
 import type { HealingReport, PartitionSettings } from './partition-api.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
+import { useOneHost } from '../../../../../test/support/one-host.ts'
 
 /** Creates nodes n0, n1, … and waits until all have a quorum. */
 async function formed(net: DataNetwork, size: number, settings: Partial<PartitionSettings> = {}): Promise<DataNode[]> {
@@ -127,10 +128,12 @@ describe('partition detection', () => {
 
   // regression: quorum-never-returns-after-two-crashes
   it.each([
-    { fault: 'crash', replacements: 2, writers: 3 },
-    { fault: 'crash', replacements: 1, writers: 0 },
-    { fault: 'cutPower', replacements: 2, writers: 0 },
-  ] as const)('has $writers writers after two times $fault and $replacements new nodes', async (expected) => {
+    { fault: 'crash', replacements: 2, hosts: 'one host', writers: 3 },
+    { fault: 'crash', replacements: 2, hosts: 'other hosts, where a firewall can refuse', writers: 0 },
+    { fault: 'crash', replacements: 1, hosts: 'one host', writers: 0 },
+    { fault: 'cutPower', replacements: 2, hosts: 'one host', writers: 0 },
+  ] as const)('has $writers writers after two times $fault and $replacements new nodes on $hosts', async (expected) => {
+    if (expected.hosts === 'one host') useOneHost()
     const net = dataNetwork()
     const [survivor, ...lost] = (await formed(net, 3)) as [DataNode, ...DataNode[]]
     const partition = { expected: 3, policy: 'read-only-minority' } as const
@@ -149,6 +152,7 @@ describe('partition detection', () => {
   })
 
   it('does not replace members whose refusals only some nodes see', async () => {
+    useOneHost()
     const net = dataNetwork()
     const lost = (await formed(net, 3)).slice(1)
     const partition = { expected: 3, policy: 'read-only-minority' } as const

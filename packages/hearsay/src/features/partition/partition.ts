@@ -8,7 +8,7 @@ import { PartitionGuard } from './protocol/partition-guard.ts'
 import { PARTITION_PROTOCOL } from './protocol/protocol.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
-import type { Identity } from '../../plugin-api/voter-log.ts'
+import type { Identity } from '../../plugin-api/snapshot-records.ts'
 import { FormerVoters } from './former-voters.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
@@ -16,6 +16,8 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 const SLOW_START_MS = 5000
 /** Nodes that are started together are assumed to run within this multiple of `settleMs`. */
 const START_SPREAD = 3
+/** How long a rolling deploy may run one voter more than `expected`. */
+const SURGE_MS = 60_000
 /** A finding is logged once it has lasted from one check to the next. Most end by themselves before that. */
 const LOG_CHECK_MS = 15_000
 const FORGET_MISSING =
@@ -69,6 +71,7 @@ export class Partition {
           pauseToleranceMs: isRaised ? pauseToleranceMs : 0,
           elapsed: () => host.elapsed(),
           wallClock: () => host.wallClock(),
+          isSameHost: (a, b) => membership.isSameHost(a, b),
           liveInstances: () =>
             new Set(
               peers.neighbors.filter((peer) => !this.#guard.ignored.has(peer)).map((peer) => peers.instanceOf(peer)),
@@ -108,14 +111,17 @@ export class Partition {
       if (peer !== undefined) context.run(() => swim.suspectIfExited(peer))
     })
     const startedAt = host.now()
+    let grownAt = Number.POSITIVE_INFINITY
+    mounted.on('voters', () => {
+      grownAt = this.#guard.view.members > options.expected ? Math.min(grownAt, host.now()) : Number.POSITIVE_INFINITY
+    })
     const findings = (): Finding[] => {
       const { view } = this
       const { expected } = options
       if (view.quorumStatus === 'minority') return [describeMinority(view)]
       if (view.quorumStatus === 'majority') {
-        // Crashes, one at a time, can shrink a majority to two voters. Only a snapshot remembers those.
-        const unsafeSize = expected + (former.areSaved ? expected : Math.min(expected, 2))
-        return view.members < unsafeSize ? [] : [describeGrown(view, expected)]
+        const isSurge = view.members === expected + 1 && host.now() - grownAt < SURGE_MS
+        return view.members <= expected || isSurge ? [] : [describeGrown(view, expected)]
       }
       if (host.now() - startedAt < SLOW_START_MS) return []
       const running = mounted.peers.neighbors.length + 1

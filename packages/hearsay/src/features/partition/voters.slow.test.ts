@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { createProbes, type NodeOptions } from '../../index.ts'
 import { ring, singleton } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
+import { useOneHost } from '../../../../../test/support/one-host.ts'
 
 type StartOptions = Pick<NodeOptions, 'name' | 'join' | 'partition' | 'pauseToleranceMs' | 'snapshot'>
 
@@ -231,6 +232,7 @@ describe('a cluster whose size differs from expected', () => {
   )
 
   it('replaces a killed process after it has shrunk to two', async () => {
+    useOneHost()
     const { net, grow, start, untilReady, runners } = votingCluster({ expected: 3 })
     const [, b, c] = (await grow(3)) as Three
     await net.settle(c.leave())
@@ -250,21 +252,22 @@ describe('a cluster whose size differs from expected', () => {
     await net.until(() => runners().length === 1, 10_000, 100)
   })
 
-  it.each([
-    { size: 5, options: {} },
-    { size: 6, options: { snapshot: '/snapshot' } },
-  ])('reports at $size voters with $options that some could form a second majority', async ({ size, options }) => {
-    const { grow } = votingCluster({ expected: 3 })
-    const [a] = (await grow(size - 1, options)) as Three
+  it.each([{}, { snapshot: '/snapshot' }])('reports each extra voter that outlasts a deploy (%o)', async (options) => {
+    const { net, grow } = votingCluster({ expected: 3 })
+    const tooLow = (size: number) => [{ code: 'ERR_EXPECTED_TOO_LOW', advice: expect.stringContaining(`${size}`) }]
+    const [a] = (await grow(4, options)) as Three
     expect(a.findings()).toEqual([])
+    await net.advance(61_000)
+    expect(a.findings()).toMatchObject(tooLow(4))
     await grow(1, options)
-    expect(a.findings()).toMatchObject([{ code: 'ERR_EXPECTED_TOO_LOW', advice: expect.stringContaining(`${size}`) }])
+    expect(net.nodes[4]?.findings()).toMatchObject(tooLow(5))
   })
 })
 
 describe('voters that are down for longer than forgetMs', () => {
   // regression: quorum-after-an-hour
   it.each(['restart', 'are replaced'])('restore the majority when they %s', async (how) => {
+    useOneHost()
     const { net, grow, start, runners } = votingCluster({ expected: 3, forgetMs: 30_000 })
     const [a, ...lost] = (await grow(3)) as Three
     for (const node of lost) net.crash(node)
@@ -348,12 +351,16 @@ describe('nodes that restart with snapshots', () => {
     expect([runners().length, overlapMs()]).toEqual([1, 0])
   })
 
-  it.each(['refuse connections', 'are forgotten'])('form a majority if those voters %s', async (how) => {
+  it.each(['refuse connections on this host', 'are forgotten'])('form a majority if those voters %s', async (how) => {
+    if (how !== 'are forgotten') useOneHost()
     const { net, seeds, others, runners } = await loseSeeds()
-    for (const node of others) net[how === 'are forgotten' ? 'cutPower' : 'crash'](node)
+    for (const node of others) net.crash(node)
     for (const node of seeds) await net.restart(node)
     await net.advance(50_000)
-    if (how === 'are forgotten') net.nodes[0]?.partition?.forgetMissing()
+    if (how === 'are forgotten') {
+      expect(runners()).toEqual([]) // a firewall could have refused
+      net.nodes[0]?.partition?.forgetMissing()
+    }
     await net.until(() => runners().length === 1, 10_000, 100)
   })
 

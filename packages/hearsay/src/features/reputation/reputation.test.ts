@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { cluster, codes, quarantinedAt, reject } from '../../../../../test/support/quarantine.ts'
+import { ring, shardedMap } from '../../plugins.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 
 describe('a quarantine', () => {
   it('expires, doubles with each repeat up to a maximum, and starts over after a clean period', async () => {
@@ -56,4 +58,47 @@ describe('an exempt member', () => {
     reject(a, 'n1')
     expect(quarantinedAt(a)).toEqual(['n1'])
   })
+})
+
+it.each(['crash', 'leave'])("an operator's decisions outlast a %s of a node with a snapshot", async (end) => {
+  const { net, nodes } = await cluster(4, { snapshot: '/snapshot' })
+  const [a] = nodes
+  a.reputation.quarantine('n1', { durationMs: 60_000, reason: 'bad deploy' })
+  a.reputation.exempt('n2')
+  a.reputation.quarantine('n3')
+  a.reputation.release('n3')
+  await net.advance(1000)
+  if (end === 'leave') await net.settle(a.leave())
+  const next = await net.restart(a, { join: 'n2' })
+  await net.advance(10_000)
+  expect(next.reputation.list()).toMatchObject({ quarantined: [{ name: 'n1', reason: 'bad deploy' }], exempt: ['n2'] })
+  await expect(net.settle(next.request('n1', 'order'))).rejects.toThrow(/quarantine/)
+  await net.advance(51_000)
+  expect(quarantinedAt(next)).toEqual([])
+})
+
+it('a quarantined member serves its keys, and hands their state over', async () => {
+  const net = virtualNetwork({ plugins: [ring(), shardedMap()] })
+  const nodes = await net.createCluster(2, (i) => ({ name: `n${i}` }))
+  const [a, b] = nodes as [(typeof nodes)[number], (typeof nodes)[number]]
+  const open = (node: typeof a) => {
+    const state = new Map<string, number>()
+    const handle = (key: string): number => state.set(key, (state.get(key) ?? 0) + 1).get(key) as number
+    return { counters: node.ring('counters', { state, handle }), map: node.shardedMap<number>('map') }
+  }
+  const [{ counters, map }] = [open(a), open(b)]
+  const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`)
+  const count = async (): Promise<unknown> =>
+    new Set(
+      await net.settle(
+        Promise.all(keys.flatMap((key) => [counters.request(key, 0), map.increment(key).then(({ value }) => value)])),
+      ),
+    )
+  await net.advance(5000)
+  expect(await count()).toEqual(new Set([1]))
+  a.reputation.quarantine('n1')
+  await net.advance(1000)
+  expect(await count()).toEqual(new Set([2]))
+  await net.settle(b.leave())
+  expect(await count()).toEqual(new Set([3]))
 })

@@ -1,5 +1,6 @@
 import { badOption, checkOptions, checkString, checkText, HearsayError, TIMEOUT } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
+import { type SnapshotRecords, snapshotRecords } from '../../plugin-api/snapshot-records.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { QuarantinedMember, ReportOutcome, ReputationEvent, ReputationReport, ReputationStats } from './api.ts'
 import type { ReputationOptions } from './protocol/options.ts'
@@ -28,6 +29,7 @@ export class Reputation {
   readonly #isEnabled: boolean
   readonly #scores: Scores
   readonly #layer: Quarantines
+  readonly #saved: SnapshotRecords['quarantines']
   readonly #exempt = new Set<string>()
   readonly #totals = { quarantines: 0, prevented: 0, rejected: 0 }
   #lastPrevented: { readonly name: string; readonly at: number } | undefined
@@ -46,6 +48,8 @@ export class Reputation {
     this.#isEnabled = isEnabled
     this.#scores = new Scores(options)
     this.#layer = mounted.layer
+    this.#saved = context.use(snapshotRecords()).quarantines
+    context.hook('start', () => this.#restore())
     mounted.on('notified', ({ name }) => apply(name))
     mounted.on('quarantined', ({ record }) => {
       const { name, reason } = record
@@ -124,7 +128,7 @@ export class Reputation {
 
   /**
    * Quarantines a member on this node. The quarantine applies regardless of the member's score, any exemption, or the
-   * limit on the number of quarantined members.
+   * limit on the number of quarantined members. With the `snapshot` option, it outlasts a restart.
    *
    * @param options - `durationMs` defaults to `maxDurationMs`.
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_BAD_OPTION` if an argument is invalid or `name` is this node;
@@ -139,6 +143,7 @@ export class Reputation {
     if (name === node.name) throw badOption(`${name} cannot quarantine itself: do that on the other members`)
     if (node.member(name) === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${name}"`)
     this.#context.run(() => this.#layer.add(name, 'operator', reason, durationMs))
+    this.#save()
   }
 
   /**
@@ -149,12 +154,14 @@ export class Reputation {
   release(name: string): boolean {
     this.#context.assertOpen()
     this.#scores.clear(checkString('a member name', name))
-    return this.#context.run(() => this.#layer.release(name))
+    const wasQuarantined = this.#context.run(() => this.#layer.release(name))
+    this.#save()
+    return wasQuarantined
   }
 
   /**
-   * Releases a member from quarantine, and exempts it from automatic quarantine. The exemption lasts until this node
-   * stops. To end it sooner, pass `false` as `isExempt`.
+   * Releases a member from quarantine, and exempts it from automatic quarantine. With the `snapshot` option, the
+   * exemption outlasts a restart. To end it, pass `false` as `isExempt`.
    *
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
@@ -162,10 +169,28 @@ export class Reputation {
     this.#context.assertOpen()
     checkText('member name', name, MAX_TEXT)
     if (typeof isExempt !== 'boolean') throw badOption('the second argument of exempt() must be true or false')
-    if (!isExempt) return void this.#exempt.delete(name)
+    if (!isExempt) {
+      this.#exempt.delete(name)
+      return this.#save()
+    }
     if (this.#exempt.size >= MAX_EXEMPT) throw badOption(`${MAX_EXEMPT} members are exempt: set reputation to false`)
     this.#exempt.add(name)
     this.release(name)
+  }
+
+  #save(): void {
+    const { quarantined, exempt } = this.list()
+    const manual = quarantined.filter(({ cause }) => cause === 'operator')
+    this.#saved.save?.({ quarantined: manual.map(({ name, reason, endsAt }) => ({ name, reason, endsAt })), exempt })
+  }
+
+  #restore(): void {
+    const { quarantined = [], exempt = [] } = this.#saved.restored ?? {}
+    for (const name of exempt) this.#exempt.add(name)
+    for (const { name, reason, endsAt } of quarantined) {
+      const durationMs = endsAt - this.#context.host.wallClock()
+      if (durationMs > 0) this.#context.run(() => this.#layer.add(name, 'operator', reason, durationMs))
+    }
   }
 
   #mayQuarantine(name: string): boolean {

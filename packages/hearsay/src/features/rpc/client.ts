@@ -6,6 +6,7 @@ import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { RemoteError, type RequestOptions } from './api.ts'
 import type { Outbox } from './outbox.ts'
 import {
+  crossesQuarantine,
   isLarge,
   REFUSALS,
   RPC_PROTOCOL,
@@ -68,6 +69,8 @@ export class RpcClient {
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
     if (signal?.aborted === true) throw aborted(signal)
     const peer = this.#peerOf(member)
+    if (this.#context.membership.isExcluded(peer) && !crossesQuarantine(method))
+      throw new HearsayError('ERR_UNAVAILABLE', `a quarantine separates "${member}" from this node: see hearsay why`)
     const id = (this.#lastId = (this.#lastId % MAX_INT) + 1)
     const trace = traceContext && packTraceContext(traceContext)
     const message: RpcRequest =
@@ -114,10 +117,12 @@ export class RpcClient {
    * Rejects the pending requests that were sent to a peer.
    * @param hasLeft - Whether this node has left the cluster. If so, the error is `ERR_CLOSED`.
    */
-  onLost(peer: PeerId, reason: string, hasLeft: boolean): void {
+  onLost(peer: PeerId, reason: string, hasLeft: boolean, isSpared?: (method: string) => boolean): void {
     const code = hasLeft ? 'ERR_CLOSED' : 'ERR_MEMBER_LOST'
     const problem = `was interrupted: ${hasLeft ? 'this node has left' : reason}; it may or may not have run`
-    const lost = [...this.#pending.values()].filter((request) => request.peer === peer)
+    const lost = [...this.#pending.values()].filter(
+      (one) => one.peer === peer && isSpared?.(one.message.method) !== true,
+    )
     if (lost.length === 0) return
     for (const { message } of lost) if (this.#outbox.withdraw(peer, message)) this.onUnsent(message.id, reason)
     // until the next turn, the transport reports the requests that it had not written
@@ -141,8 +146,6 @@ export class RpcClient {
       throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${name}": see node.members()`)
     if (member.status === 'failed' || member.status === 'left')
       throw new HearsayError('ERR_UNAVAILABLE', `member "${name}" has ${member.status}`)
-    if (membership.isExcluded(membership.peerOf(name) as PeerId))
-      throw new HearsayError('ERR_UNAVAILABLE', `a quarantine separates "${name}" from this node: see hearsay why`)
     if (member.instance === undefined || node.protocols().some((protocol) => lacksRpc(protocol, name)))
       throw new HearsayError('ERR_UNSUPPORTED', `member "${name}" is not a hearsay node with a compatible rpc plugin`)
     throw new HearsayError('ERR_UNAVAILABLE', `member "${name}" is gone: another node has its address`)

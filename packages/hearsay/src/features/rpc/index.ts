@@ -10,7 +10,7 @@ import type { RequestHandlerOptions, RequestContext, RequestHandler, RequestOpti
 import { type CallCodec, openHandler, resolveCallCodec } from './call-codec.ts'
 import { RpcClient } from './client.ts'
 import { Outbox } from './outbox.ts'
-import { isRequest, RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
+import { crossesQuarantine, isRequest, RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
 import { RecentResponses } from './recent-responses.ts'
 import { checkedPayload, RpcServer } from './server.ts'
 
@@ -47,7 +47,11 @@ const REQUESTS = new OperationChannel('hearsay:request')
 const HANDLERS = new OperationChannel('hearsay:handle')
 /** The name prefix of hearsay's internal rpc methods, which distinguishes them from the application's methods. */
 const INTERNAL = 'hearsay.'
+const RESERVED = /^(?:hearsay\.|_hearsay_)/
+/** @internal A handler option that lets hearsay's own code use a reserved name without being a plugin of the node. */
+export const BUILT_IN: unique symbol = Symbol.for('hearsay.builtIn')
 const HANDOVER_TIMEOUT_MS = 3000
+const QUARANTINED = 'a quarantine separates the member from this node'
 const MEMBER_GONE = 'the member failed, left or restarted'
 
 /**
@@ -78,8 +82,9 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         () => context.countDrop('ERR_OVERLOADED'),
         (peer, method): unknown => server.servedWhileLeaving.has(method) || responses.add(peer, method),
       )
+      const hasLeft = (): boolean => membership.swim.layer.find(node.name)?.state === 'left'
       const onLost = (peer: PeerId, reason: string): void => {
-        client.onLost(peer, reason, membership.swim.layer.find(context.node.name)?.state === 'left')
+        client.onLost(peer, reason, hasLeft())
         server.onLost(peer, reason)
         outbox.clear(peer)
         responses.delete(peer)
@@ -87,6 +92,8 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
 
       mounted.on('received', ({ from, message }) => {
         if (isRequest(message)) {
+          if (membership.isExcluded(from) && !crossesQuarantine(message.method))
+            return context.countDrop('ERR_MEMBER_QUARANTINED')
           server.onRequest(from, membership.nameOf(from) ?? '', message)
           // A member's last requests can be read after it has gone. Their responses could reach its successor.
           if (from !== membership.self && !mounted.peers.includes(from)) onLost(from, MEMBER_GONE)
@@ -100,9 +107,11 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       })
       mounted.on('timeout', ({ id }) => client.onTimeout(id))
       mounted.on('connection-lost', ({ peer }) => onLost(peer, 'the connection broke'))
-      mounted.on('member-gone', ({ member: { peer } }) =>
-        onLost(peer, membership.isExcluded(peer) ? 'a quarantine separates the member from this node' : MEMBER_GONE),
-      )
+      mounted.on('member-gone', ({ member: { peer } }) => onLost(peer, MEMBER_GONE))
+      membership.onExcluded((peer) => {
+        client.onLost(peer, QUARANTINED, hasLeft(), crossesQuarantine)
+        server.onLost(peer, QUARANTINED, crossesQuarantine)
+      })
 
       context.hook('leave', ({ signal }) => server.leave(signal)) // before the drain, so that running handlers can still write
       const state: DrainState = new DrainState(context, async ({ report }) => {
@@ -131,15 +140,20 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
               )
             : handler(value, call)
       }
-      const handle = (
+      function handle(
+        this: unknown,
         name: string,
         handler: RequestHandler<never, unknown>,
         options: RequestHandlerOptions = {},
-      ): Handle =>
-        openHandler(context, name, traced(name, handler), options, (onRequest) => {
+      ): Handle {
+        const isApplication = this === node && !(BUILT_IN in Object(options)) // a plugin calls it on its own API
+        if (isApplication && RESERVED.test(checkName('method', name)))
+          throw badOption(`method "${name}": names that begin with "hearsay." or "_hearsay_" are reserved`)
+        return openHandler(context, name, traced(name, handler), options, (onRequest) => {
           if (WHILE_LEAVING in options) server.servedWhileLeaving.add(name)
           return server.handle(name, onRequest)
         })
+      }
       const request = async (
         to: unknown,
         method: string,

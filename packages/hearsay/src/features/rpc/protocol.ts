@@ -89,9 +89,15 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
     [RPC_TAGS.flush]: record({ id: UINT, isLarge: FLAG }),
     [RPC_TAGS.flushed]: record({ id: UINT }),
   },
+  bypassesQuarantine: true, // but only for the methods of `crossesQuarantine()`
   maxMessageBytes: MAX_PAYLOAD_BYTES + 2048,
   trafficClass: (message) => (isLarge(message) ? 'bulk' : 'messages'),
   queueKey: (message) => Number(isLarge(message)),
+}
+
+/** Returns whether a method still runs during a quarantine. A quarantined member keeps its keys, so it must serve them. */
+export function crossesQuarantine(method: string): boolean {
+  return method.startsWith('hearsay.ring.') || method.startsWith('hearsay.map.')
 }
 
 /** The layer that carries rpc messages and runs request timeouts. The rpc plugin keeps the promises and handlers. */

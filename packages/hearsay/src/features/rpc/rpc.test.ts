@@ -266,3 +266,8 @@ describe('a leave with a handler that never finishes', () => {
     expect([unconfirmed, warnings]).toMatchObject([[{ kind: 'request', name: 'hang' }], ['ERR_UNCONFIRMED']])
   })
 })
+
+it.for(['hearsay.map.key', '_hearsay_mine'])('refuses the reserved method name %s', async (name) => {
+  const [, a] = await pair()
+  expect(() => a.handle(name, () => '')).toThrow(/reserved/)
+})

@@ -131,8 +131,9 @@ export class RpcServer {
   }
 
   /** Aborts the requests from a peer. */
-  onLost(peer: PeerId, reason: string): void {
-    for (const id of [...(this.#callers.get(peer)?.requests.keys() ?? [])]) this.#remove(peer, id)?.abort(reason)
+  onLost(peer: PeerId, reason: string, isSpared?: (method: string) => boolean): void {
+    for (const [id, { method }] of [...(this.#callers.get(peer)?.requests ?? [])])
+      if (isSpared?.(method) !== true) this.#remove(peer, id)?.abort(reason)
   }
 
   /** Refuses new requests. Resolves when all handlers have finished, or when the signal aborts. */

@@ -38,6 +38,8 @@ export type MapEvent =
 export const MAP_PROTOCOL: Protocol<MapMessage, MapEvent> = {
   name: 'map',
   id: 48,
+  bypassesQuarantine: true,
+  excludesVisitors: true,
   version: 1,
   tags: MAP_TAGS,
   codecs: {

@@ -1,6 +1,6 @@
 import { parseAddress } from 'hearsay-common'
 import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
-import type { Identity, SavedVoters } from '../../plugin-api/voter-log.ts'
+import type { Identity, SavedQuarantines, SavedVoters } from '../../plugin-api/snapshot-records.ts'
 
 /** The names of the Lamport clocks in Serf's snapshot format. */
 export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
@@ -20,6 +20,8 @@ export class SnapshotState {
   hasLeft = false
   /** The voters of the `partition` option. Their line is a comment to Serf. */
   voters: SavedVoters | undefined
+  /** An operator's quarantines and exemptions. Their line is a comment, and outlasts a leave. */
+  quarantines: SavedQuarantines | undefined
   /** The seeds through which the node has found the members, separated by tabs. Their line is a comment too. */
   seeds: string | undefined
   readonly #rejoins: boolean
@@ -44,6 +46,9 @@ export class SnapshotState {
       case '#voters':
         if (this.#rejoins || !this.hasLeft) this.voters = parseVoters(rest) ?? this.voters
         return true
+      case '#quarantines':
+        this.quarantines = parseQuarantines(rest) ?? this.quarantines
+        return true
       case '#seeds':
         this.seeds = rest
         return true
@@ -61,7 +66,8 @@ export class SnapshotState {
     const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
     const voters = this.voters === undefined ? '' : `${votersLine(this.voters)}\n`
     const seeds = this.seeds === undefined ? '' : `#seeds: ${this.seeds}\n`
-    return [...members, seeds, voters, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
+    const quarantines = this.quarantines === undefined ? '' : `${quarantinesLine(this.quarantines)}\n`
+    return [...members, seeds, voters, quarantines, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
   }
 
   #addAlive(rest: string): boolean {
@@ -95,6 +101,21 @@ export class SnapshotState {
 /** Returns the line that records the voters. */
 export function votersLine(voters: SavedVoters): string {
   return `#voters: ${JSON.stringify(voters)}`
+}
+
+/** Returns the line that records the quarantines. */
+export function quarantinesLine(quarantines: SavedQuarantines): string {
+  return `#quarantines: ${JSON.stringify(quarantines)}`
+}
+
+function parseQuarantines(text: string): SavedQuarantines | undefined {
+  try {
+    const { quarantined, exempt } = JSON.parse(text) as SavedQuarantines
+    const texts = exempt.concat(quarantined.flatMap(({ name, reason }) => [name, reason]))
+    return texts.every((one) => typeof one === 'string') ? { quarantined, exempt } : undefined
+  } catch {
+    return undefined
+  }
 }
 
 function parseVoters(text: string): SavedVoters | undefined {

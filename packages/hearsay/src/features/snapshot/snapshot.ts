@@ -5,10 +5,10 @@ import type { SerfMember } from '../../membership/serf/events.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { seedsNaming } from '../../node/startup/cluster-id.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
-import { voterLog } from '../../plugin-api/voter-log.ts'
+import { snapshotRecords } from '../../plugin-api/snapshot-records.ts'
 import { deliveryLog } from '../serf/index.ts'
 import { SnapshotFile } from './snapshot-file.ts'
-import { type ClockName, CLOCKS, SnapshotState, votersLine } from './snapshot-state.ts'
+import { type ClockName, CLOCKS, quarantinesLine, SnapshotState, votersLine } from './snapshot-state.ts'
 
 /**
  * The maximum file size, enough for half a million members. The limit protects the node's memory if the path points to
@@ -118,9 +118,11 @@ export class Snapshot {
       if (this.#file === undefined) deliver()
       else this.#file.afterWrite(deliver)
     }
-    const voters = this.#context.use(voterLog())
+    const { voters, quarantines } = this.#context.use(snapshotRecords())
     voters.restored = this.#state.voters
     voters.save = (saved) => this.#write(votersLine(saved))
+    quarantines.restored = this.#state.quarantines
+    quarantines.save = (saved) => this.#write(quarantinesLine(saved))
     const restart = this.#context.use(restartIntent())
     this.#context.hook('leave', () => {
       this.#isRestarting = restart.isAnnounced
@@ -187,7 +189,7 @@ export class Snapshot {
 
   #write(line: string): void {
     this.#state.apply(line)
-    this.#file?.append(line, /^(alive|#voters): /.test(line)) // a cold start after a power failure needs the members
+    this.#file?.append(line, /^(alive|#voters|#quarantines): /.test(line)) // a cold start after a power failure needs the members
   }
 }
 

@@ -146,7 +146,8 @@ export class OpenStore<T> {
       prefix,
       policy === 'last-writer' ? policy : 'all',
     ])
-    return { name: this.name, size: this.replica.size, codec, conflicts, limits }
+    const isReadOnly = !allowsWrites(this.#options.policy, this.#services.detector.partition)
+    return { name: this.name, size: this.replica.size, codec, conflicts, limits, isReadOnly }
   }
 
   /** Whether the handle is closed. The replica can outlive the handle while it copies its records to a peer. */

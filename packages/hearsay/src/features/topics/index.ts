@@ -13,7 +13,7 @@ import type {
   TopicOptions,
   ValidationStats,
 } from './topic-api.ts'
-import { checkConfirm, checkNoWildcard, TOPIC_RULES } from './topic-options.ts'
+import { checkConfirm, TOPIC_RULES, warnOfPattern } from './topic-options.ts'
 import { BROADCAST_TOPIC, TopicRegistry } from './topic-registry.ts'
 import { TOPICS_METHOD } from './topic-report.ts'
 import type { Topic } from './topic.ts'
@@ -146,7 +146,7 @@ export function topics(
       })
       const topic = (name: string, topicOptions: TopicOptions<unknown> = {}): Topic<unknown> => {
         checkOpening(context, { kind: 'topic', name }, topicOptions, TOPIC_RULES)
-        checkNoWildcard(name)
+        warnOfPattern(context, name)
         if (topicOptions.confirm !== undefined) checkConfirm(topicOptions.confirm)
         return registry.open(name, topicOptions)
       }

@@ -1,3 +1,4 @@
+import type { PluginContext } from '../../node/plugin.ts'
 import { CODEC } from '../../plugin-api/codec.ts'
 import { STREAM_OPTION_RULES } from 'hearsay-common/io'
 import {
@@ -51,9 +52,12 @@ export function copyConfirm(options: ConfirmOptions): ConfirmOptions {
 /** The wildcards of NATS, MQTT and AMQP, which are whole segments, and a star at the end, as in Redis. */
 const WILDCARD = /(?:^|[./:])(?:\*\*?|[>#+])(?:$|[./:])|\*$/
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` if the name looks like a pattern, which would match no other topic. */
-export function checkNoWildcard(name: string): void {
+/** Warns of a name that looks like a pattern. It is still used, because it may come from a user's input. */
+export function warnOfPattern(context: Pick<PluginContext, 'warn'>, name: string): void {
   if (!WILDCARD.test(name)) return
   const advice = 'open each topic by its exact name, or use one topic and put the rest of the name in the message'
-  throw badOption(`topic "${name}" has a wildcard, but topics have no patterns: ${advice}`)
+  context.warn({
+    code: 'ERR_BAD_OPTION',
+    message: `topic "${name}" has a wildcard, but topics have no patterns: ${advice}`,
+  })
 }

@@ -143,9 +143,13 @@ export class TopicRegistry implements TopicHost {
   }
 
   createQueue<T>(topic: string, options: TopicOptions<T>, output: QueueOutput<T>): ValidationQueue<T> | undefined {
-    if (options.validate === undefined && options.confirm === undefined) return undefined
-    if (this.#dispatchers.get(topic)?.subscriptions.some(({ queue }) => queue !== undefined) === true)
-      throw new HearsayError('ERR_BUSY', `another handle already validates "${topic}": use it, or close it first`)
+    const validates = options.validate !== undefined || options.confirm !== undefined
+    // Any other handle would get the messages that the validator rejects.
+    if (this.#dispatchers.get(topic)?.subscriptions.some(({ queue }) => validates || queue !== undefined) === true) {
+      const message = `a handle that validates "${topic}" must be this node's only subscriber: share it, or close the other`
+      throw new HearsayError('ERR_BUSY', message)
+    }
+    if (!validates) return undefined
     const confirmer = this.#confirmers.open?.(topic, options.confirm)
     return new ValidationQueue(
       {

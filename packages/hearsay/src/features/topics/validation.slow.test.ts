@@ -29,13 +29,11 @@ describe('a topic validator', () => {
   it.each(['repaired', 'best-effort'] as const)('replaces each skipped %s message by a gap', async (delivery) => {
     const [net, a, b] = await cluster()
     const log = logOf(b.topic('orders', { validate: byText }))
-    const plain = logOf(b.topic('orders'))
     await net.settle(a.topic('orders').ready())
     const texts = ['accept', 'reject', 'ignore', 'nonsense', 'accept']
     publish(a, texts, 'orders', { delivery })
     await net.until(() => log.length === 5)
     expect(log).toEqual(['accept', 'rejected:2', 'ignored:3', 'unvalidated:4', 'accept'])
-    expect(plain).toEqual(texts)
     expect(b.stats().validation).toEqual({ accepted: 2, rejected: 1, ignored: 1, unvalidated: 1, noQuorum: 0 })
   })
 
@@ -111,15 +109,19 @@ describe('a topic validator', () => {
     const [net, a, b] = await cluster()
     const stuck = b.topic('orders', { validate: never, validationTimeoutMs: 60_000 })
     const stuckLog = logOf(stuck)
-    const plain = logOf(b.topic('orders'))
     const next = b.topic('orders', { validate: byText })
-    expect(() => logOf(next)).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))
+    for (const other of [next, b.topic('orders')])
+      expect(() => logOf(other)).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))
     const large = 'x'.repeat(1024 * 1024)
     publish(a, Array(40).fill(large))
     await net.advance(10_000)
-    expect(plain.length).toBeLessThan(40) // the backlog is full
     void stuck.close()
-    await net.until(() => plain.length === 40)
+    const unchecked = b.topic('orders')
+    const plain = logOf(unchecked)
+    expect(() => logOf(next)).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))
+    publish(a, ['unchecked'])
+    await net.until(() => plain.includes('unchecked')) // the full backlog has held up the publisher
+    void unchecked.close()
     const log = logOf(next)
     publish(a, ['accept'])
     await net.advance(61_000)

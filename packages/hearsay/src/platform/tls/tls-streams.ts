@@ -7,6 +7,7 @@ import {
   readCredentials,
   setServerCredentials,
   type TlsFiles,
+  VerifiedSockets,
   WatchedFiles,
   withCurrentAuthorities,
 } from 'hearsay-common/node'
@@ -25,6 +26,7 @@ export interface TlsListener {
  */
 export class TlsStreams {
   readonly files: WatchedFiles<Credentials>
+  readonly #sockets = new VerifiedSockets()
   readonly #listener: TlsListener
   readonly #handshakeTimeoutMs: number
 
@@ -32,8 +34,8 @@ export class TlsStreams {
   constructor(files: TlsFiles, handshakeTimeoutMs: number, listener: TlsListener) {
     this.files = new WatchedFiles(
       [files.cert, files.key, files.ca],
-      () => readCredentials(files),
-      (previous) => withCurrentAuthorities(previous, files.ca),
+      () => this.#sockets.trust(readCredentials(files)),
+      (previous) => this.#sockets.trust(withCurrentAuthorities(previous, files.ca)),
       listener.onBadFiles,
     )
     this.#listener = listener
@@ -44,7 +46,8 @@ export class TlsStreams {
   connect(target: TcpNetConnectOpts, onReady: () => void): Socket {
     const checkServerIdentity = (): undefined => undefined
     const secureContext = this.files.current.context
-    return connect({ ...target, secureContext, rejectUnauthorized: true, checkServerIdentity }, onReady)
+    const options = { ...target, secureContext, rejectUnauthorized: true, checkServerIdentity }
+    return this.#sockets.add(connect(options, onReady))
   }
 
   /** @param onConnection - Called for each accepted connection, after the peer is authenticated. */
@@ -65,7 +68,7 @@ export class TlsStreams {
     })
     return createTcpServer((socket) => {
       if (loaded !== this.files.current) setServerCredentials(tls, (loaded = this.files.current))
-      if (gate.admit(socket)) tls.emit('connection', socket)
+      if (gate.admit(socket)) tls.emit('connection', this.#sockets.add(socket))
     })
   }
 }

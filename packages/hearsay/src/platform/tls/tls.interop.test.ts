@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import type { NodeWarning } from 'hearsay-common'
 import { readCredentials } from 'hearsay-common/node'
@@ -79,6 +79,21 @@ describe('mutual TLS', () => {
       expect(a.stats().dropped['ERR_BAD_CERTIFICATE']).toBeGreaterThan(0)
     })
   }
+
+  it('closes its connections when a CA is removed', async (context) => {
+    const [ours, theirs] = [await authority(context), await authority(context)]
+    const [tls, other] = [await ours.issue('a'), await theirs.issue('b')]
+    const own = readFileSync(tls.ca, 'utf8')
+    const both = own + readFileSync(other.ca, 'utf8')
+    for (const { ca } of [tls, other]) writeFileSync(ca, both)
+    const a = await start('a', { transport: 'tcp', tls })
+    const b = await start('b', { transport: 'tcp', tls: other, join: a.address })
+    a.handle('ping', () => 'pong')
+    await b.ready()
+    await b.request('a', 'ping')
+    writeFileSync(tls.ca, own)
+    await waitUntil('b is shut out', () => statuses(a)['b'] === 'failed')
+  })
 
   // regression: idle-connections
   it('lets a member join while another host holds silent connections and fails handshakes', async (context) => {

@@ -150,6 +150,7 @@ export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEv
   name: 'invalidation',
   id: 38,
   bypassesQuarantine: true,
+  excludesVisitors: true,
   version: 2,
   tags: INVALIDATION_TAGS,
   codecs: {

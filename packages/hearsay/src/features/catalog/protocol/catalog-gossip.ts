@@ -31,6 +31,8 @@ const PULL_TIMEOUT_MS = 250
  * that has already synced.
  */
 const FULL_SYNC_MS = 2000
+/** A member does not vouch for a copy that lacks a state, unless it has been trying to get that state for this long. */
+const GIVE_UP_MS = 15_000
 /** A replica holds both old and new entries during a transfer. */
 const MAX_REPLICA = { bytes: 2 * MAX_LISTED.bytes, weight: 2 * MAX_LISTED.weight }
 /** Bounds the tombstones, which have no weight. */
@@ -112,6 +114,12 @@ export class CatalogGossip implements Layer<CatalogMessage> {
    */
   get isReady(): boolean {
     return this.#isReady
+  }
+
+  /** The live members of whose state nothing has arrived for a long time. */
+  get unreadable(): string[] {
+    const empty = [...this.#incomplete].filter((replica) => replica.state.version === 0 && this.#hasGivenUp(replica))
+    return empty.flatMap(({ member }) => member?.name ?? [])
   }
 
   /** Returns a live member's state. Returns undefined if the state is incomplete, or too large to list. */
@@ -448,7 +456,11 @@ export class CatalogGossip implements Layer<CatalogMessage> {
       deltas.push(...some)
       for (const delta of some) free -= deltaBytes(delta)
     }
-    const isFirstSync = pull.isFirstSync && this.#isReady
+    const isSettled = ({ owner }: Cursor): boolean => {
+      const replica = this.#replicas.get(owner)
+      return replica === undefined ? owner === this.own.owner : replica.state.isComplete || this.#hasGivenUp(replica)
+    }
+    const isFirstSync = pull.isFirstSync && this.#isReady && pull.cursors.every(isSettled)
     if (deltas.length > 0 || isFirstSync)
       this.#send(from, { tag: CATALOG_TAGS.response, deltas, remaining, isFirstSync })
   }
@@ -464,6 +476,10 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     if (this.#signatures !== undefined) this.#pullFromOwners(response.deltas)
     const maySettle = this.#signatures === undefined ? this.#hasJoined : this.#isOverdue
     if (response.isFirstSync && remaining.length === 0 && maySettle) this.#becomeReady()
+  }
+
+  #hasGivenUp({ createdAt }: Replica): boolean {
+    return this.#env.now() >= createdAt + GIVE_UP_MS
   }
 
   get #hasJoined(): boolean {

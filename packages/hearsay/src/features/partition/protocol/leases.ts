@@ -31,6 +31,8 @@ export interface LeaseHolder {
   wallClock(): number
   /** Returns the instance ids of the other live members. */
   liveInstances(): ReadonlySet<number | undefined>
+  /** Returns whether two nodes are on one host, so that no firewall can be between them. Default: all are. */
+  isSameHost?(a: PeerId, b: PeerId): boolean
 }
 
 /** One request for a lease, and the voters that have granted it. */

@@ -588,7 +588,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /**
    * Removes crashed voters without holding a vote, to restore a lost majority. There are two preconditions. First, new
    * nodes must have brought the cluster back to its full size. Second, every reachable node must report that the
-   * missing voters refuse connections. One node's report is not enough, because a firewall could cause the refusals.
+   * missing voters refuse connections, and one of them must be on each voter's host. Any other refusal could come from a
+   * firewall.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement
@@ -600,7 +601,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#refusals = new Map(missing.map((id) => [id, this.#refusals.get(id) ?? Number.NEGATIVE_INFINITY]))
     for (const instanceId of missing) {
       const peer = this.#table.record(instanceId)?.peer
-      if (peer !== undefined) this.#emit({ type: 'voter-missing', instanceId, peer })
+      const hasWitness = (at: PeerId): boolean =>
+        this.#present.some((one) => this.#holder.isSameHost?.(one.peer, at) ?? true)
+      if (peer !== undefined && hasWitness(peer)) this.#emit({ type: 'voter-missing', instanceId, peer })
+      else this.#refusals.set(instanceId, Number.NEGATIVE_INFINITY)
     }
     const agrees = (record: InstanceRecord): boolean =>
       record.isRefused && record.agreed === agreed.number && record.instanceId >= this.#instanceId

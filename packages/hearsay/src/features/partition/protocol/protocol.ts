@@ -44,6 +44,7 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
   name: 'partition',
   id: 12,
   bypassesQuarantine: true,
+  excludesVisitors: true,
   version: 3,
   tags: PARTITION_TAGS,
   codecs: {

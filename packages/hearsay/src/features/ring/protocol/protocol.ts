@@ -144,6 +144,7 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   name: 'ring',
   id: 37,
   bypassesQuarantine: true,
+  excludesVisitors: true,
   version: 3,
   tags: RING_TAGS,
   codecs: {

@@ -1,0 +1,36 @@
+import type { Plugin } from '../node/plugin.ts'
+
+/** The name and the `host:port` address of a node. */
+export type Identity = readonly [name: string, address: string]
+
+/** The voters that a node last knew. */
+export interface SavedVoters {
+  readonly self: Identity
+  /** The members of the adopted configuration, and those of each open proposal. */
+  readonly configurations: readonly (readonly Identity[])[]
+}
+
+/** What an operator has decided about members. `endsAt` is in milliseconds since the Unix epoch. */
+export interface SavedQuarantines {
+  readonly quarantined: readonly { readonly name: string; readonly reason: string; readonly endsAt: number }[]
+  readonly exempt: readonly string[]
+}
+
+/** Keeps one value across restarts. */
+interface SnapshotRecord<T> {
+  /** What the previous run saved last. */
+  restored?: T | undefined
+  /** Undefined if the node has no snapshot. */
+  save?: (value: T) => void
+}
+
+/** The values that other plugins keep in the snapshot. */
+export interface SnapshotRecords {
+  readonly voters: SnapshotRecord<SavedVoters>
+  readonly quarantines: SnapshotRecord<SavedQuarantines>
+}
+
+/** An internal plugin through which the `snapshot` plugin stores the values of other plugins. */
+export function snapshotRecords(): Plugin<SnapshotRecords> {
+  return { name: 'snapshot-records', isInternal: true, setup: () => ({ voters: {}, quarantines: {} }) }
+}
