@@ -789,3 +789,28 @@ describe('a publisher that was replaced before a subscriber started', () => {
     expect([c.member(a.name)?.status, gaps]).toEqual(['alive', []])
   })
 })
+
+describe('a publisher that stops right after publish()', () => {
+  it('causes a gap, also on a topic that it has only just begun to use', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await net.createCluster(3)) as Three
+    const { gaps } = subscribe(b, 'second')
+    await net.settle(a.topic('first').publish('x'))
+    await net.advance(1000)
+    void a.topic('second').publish('last words')
+    net.crash(a)
+    await net.advance(2 * MINUTE)
+    expect(gaps).toMatchObject([{ reason: 'unconfirmed', from: a.name }])
+  })
+
+  it('warns if it has not joined yet, because no subscriber can learn of the loss', async () => {
+    const net = virtualNetwork()
+    const seed = await net.createNode()
+    const script = await net.createNode({ join: seed.name })
+    const codes: string[] = []
+    script.on('warning', ({ code }) => codes.push(code))
+    await script.topic('t').publish('last words')
+    await net.settle(script.close())
+    expect(codes).toEqual(['ERR_UNCONFIRMED'])
+  })
+})

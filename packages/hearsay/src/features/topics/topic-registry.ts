@@ -91,7 +91,14 @@ export class TopicRegistry implements TopicHost {
     mounted.on('member-joined', () => this.#waiters.notify())
     this.#state = new DrainState(context, (drain) => this.#drain(drain))
     context.hook('start', () => void context.joined.then(() => this.#waiters.notify()))
-    context.hook('closing', () => this.#turn.end())
+    context.hook('closing', () => {
+      this.#turn.end()
+      const isKnown = this.#state.isReady || mounted.peers.neighbors.length > 0
+      if (isKnown || this.#state.isDraining || !this.#layer.publisher.hasPublished) return
+      const message =
+        'the published messages are lost, because the node closed before it had joined: call leave() instead'
+      context.warn({ code: 'ERR_UNCONFIRMED', message })
+    })
     context.hook('close', () => this.#close())
   }
 

@@ -59,6 +59,8 @@ const BYPASS = { lateMs: 100, forMs: 300_000 }
 const IDLE_MS = 86_400_000
 const KEPT_STREAMS = 256
 const MAX_STREAMS = 100_000
+/** The number of members that hear of a new topic before `publish()` returns. They gossip it if this node crashes. */
+const WITNESSES = 2
 const SUMMARIES = 4096
 
 /** Holds payloads until they are joined into a batch. Shared by all nodes in the process. */
@@ -582,8 +584,13 @@ export class Publisher {
     const hash = hashTopic(topic)
     if (this.#topics === undefined || this.#topics.includes(hash)) return
     this.#topics = this.#topics.length < MAX_FILTER_HASHES ? [...this.#topics, hash] : undefined
-    if (this.#version === 0) this.discover()
-    else this.#version++
+    if (this.#version === 0) return this.discover()
+    this.#version++
+    // The others are told with the next batch, which a process that exits now never sends.
+    for (const peer of this.#context.peers.sample(WITNESSES)) {
+      const member = this.#members.get(peer)
+      if (member !== undefined) this.#greet(member)
+    }
   }
 
   #send(outbox: Outbox): void {
