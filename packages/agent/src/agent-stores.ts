@@ -4,6 +4,7 @@ import {
   type Finding,
   HearsayError,
   type HearsayNode,
+  type NodeWarning,
   type OpenStoreOptions,
   type ReplicatedStore,
   type StoreInfo,
@@ -111,7 +112,7 @@ export class AgentStores {
    * Opens the configured stores and the stores in the data directory, so that they stay in sync with other agents.
    * @throws {HearsayError} The errors of `node.store()`.
    */
-  async openAtStartup(): Promise<void> {
+  async openAtStartup(warn: (warning: NodeWarning) => void): Promise<void> {
     const saved = this.#dataDir === undefined ? [] : await listStoreFolders(this.#dataDir)
     const open = async (name: string): Promise<void> => {
       const slot = this.#opened.get(name) ?? this.#open(name)
@@ -122,12 +123,13 @@ export class AgentStores {
       diskOf(this.#node).attempt(`store "${name}"`, storeFolder(this.#dataDir ?? '', name), () => open(name))
     const names = [...new Set([...this.#settings.keys(), ...saved])]
     await Promise.all(names.map((name) => attempt(name).catch((error: unknown) => this.#reportDamage(name, error))))
+    for (const { code, message } of this.#damaged.values()) warn({ code, message })
   }
 
   /** A damaged store must not take DNS and the other stores down with it. Each request tries to open it again. */
   #reportDamage(name: string, error: unknown): void {
     if (!(error instanceof HearsayError) || error.code !== 'ERR_CORRUPT') throw error
-    const advice = `Restore its folder or move it away, and then run "hearsay store ls --store ${name}" to open it`
+    const advice = `Restore its folder or move it out of the data directory, and then run "hearsay store ls --store ${name}" to open it`
     this.#damaged.set(name, { code: error.code, message: `store "${name}" is unavailable: ${error.message}`, advice })
   }
 

@@ -112,10 +112,7 @@ export class Agent implements AsyncDisposable {
     })
     this.#stores = new AgentStores(node, options.dataDir, options.stores ?? {})
     this.#warnings = new RecentWarnings(node)
-    const warn = (warning: NodeWarning): void => {
-      log.warn({ code: warning.code }, warning.message)
-      this.#warnings.add(warning)
-    }
+    const warn = (warning: NodeWarning): void => this.#warn(warning)
     this.#services = new ServiceFeature(node, options, saved, log, warn)
     this.#strongCatalog = this.strongStore && new StrongCatalog(node, this.strongStore, warn)
     this.#handlers = this.#createHandlers()
@@ -159,7 +156,7 @@ export class Agent implements AsyncDisposable {
     this.#handlers.start()
     await this.#services.start() // first, so that the node announces its services with its first message
     this.#strongCatalog?.start()
-    await this.#stores.openAtStartup()
+    await this.#stores.openAtStartup((warning) => this.#warn(warning))
     this.#kv.start()
     invitationsOf(this.node).start()
     const disk = diskOf(this.node)
@@ -314,6 +311,11 @@ export class Agent implements AsyncDisposable {
       else faultsOf(this.node).set(this, { code: 'ERR_BAD_CONFIG', message, advice })
       throw error
     }
+  }
+
+  #warn(warning: NodeWarning): void {
+    this.#log.warn({ code: warning.code }, warning.message)
+    this.#warnings.add(warning)
   }
 
   async #reload(): Promise<ReloadResult> {

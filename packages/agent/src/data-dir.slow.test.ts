@@ -148,6 +148,7 @@ it('an agent starts without a damaged store, reports it, and opens it once its f
   await using agent = await start({ stores: { notes: {}, other: {} } })
   const damaged = () => agent.node.findings().filter(({ code }) => code === 'ERR_CORRUPT')
   expect(damaged()).toMatchObject([{ message: expect.stringContaining('"notes"') }])
+  expect(agent.status().warnings).toMatchObject([{ code: 'ERR_CORRUPT' }])
   await expect(agent.store('notes')).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
   await (await agent.store('other')).set('greeting', 'hello')
   rmSync(join(file, '..'), { recursive: true })

@@ -198,7 +198,7 @@ export function toNodeOptions(
     ...nodeOptions
   } = options
   const { dialect = 'serf', broadcasts = dialect === 'serf' } = options
-  const data = [...(broadcasts === false ? [] : [crdt()]), store(), payloads()]
+  const data = [...(broadcasts === false || isVisitor(options.name) ? [] : [crdt()]), store(), payloads()]
   const discovery = [
     catalog({ datacenter, restartGraceMs, bootId: bootId() }),
     federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),

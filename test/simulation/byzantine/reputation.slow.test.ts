@@ -181,38 +181,41 @@ describe('a quarantine', () => {
     expect(caches[1]?.get('user')).toBeUndefined()
   })
 
-  it.each(['operator', 'proof'])('by %s separates all state, which converges after the release', async (cause) => {
-    const net = dataNetwork()
-    const nodes = await net.createCluster(2, (i) => ({ name: `n${i}`, plugins: [catalog()] as const }))
-    const stores = await net.settle(Promise.all(nodes.map((node) => node.store('config'))))
-    const counters = nodes.map((node) => node.crdt('hits', GCounter).value)
-    const seen = nodes.map(judge)
-    const write = async (text: string): Promise<void> => {
-      for (const [i, node] of nodes.entries()) {
-        counters[i]?.add(1)
-        node.catalog.register({ name: `${text}-${i}` })
-        await net.settle(Promise.all([stores[i]?.set(`${text} ${i}`, text), orders(node).publish(text)]))
+  it.each(['operator', 'proof'])(
+    'by %s separates all state but the catalog, which converges after the release',
+    async (cause) => {
+      const net = dataNetwork()
+      const nodes = await net.createCluster(2, (i) => ({ name: `n${i}`, plugins: [catalog()] as const }))
+      const stores = await net.settle(Promise.all(nodes.map((node) => node.store('config'))))
+      const counters = nodes.map((node) => node.crdt('hits', GCounter).value)
+      const seen = nodes.map(judge)
+      const write = async (text: string): Promise<void> => {
+        for (const [i, node] of nodes.entries()) {
+          counters[i]?.add(1)
+          node.catalog.register({ name: `${text}-${i}` })
+          await net.settle(Promise.all([stores[i]?.set(`${text} ${i}`, text), orders(node).publish(text)]))
+        }
       }
-    }
-    const sizes = (): unknown[] =>
-      nodes.flatMap((node, i) => [
-        [...(stores[i]?.entries() ?? [])].length,
-        counters[i]?.value,
-        node.stats().catalog.services,
-        seen[i]?.values.length,
-      ])
-    await write('before')
-    await net.until(() => sizes().every((size) => size === 2), 60_000, 100)
-    if (cause === 'proof') nodes[0]?.reputation.convict('n1', 'equivocated')
-    else nodes[0]?.reputation.quarantine('n1')
-    await write('during')
-    await net.advance(30_000)
-    expect(sizes()).toEqual(Array(8).fill(3))
-    expect(nodes[0]?.reputation.release('n1')).toBe(true)
-    await net.until(() => sizes().every((size) => size === 4), 15_000, 100)
-    await write('after')
-    await net.until(() => sizes().every((size) => size === 6), 3000, 100)
-  })
+      const sizes = (): unknown[] =>
+        nodes.flatMap((node, i) => [
+          [...(stores[i]?.entries() ?? [])].length,
+          counters[i]?.value,
+          node.stats().catalog.services,
+          seen[i]?.values.length,
+        ])
+      await write('before')
+      await net.until(() => sizes().every((size) => size === 2), 60_000, 100)
+      if (cause === 'proof') nodes[0]?.reputation.convict('n1', 'equivocated')
+      else nodes[0]?.reputation.quarantine('n1')
+      await write('during')
+      await net.advance(30_000)
+      expect(sizes()).toEqual([3, 3, 4, 3, 3, 3, 4, 3])
+      expect(nodes[0]?.reputation.release('n1')).toBe(true)
+      await net.until(() => sizes().every((size) => size === 4), 15_000, 100)
+      await write('after')
+      await net.until(() => sizes().every((size) => size === 6), 3000, 100)
+    },
+  )
 })
 
 describe('no member is blamed', () => {

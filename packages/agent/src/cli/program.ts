@@ -118,7 +118,7 @@ export async function createFullProgram(): Promise<Command> {
 function createRoot(): Command {
   return new Command('hearsay')
     .description('Cluster membership, failure detection, pub/sub and replicated state, without a broker.')
-    .version(VERSION)
+    .version(VERSION, '--version') // without `-V`, which would match the start of a value
     .showSuggestionAfterError()
 }
 

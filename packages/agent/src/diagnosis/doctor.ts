@@ -69,6 +69,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_EXPECTED_TOO_LOW: 'voters',
   ERR_NO_BACKUP: 'backups',
   ERR_DISK_FULL: 'disk',
+  ERR_CORRUPT: 'disk',
   ERR_FILE: 'disk',
   ERR_FOREIGN_CLUSTER: 'datacenter',
   ERR_KEY_USAGE: 'key usage',
@@ -132,7 +133,9 @@ function checkStreams({ streams: { joined, failed: broken }, members }: Findings
   const failures = broken.map(({ address, reason }) => `${nameOf(address)} (${reason})`)
   return failed(
     `state exchange failed with ${list(failures)}`,
-    'If the member is running, a firewall is the likely cause: allow TCP on the gossip port',
+    broken.some(({ reason }) => /certificate/i.test(reason))
+      ? 'Give each member a certificate from a CA that all members trust'
+      : 'If the member is running, a firewall is the likely cause: allow TCP on the gossip port',
   )
 }
 

@@ -64,8 +64,13 @@ export class TokenDecrypter {
 }
 
 /** Returns a MAC of a response, which only a gateway that could read the request's token can compute. */
-export function responseMac(token: string, { nonce }: EncryptedToken, status: number, body: Uint8Array): string {
-  const context = JSON.stringify(['hearsay-response', nonce, status])
+export function responseMac(
+  token: string,
+  { nonce }: EncryptedToken,
+  { status, headers }: { readonly status: number; readonly headers: { readonly 'X-Consul-Index'?: unknown } },
+  body: Uint8Array,
+): string {
+  const context = JSON.stringify(['hearsay-response', nonce, status, headers['X-Consul-Index']])
   return createHmac('sha256', token).update(context).update(body).digest('base64')
 }
 

@@ -71,7 +71,7 @@ export async function forward(
       throw new Error(`Datacenter "${datacenter}" sent an invalid response: check its gateways`)
     const { status, mac } = response.head
     const needsMac = encrypted !== undefined && RESULTS.includes(status) && (!idempotent || !CATALOG_PATH.test(path))
-    if (needsMac && mac !== responseMac(token, encrypted, status, response.body))
+    if (needsMac && mac !== responseMac(token, encrypted, response.head, response.body))
       throw new Error(
         `The outcome of the request is unknown, because the response does not prove that datacenter "${datacenter}" knows the token: add it to "acl.tokens" on its gateways`,
       )
@@ -144,7 +144,7 @@ export function serveForwarded(
     if (!(body instanceof Uint8Array)) throw new Error('a stream cannot be forwarded')
     const { status = 200, headers = {} } = response
     const { encrypted } = request.head
-    const mac = encrypted && token !== '' ? responseMac(token, encrypted, status, body) : undefined
+    const mac = encrypted && token !== '' ? responseMac(token, encrypted, { status, headers }, body) : undefined
     return pack({ status, headers, mac }, body)
   })
 }

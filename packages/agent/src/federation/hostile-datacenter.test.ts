@@ -101,6 +101,17 @@ test.each([
   expect(`${response.status} ${await response.text()}`).toMatch(/^500 .*does not prove/)
 })
 
+test('a relay cannot change the index of a response', async () => {
+  const { federation } = paris.node
+  const honest = federation.request.bind(federation) as (...args: unknown[]) => Promise<Uint8Array>
+  const request = vi.spyOn(federation, 'request').mockImplementation(async (...args: unknown[]) => {
+    const text = Buffer.from(await honest(...args)).toString()
+    return Buffer.from(text.replace(/(?<="X-Consul-Index":")\d+/, '7'))
+  })
+  onTestFinished(() => request.mockRestore())
+  expect((await ask('kv/a?dc=rome', SECRET)).status).toBe(500)
+})
+
 test('a gateway ignores a token that is not encrypted', async () => {
   const head = JSON.stringify({ method: 'PUT', url: '/v1/kv/a?dc=rome', token: SECRET, readsCatalog: false })
   expect(Buffer.from(await paris.node.federation.request('rome', METHOD, `${head}\n1`)).toString()).toMatch(':403,')

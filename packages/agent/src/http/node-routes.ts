@@ -160,11 +160,14 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     const { name, coalesce = false, ...payload } = validate(eventBody, request.body)
     return { schema: SCHEMA, ...node.sendEvent(name, decodePayload(payload), { coalesce }) }
   })
-  http.post('/v1/hearsay/remove', (request): Promise<RemoveResponse> => {
+  http.post('/v1/hearsay/remove', async (request): Promise<RemoveResponse> => {
     const { name, wan, ...options } = validate(removeBody, request.body)
     const pool = wan ? requireWan(agent.wan) : node
-    const unlisted = pool.member(name) === undefined
-    return pool.remove(name, options).then(() => ({ schema: SCHEMA, removed: true, ...(unlisted && { unlisted }) }))
+    const isKnown = pool.member(name) !== undefined
+    // A visitor has not seen who failed before it joined.
+    const isReported = !isKnown && (await takeInventory(pool)).members.some((member) => member.name === name)
+    await pool.remove(name, isReported ? { ...options, force: true } : options)
+    return { schema: SCHEMA, removed: true, ...(!isKnown && !isReported && { unlisted: true }) }
   })
   http.post('/v1/hearsay/forget-missing', async (): Promise<ForgetMissingResponse> => {
     if (isVisitor(node.name)) {

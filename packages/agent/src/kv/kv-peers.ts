@@ -14,7 +14,8 @@ const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys an
 
 /**
  * Warns when agents keep their KV data in different stores. Each agent that has a strong store compares store ids with
- * the previous agent and the next agent, in name order.
+ * the previous agent and the next agent, in name order. One that finds another strong store compares with all agents,
+ * so that none of them keeps granting locks.
  */
 class KvPeers {
   readonly #context: PluginContext
@@ -24,6 +25,8 @@ class KvPeers {
   readonly #mismatches = new Map<string, { readonly message: string; readonly isRival: boolean }>()
   #timer: NodeJS.Timeout | undefined
   #neighbors = ''
+  /** Whether this agent has compared with all others since the members last changed. */
+  #hasAskedAll = false
 
   constructor(context: PluginContext) {
     const calls = context.use(rpc())
@@ -36,6 +39,7 @@ class KvPeers {
     })
     context.onEvent((event) => {
       if (event.type !== 'join' && event.type !== 'update' && event.type !== 'leave' && event.type !== 'fail') return
+      this.#hasAskedAll = false
       this.#notAgents.delete(event.member.name)
       this.#mismatches.delete(event.member.name)
       if (this.#timer !== undefined && this.#affectsNeighbors(event.member.name)) void this.#askNeighbors()
@@ -77,6 +81,9 @@ class KvPeers {
     if (names.length === 0) return
     const own = await this.#identify()
     await Promise.all([names, [...names].reverse()].map((direction) => this.#askFirst(direction, own)))
+    if (this.rival === undefined || this.#hasAskedAll) return
+    this.#hasAskedAll = true
+    await Promise.all(names.filter((name) => !this.#mismatches.has(name)).map((name) => this.#askFirst([name], own)))
   }
 
   async #askFirst(names: readonly string[], own: string): Promise<void> {

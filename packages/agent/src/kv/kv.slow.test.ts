@@ -184,6 +184,16 @@ describe('agents with different stores', () => {
     await waitUntil('the finding is gone', () => splits(a).length === 0)
     expect(await a.text(lock)).toBe('true')
   })
+
+  it('grant no lock, even if both their neighbors have their own store', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const b = await KvAgent.start('b', STRONG, a)
+    await KvAgent.start('c', STRONG, a)
+    const lock = `PUT kv/lock?acquire=${await b.session()}`
+    await KvAgent.start('d', { strongStore: { embedded: 'd' } }, a)
+    await waitUntil('b has noticed', () => b.agent.node.findings().some(({ code }) => code === 'ERR_KV_SPLIT'))
+    expect((await b.call(lock)).status).toBe(503)
+  })
 })
 
 describe('ChangeIndex', () => {

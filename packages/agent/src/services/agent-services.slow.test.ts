@@ -268,6 +268,19 @@ describe('a restart', () => {
     expect((await start()).services.list().map(({ id }) => id)).toEqual(['a', 'c'])
     writeFileSync(path, `#${readFileSync(path, 'utf8')}`)
     await expect(start()).rejects.toThrow(/line 1 of .* is damaged/)
+    writeFileSync(path, readFileSync(path).fill(0))
+    await expect(start()).rejects.toThrow(/line 1 of .* is damaged/)
+  })
+
+  it('does not renew a long TTL', async () => {
+    const options = { services: [{ name: 'web', checks: [{ ttlMs: 100_000 }] }] }
+    const first = await start(options)
+    await first.services.updateCheck('service:web', 'passing')
+    await first.services.close()
+    vi.advanceTimersByTime(90_000)
+    const { history } = await start(options)
+    await vi.advanceTimersByTimeAsync(26_000)
+    expect(history).toEqual(['passing', 'critical'])
   })
 
   it('keeps the file small', async () => {

@@ -188,7 +188,8 @@ export async function readJournal(path: string): Promise<Map<string, unknown>> {
   const lines = text.trimEnd().split('\n')
   for (const [index, line] of lines.entries()) {
     const changes = parseLine(line)
-    if (changes === undefined && index < lines.length - 1)
+    const mayBeTorn = text === '' || (index > 0 && index === lines.length - 1) // the first line is written atomically
+    if (changes === undefined && !mayBeTorn)
       throw new HearsayError('ERR_CORRUPT', `line ${index + 1} of ${path} is damaged: remove that line, or the file`)
     for (const [key, value] of changes ?? []) {
       if (key === 'format') assertFormat(value, path, FORMAT)

@@ -31,6 +31,8 @@ export interface CheckHost {
 }
 
 const MIN_DEREGISTER_MS = 60_000
+/** How much longer a restored TTL lasts, because a report may have failed while the agent was down. */
+const TTL_GRACE_MS = 15_000
 /**
  * The maximum delay before a check's first run after a restart. The delay is short because the saved status may be
  * outdated.
@@ -148,7 +150,11 @@ export class RunningCheck {
     const { ttlMs } = this.definition
     this.#cancel.ttl?.()
     this.#ttlEndsAt = ttlMs ? (this.#ttlEndsAt ?? monotonicMs() + ttlMs) : undefined
-    if (ttlMs) this.#cancel.ttl = setDeadline(ttlMs, () => this.#set(this.#expired(this.#latest.output), true))
+    if (!ttlMs) return
+    const remainingMs = Math.max(0, (this.#ttlEndsAt ?? 0) - monotonicMs())
+    this.#cancel.ttl = setDeadline(Math.min(ttlMs, remainingMs + TTL_GRACE_MS), () =>
+      this.#set(this.#expired(this.#latest.output), true),
+    )
   }
 
   #expired(output: string): CheckResult {

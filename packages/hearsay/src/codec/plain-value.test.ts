@@ -80,6 +80,7 @@ describe('a plain value', () => {
     'Object.create(Object.create(null))',
     'Object.create({ inherited: true })',
     'new Date(0)',
+    '({ [Symbol()]: 1 })',
     'new Map()',
     'new Uint16Array(1)',
     'new DataView(new ArrayBuffer(1))',

@@ -193,6 +193,7 @@ function writeObject(value: PlainValue & object, into: ByteWriter, nesting: numb
 
 function writeRecord(record: Readonly<Record<string, PlainValue>>, into: ByteWriter, nesting: number): void {
   if (!isPlainObject(record)) throw new PlainValueError('a class instance')
+  if (hasSymbolKey(record)) throw new PlainValueError('a property whose key is a symbol')
   const names = Object.keys(record).sort()
   into.byte(RECORD)
   into.integer(names.length)
@@ -216,6 +217,11 @@ function readRecord(from: ByteReader, nesting: number): PlainValue {
     entries.push([from.nextText('a name', entries.at(-1)?.[0]), readValue(from, nesting + 1)])
   }
   return Object.fromEntries(entries)
+}
+
+/** Returns whether an object has an enumerable property that `Object.keys()` omits. */
+export function hasSymbolKey(value: object): boolean {
+  return Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key))
 }
 
 /** Returns whether an object's prototype is null or the `Object.prototype` of any realm. Class instances are not plain. */

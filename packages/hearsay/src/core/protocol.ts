@@ -65,7 +65,10 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    * quorum. Default: `false`.
    */
   readonly bypassesQuarantine?: boolean
-  /** Whether the layer never sees a visitor, whatever that runs. Set it if a peer owns data or has a vote. Default: `false`. */
+  /**
+   * Whether the layer never sees a visitor, and a visitor cannot mount it. Set it if a peer owns data or has a vote.
+   * Default: `false`.
+   */
   readonly excludesVisitors?: boolean
   /**
    * Checks that the sender named in a message is the real sender. Implement this method if a message contains its

@@ -7,6 +7,7 @@ import {
   errorMessage,
   HearsayError,
   isError,
+  isVisitor,
   type NodeWarning,
   parseAddress,
   WAIT_RULES,
@@ -653,6 +654,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     options: MountOptions | undefined,
   ): MountedProtocol<Layer, LayerEvent> {
     this.#assertInSetup()
+    if (protocol.excludesVisitors === true && isVisitor(this.#settings.name))
+      throw badOption(`a visitor cannot use "${protocol.name}", because members would ignore it: choose another name`)
     const other = this.#protocols.get(protocol.id)
     if (other !== undefined) {
       const message = `protocols "${other.name}" and "${protocol.name}" both have id ${protocol.id}: change one of them`

@@ -1,6 +1,9 @@
 import { VISITOR_PREFIX } from 'hearsay-common'
 import { expect, it } from 'vitest'
-import { shardedMap, store } from '../plugins.ts'
+import { PARTITION_PROTOCOL } from '../features/partition/protocol/protocol.ts'
+import { RING_PROTOCOL } from '../features/ring/protocol/protocol.ts'
+import { MAP_PROTOCOL } from '../features/sharded-map/protocol.ts'
+import { cache, crdt, crossValidation, ring, shardedMap, store } from '../plugins.ts'
 import { virtualNetwork } from '../testing/index.ts'
 
 async function start(size: number) {
@@ -78,7 +81,12 @@ it('gives a visitor no keys and no vote, whatever it runs, and revokes it by nam
   const [a, b] = [await open('a'), await open('b')]
   const maps = [a, b].map((node) => node.shardedMap('sessions'))
   await net.settle(Promise.all(Array.from({ length: 40 }, (_, i) => maps[0]?.set(`session-${i}`, i))))
-  const visitor = await open(`${VISITOR_PREFIX}ops`)
+  const skipOwnCheck = (isSkipped: boolean): void => {
+    for (const one of [PARTITION_PROTOCOL, RING_PROTOCOL, MAP_PROTOCOL])
+      Object.assign(one, { excludesVisitors: !isSkipped })
+  }
+  skipOwnCheck(true)
+  const visitor = await open(`${VISITOR_PREFIX}ops`).finally(() => skipOwnCheck(false))
   visitor.shardedMap('sessions', { weight: 1000 })
   await net.advance(30_000)
   const owned = [a, b].reduce(
@@ -91,3 +99,11 @@ it('gives a visitor no keys and no vote, whatever it runs, and revokes it by nam
   await net.settle(a.revoke(visitor.name, { operatorKey: net.operator.privateKey }))
   expect(a.revocations()).toHaveLength(1)
 })
+
+it.each([ring, cache, crdt, crossValidation])(
+  'refuses a visitor that runs %o, which members would ignore',
+  async (plugin) => {
+    const visitor = virtualNetwork().createNode({ name: `${VISITOR_PREFIX}ops`, plugins: [plugin()] })
+    await expect(visitor).rejects.toThrow(/a visitor cannot use/)
+  },
+)

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, hasLoneSurrogate, HearsayError, isUint8Array } from 'hearsay-common'
-import { isPlainObject } from '../codec/plain-value.ts'
+import { hasSymbolKey, isPlainObject } from '../codec/plain-value.ts'
 import { hasCollisions } from './hash-collisions.ts'
 
 const MAX_NESTING = 64
@@ -111,8 +111,7 @@ function write(value: unknown, into: ByteWriter, nesting: number): void {
 function writeObject(value: object, into: ByteWriter, nesting: number): void {
   if (isPlainObject(value) && !Array.isArray(value)) {
     const names = Object.keys(value)
-    if (Object.getOwnPropertySymbols(value).some((key) => Object.prototype.propertyIsEnumerable.call(value, key)))
-      throw unsupported('a property whose key is a symbol')
+    if (hasSymbolKey(value)) throw unsupported('a property whose key is a symbol')
     into.byte(TYPES.object)
     into.integer(names.length)
     for (const name of names) {

@@ -34,6 +34,7 @@ function kv(commandLine: string, environment?: CliEnvironment): Promise<ProgramR
 describe('hearsay kv', () => {
   it('stores a value that begins with a dash', async () => {
     expect([(await kv('put opts -Xmx512m --flags 1')).code, (await kv('get opts')).stdout]).toEqual([0, '-Xmx512m'])
+    expect([(await kv('put opts -Verbose')).code, (await kv('get opts')).stdout]).toEqual([0, '-Verbose'])
     for (const line of ['put opts v --flgas 1', 'put --recurse opts']) expect((await kv(line)).code).toBe(2)
   })
 

@@ -80,7 +80,10 @@ export class HearsayAdapter extends Adapter implements Receiver {
   override async serverCount(): Promise<number> {
     let count = 1
     if (this.#isAwaitingAcks) this.#isAwaitingAcks = false
-    else await this.#call('count', undefined, [], () => count++)
+    else
+      await this.#call('count', undefined, [], () => count++).catch((error: HearsayError) => {
+        if (error.code !== 'ERR_MEMBER_LOST') throw error // a failed server is not counted
+      })
     return count
   }
 

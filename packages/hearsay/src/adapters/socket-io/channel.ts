@@ -47,6 +47,8 @@ interface Call {
    * The next part number expected from each responding server. It is Infinity once that server's response is complete.
    */
   readonly nextParts: Map<Member['instance'], number>
+  /** The error with which the call ends, once the other servers have responded. */
+  error?: Error
   readonly onFrames: (frames: Frame[]) => void
   readonly settle: (error?: Error) => void
 }
@@ -182,10 +184,10 @@ export class Channel {
     for (const member of call.waiting ?? []) {
       const isDone = call.nextParts.get(member.instance) === Infinity
       if (!isDone && this.#node.member(member.name)?.status === 'failed')
-        return call.settle(new HearsayError('ERR_MEMBER_LOST', `${member.name} failed before it had responded`))
+        call.error ??= new HearsayError('ERR_MEMBER_LOST', `${member.name} failed before it had responded`)
       if (isDone || !this.#servers.isLive(member)) call.waiting?.delete(member)
     }
-    if (call.waiting?.size === 0) call.settle()
+    if (call.waiting?.size === 0) call.settle(call.error)
   }
 
   /** Opens the channel outside the caller's async context, because the channel outlives the request that opens it. */

@@ -245,6 +245,7 @@ describe('calls', () => {
         a.io.serverSideEmitWithAck('ask'),
         fetchIds(a.io),
       ])
+      const count = a.io.of('/').adapter.serverCount()
       let isSettled = false
       const outcome = results.catch(() => 'failed').finally(() => (isSettled = true))
       if (exiting === undefined) await net.advance(100)
@@ -261,6 +262,7 @@ describe('calls', () => {
       // A failed server may only be unreachable, and still have clients.
       const hasFailed = name === 'crashes' || name === 'loses power'
       expect(await outcome).toEqual(hasFailed ? 'failed' : [idsOf(a, b), ['b'], expect.arrayContaining(idsOf(a, b))])
+      expect(await count).toBeGreaterThanOrEqual(2) // it counts only the servers that respond
       expect(await net.settle(fetchIds(a.io), 20)).toEqual(idsOf(a, b))
     })
   })

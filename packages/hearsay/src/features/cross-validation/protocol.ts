@@ -51,6 +51,7 @@ const DIGEST: Field<string> = {
 export const CONFIRM_PROTOCOL: Protocol<ConfirmMessage, Received> = {
   name: 'cross-validation',
   id: 44,
+  excludesVisitors: true,
   version: 1,
   tags: CONFIRM_TAGS,
   codecs: {

@@ -527,7 +527,9 @@ test('in strict mode, only a member that is certified as a gateway is one', asyn
   await expect(refused).rejects.toThrow(/certify the name "hearsay-gateway-web"/)
   const member = await net.createNode({ name: 'member', plugins: [federation()] })
   const mallory = await net.createNode({ name: 'mallory', join: 'member', plugins: [catalog()] })
+  const services = [{ name: 'hearsay-gateway' }]
   mallory.catalog.register({ name: 'hearsay-gateway' })
+  mallory.catalog.registerNode({ name: 'hearsay-gateway-z', address: '10.9.9.9', services })
   const forged = OUTCOME.encode({ gateway: 'wan', payload: Uint8Array.of(1) })
   for (const method of [METHODS.ping, METHODS.call])
     mallory.handle(method, () => forged, { [BUILT_IN]: true } as object)

@@ -118,9 +118,8 @@ export class RemoteCatalogs {
   /** Any member can register the gateways' service, but only an operator can certify a name. */
   #listedGateways(): readonly ServiceInstance[] {
     const listed = this.#catalog.view.instances(GATEWAY_SERVICE)
-    return this.#context.trust === undefined
-      ? listed
-      : listed.filter(({ node }) => node.name.startsWith(GATEWAY_PREFIX))
+    const isCertified = (name: string): boolean => name.startsWith(GATEWAY_PREFIX) && !!this.#context.node.member(name)
+    return this.#context.trust === undefined ? listed : listed.filter(({ node }) => isCertified(node.name))
   }
 
   #startTicks(): void {

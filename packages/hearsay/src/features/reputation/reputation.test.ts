@@ -102,3 +102,10 @@ it('a quarantined member serves its keys, and hands their state over', async () 
   await net.settle(b.leave())
   expect(await count()).toEqual(new Set([3]))
 })
+
+it("a proof does not shorten an operator's quarantine", async () => {
+  const [a] = (await cluster()).nodes
+  a.reputation.quarantine('n1', { durationMs: 86_400_000 })
+  a.reputation.convict('n1', 'equivocated')
+  expect(a.reputation.list().quarantined).toMatchObject([{ cause: 'operator' }])
+})

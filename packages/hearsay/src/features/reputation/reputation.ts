@@ -104,8 +104,11 @@ export class Reputation {
   convict(name: string, reason: string): void {
     checkString('a member name', name)
     const text = checkString('a reason', reason).slice(0, MAX_TEXT)
-    if (this.#mayQuarantine(name) && this.#layer.active.get(name)?.cause !== 'proof')
-      this.#context.run(() => this.#layer.add(name, 'proof', text, this.#options.maxDurationMs))
+    const { maxDurationMs } = this.#options
+    const { cause, endsAt = 0 } = this.#layer.active.get(name) ?? {}
+    const isCovered = cause === 'proof' || endsAt > this.#context.host.now() + maxDurationMs
+    if (this.#mayQuarantine(name) && !isCovered)
+      this.#context.run(() => this.#layer.add(name, 'proof', text, maxDurationMs))
   }
 
   /** Returns whether this node has quarantined a member. */

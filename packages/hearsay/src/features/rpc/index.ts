@@ -146,7 +146,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         handler: RequestHandler<never, unknown>,
         options: RequestHandlerOptions = {},
       ): Handle {
-        const isApplication = this === node && !(BUILT_IN in Object(options)) // a plugin calls it on its own API
+        const isApplication = this !== api && !(BUILT_IN in Object(options)) // a plugin calls it on its own API
         if (isApplication && RESERVED.test(checkName('method', name)))
           throw badOption(`method "${name}": names that begin with "hearsay." or "_hearsay_" are reserved`)
         return openHandler(context, name, traced(name, handler), options, (onRequest) => {
@@ -172,7 +172,8 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
           codecs.response.decode(await client.request(member, method, payload, options, traceContext)),
         )
       }
-      return { handle, request } as RpcApi
+      const api = { handle, request } as RpcApi
+      return api
     },
   }
 }

@@ -97,7 +97,7 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
 
 /** Returns whether a method still runs during a quarantine. A quarantined member keeps its keys, so it must serve them. */
 export function crossesQuarantine(method: string): boolean {
-  return method.startsWith('hearsay.ring.') || method.startsWith('hearsay.map.')
+  return /^hearsay\.(?:ring|map)\./.test(method)
 }
 
 /** The layer that carries rpc messages and runs request timeouts. The rpc plugin keeps the promises and handlers. */

@@ -270,4 +270,5 @@ describe('a leave with a handler that never finishes', () => {
 it.for(['hearsay.map.key', '_hearsay_mine'])('refuses the reserved method name %s', async (name) => {
   const [, a] = await pair()
   expect(() => a.handle(name, () => '')).toThrow(/reserved/)
+  expect(() => a.handle.call(undefined, name, () => '')).toThrow(/reserved/)
 })

@@ -132,7 +132,7 @@ export class LmdbPages {
   assert(condition: boolean, problem: string): void {
     if (condition) return
     const verdict = this.isStore ? 'is damaged' : 'is damaged or is not a hearsay store'
-    const advice = 'restore it from a backup, or move it away so that the store is fetched from other replicas'
+    const advice = 'restore it from a backup, or move it away, which loses its data unless the store has other replicas'
     throw new HearsayError('ERR_CORRUPT', `${this.#path} ${verdict} (${problem}): ${advice}`)
   }
 

@@ -91,6 +91,7 @@ const DELTAS = list(record<Delta>({ ...CURSOR, since: UINT, entries: ENTRIES, si
 export const CATALOG_PROTOCOL: Protocol<CatalogMessage, CatalogEvent> = {
   name: 'catalog',
   id: 39,
+  bypassesQuarantine: true,
   version: 1,
   tags: CATALOG_TAGS,
   codecs: {

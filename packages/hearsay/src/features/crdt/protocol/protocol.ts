@@ -18,6 +18,7 @@ const HEADER = {
 export const CRDT_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEvent> = {
   name: 'crdt',
   id: 9,
+  excludesVisitors: true,
   version: 2,
   tags: CRDT_TAGS,
   codecs: {
