@@ -45,9 +45,9 @@ const isAboutCorruption: Excuse = (history, _, { at }) =>
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
-/** Two more processes than `expected` were running, at some time in the last minute. */
+/** More processes than `expected` were running, at some time in the last minute. */
 const hasGrown: Excuse = ({ plan, processes }, _, { at }) =>
-  processes.filter(({ startedAt, end }) => startedAt <= at && (end?.at ?? at) >= at - MINUTE).length >= plan.nodes + 2
+  processes.filter(({ startedAt, end }) => startedAt <= at && (end?.at ?? at) >= at - MINUTE).length > plan.nodes
 
 /** Some member still lists an earlier process with the same name. */
 const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>

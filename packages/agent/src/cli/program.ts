@@ -90,7 +90,7 @@ export async function main(args: readonly string[]): Promise<void> {
  */
 async function createProgram(args: readonly string[]): Promise<Command> {
   const [name = ''] = args
-  if (name === '--version' || name === '-V') return createRoot()
+  if (name === '--version') return createRoot()
   if (LAB_COMMANDS.includes(name)) return createRoot().addCommand(labCommandStub(name))
   const load = Object.values(COMMAND_GROUPS).find((group) => Object.hasOwn(group, name))?.[name]
   return load === undefined ? createFullProgram() : createRoot().addCommand(allowVisit(await load()))
