@@ -40,9 +40,12 @@ class KvPeers {
     context.onEvent((event) => {
       if (event.type !== 'join' && event.type !== 'update' && event.type !== 'leave' && event.type !== 'fail') return
       this.#hasAskedAll = false
-      this.#notAgents.delete(event.member.name)
-      this.#mismatches.delete(event.member.name)
-      if (this.#timer !== undefined && this.#affectsNeighbors(event.member.name)) void this.#askNeighbors()
+      const { name } = event.member
+      this.#notAgents.delete(name)
+      if (event.type === 'leave' || event.type === 'fail') this.#mismatches.delete(name)
+      else if (this.rival !== undefined || this.#mismatches.has(name))
+        void this.#identify().then((own) => this.#askFirst([name], own)) // it may have restarted
+      if (this.#timer !== undefined && this.#affectsNeighbors(name)) void this.#askNeighbors()
     })
     context.diagnose(() =>
       Array.from(this.#mismatches.values(), ({ message }) => ({ code: 'ERR_KV_SPLIT', message, advice: ADVICE })),
@@ -83,7 +86,7 @@ class KvPeers {
     await Promise.all([names, [...names].reverse()].map((direction) => this.#askFirst(direction, own)))
     if (this.rival === undefined || this.#hasAskedAll) return
     this.#hasAskedAll = true
-    await Promise.all(names.filter((name) => !this.#mismatches.has(name)).map((name) => this.#askFirst([name], own)))
+    await Promise.all(names.map((name) => this.#askFirst([name], own)))
   }
 
   async #askFirst(names: readonly string[], own: string): Promise<void> {
@@ -92,8 +95,10 @@ class KvPeers {
         return this.#compare(name, own, readIdentity(await this.#request(name, own)))
       } catch (error) {
         const code = error instanceof HearsayError ? error.code : ''
-        if (code === 'ERR_NO_HANDLER' || code === 'ERR_UNSUPPORTED') this.#notAgents.add(name)
-        else if (code === 'ERR_CLOSED') return
+        if (code === 'ERR_CLOSED') return
+        if (code !== 'ERR_NO_HANDLER' && code !== 'ERR_UNSUPPORTED') continue
+        this.#notAgents.add(name)
+        this.#mismatches.delete(name)
       }
     }
   }

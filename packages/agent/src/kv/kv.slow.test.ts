@@ -190,8 +190,11 @@ describe('agents with different stores', () => {
     const b = await KvAgent.start('b', STRONG, a)
     await KvAgent.start('c', STRONG, a)
     const lock = `PUT kv/lock?acquire=${await b.session()}`
-    await KvAgent.start('d', { strongStore: { embedded: 'd' } }, a)
+    const d = await KvAgent.start('d', { strongStore: { embedded: 'd' } }, a)
     await waitUntil('b has noticed', () => b.agent.node.findings().some(({ code }) => code === 'ERR_KV_SPLIT'))
+    expect((await b.call(lock)).status).toBe(503)
+    d.agent.node.setTags({ changed: 'yes' })
+    await waitUntil('b has the tag', () => b.agent.node.member('d')?.tags['changed'] === 'yes')
     expect((await b.call(lock)).status).toBe(503)
   })
 })

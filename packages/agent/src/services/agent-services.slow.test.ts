@@ -268,8 +268,10 @@ describe('a restart', () => {
     expect((await start()).services.list().map(({ id }) => id)).toEqual(['a', 'c'])
     writeFileSync(path, `#${readFileSync(path, 'utf8')}`)
     await expect(start()).rejects.toThrow(/line 1 of .* is damaged/)
-    writeFileSync(path, readFileSync(path).fill(0))
-    await expect(start()).rejects.toThrow(/line 1 of .* is damaged/)
+    for (const bytes of [readFileSync(path).fill(0), '']) {
+      writeFileSync(path, bytes)
+      await expect(start()).rejects.toThrow(/line 1 of .* is damaged/)
+    }
   })
 
   it('does not renew a long TTL', async () => {

@@ -181,14 +181,15 @@ function toLine(changes: Iterable<readonly [string, unknown]>): string {
  */
 export async function readJournal(path: string): Promise<Map<string, unknown>> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return ''
+    if (error.code === 'ENOENT') return undefined
     throw fileError(error, path)
   })
   const records = new Map<string, unknown>()
+  if (text === undefined) return records
   const lines = text.trimEnd().split('\n')
   for (const [index, line] of lines.entries()) {
     const changes = parseLine(line)
-    const mayBeTorn = text === '' || (index > 0 && index === lines.length - 1) // the first line is written atomically
+    const mayBeTorn = index > 0 && index === lines.length - 1 // the first line is written atomically
     if (changes === undefined && !mayBeTorn)
       throw new HearsayError('ERR_CORRUPT', `line ${index + 1} of ${path} is damaged: remove that line, or the file`)
     for (const [key, value] of changes ?? []) {
