@@ -10,6 +10,8 @@ it.for([
   [159, 'in strict mode, a publisher leaves just before a subscriber starts, and then restarts'],
   [149, 'a node joins a seed that suspects a healthy member'],
   [210, 'a key moves across a partition while a request waits'],
+  [75, 'a node that has begun to leave acknowledges a write'],
+  [135, 'a member from the snapshot has not returned'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runPlan(planOf(seed))).failure).toBeUndefined()
 })

@@ -1,7 +1,7 @@
 import { type Checker, type History, type Process, seconds, type Warning } from './history.ts'
 import { MINUTE, SECOND } from './plan.ts'
 import { hadDiskFault } from './state/disk-faults.ts'
-import { ALL_CAUSES, type CauseKind, OUTAGES, type Timeline } from './timeline.ts'
+import { ALL_CAUSES, type CauseKind, OUTAGES } from './timeline.ts'
 
 /** Returns whether a fault explains a warning or a finding. */
 type Excuse = (history: History, process: Process, warning: Warning) => boolean
@@ -55,11 +55,18 @@ const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
     (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
   )
 
-/** Returns whether a process has ended, and a fault kept some member from seeing that at once, at or after `since`. */
-function endedInSilence(timeline: Timeline, process: Process, since: number): boolean {
+/** Returns whether a process has ended at or after `since`, and some member could not tell that from a partition. */
+function endedInSilence(
+  { timeline, processes }: Pick<History, 'timeline' | 'processes'>,
+  process: Process,
+  since: number,
+): boolean {
   const { end } = process
   if (end === undefined || end.at < since - MINUTE) return false // detection can take up to that minute
   if (end.how === 'power cut') return true
+  // A firewall can refuse connections too, so only a new process at the address proves a crash.
+  const isRestarted = processes.some(({ address, startedAt }) => address === process.address && startedAt >= end.at)
+  if (end.how === 'crash' && !isRestarted) return true
   return timeline.around(process, since, end.at + MINUTE, ['partition', 'pause', 'heavy loss']).length > 0
 }
 
@@ -104,7 +111,9 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
   // cluster that was replaced during an outage.
   ERR_CACHE_UNCONFIRMED: ({ live, processes, timeline }, process, { at, message }) =>
     process.view?.members.some(({ status }) => status === 'failed') === true ||
-    processes.some((other) => message.includes(other.name) && endedInSilence(timeline, other, at - 5 * MINUTE)) ||
+    processes.some(
+      (other) => message.includes(other.name) && endedInSilence({ timeline, processes }, other, at - 5 * MINUTE),
+    ) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
   ERR_EXPECTED_TOO_LOW: hasGrown,

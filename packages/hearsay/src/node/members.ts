@@ -30,6 +30,8 @@ export class Members {
   readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
   /** The name of the most recent member at each address, by peer id. */
   readonly #names: (string | undefined)[] = []
+  /** The failed members from the snapshot. They are listed, but their first event is a `join`, like any member's. */
+  readonly #unannounced = new Set<string>()
   readonly #roundTrips = new DurationHistogram()
 
   constructor(
@@ -128,7 +130,10 @@ export class Members {
     for (const { peer } of this.#layers.serf.layer.members()) this.#book.unpin(peer)
   }
 
-  #onChange({ type, member: row, previousPeer }: SerfMemberEvent): void {
+  #onChange({ type, member: row, previousPeer, isRestored }: SerfMemberEvent): void {
+    if (isRestored) this.#unannounced.add(row.node)
+    const isAnnounced = type === 'join' || !this.#unannounced.has(row.node)
+    if (type === 'join' || type === 'reap') this.#unannounced.delete(row.node)
     if (type === 'reap') this.#release(row.node, row.peer)
     else if (type === 'join' && previousPeer !== row.peer) {
       this.#book.pin(row.peer) // so that the address book does not reuse the peer id
@@ -140,7 +145,7 @@ export class Members {
     }
     const member = this.#toMember(row, this.#events.isObserved(type))
     if (type === 'reap') this.#views.delete(member.name)
-    if (!member.self && !isVisitor(member.name)) this.#events.dispatch({ type, member })
+    if (isAnnounced && !member.self && !isVisitor(member.name)) this.#events.dispatch({ type, member })
   }
 
   #release(name: string, peer: PeerId): void {

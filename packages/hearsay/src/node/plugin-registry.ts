@@ -15,7 +15,7 @@ import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
 export type SharedContext = Omit<PluginContext<PluginEvent>, 'use' | 'hook' | 'stats' | 'diagnose' | 'closingHandles'>
 
 const PHASES = ['start', 'leave', 'drain', 'closing', 'close'] as const
-type Phase = (typeof PHASES)[number]
+type Phase = (typeof PHASES)[number] | 'leaving'
 
 interface Hook {
   readonly plugin: string
@@ -77,7 +77,11 @@ export class PluginRegistry {
   /** Runs the `closing` hooks in reverse order, synchronously. */
   closing(): void {
     this.#draining.abort()
-    for (const hook of this.#hooks.filter(({ phase }) => phase === 'closing').reverse()) {
+    this.#notify('closing')
+  }
+
+  #notify(phase: 'leaving' | 'closing'): void {
+    for (const hook of this.#hooks.filter((other) => other.phase === phase).reverse()) {
       const run = async (): Promise<void> => hook.action()
       run().catch((error: unknown) => this.#shared.warn(hookWarning(hook, error)))
     }
@@ -93,6 +97,7 @@ export class PluginRegistry {
     preparation?: Promise<void>,
   ): Promise<UnconfirmedState[]> {
     const { host, warn } = this.#shared
+    this.#notify('leaving')
     const abort = (): void => this.#draining.abort()
     const cancelTimeout = host.schedule(timeoutMs, abort)
     if (signal?.aborted === true) abort()
@@ -192,7 +197,7 @@ export class PluginRegistry {
       use: (other) => this.#use(other) as never,
       hook: (phase: Phase, action: (drain: never) => void | Promise<void>) => {
         if (this.#installed.get(name) !== undefined) throw badPlugin(name, 'must register its hooks during setup')
-        if (!PHASES.includes(phase))
+        if (phase !== 'leaving' && !PHASES.includes(phase))
           throw badPlugin(name, `has a hook for "${phase}", but the phases are ${PHASES.join(', ')}`)
         hooks.push({ plugin: name, phase, action: action as Hook['action'] })
       },

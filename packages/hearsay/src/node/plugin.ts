@@ -154,6 +154,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
    */
   hook(phase: 'start' | 'leave' | 'closing' | 'close', action: () => void | Promise<void>): void
+  /** @internal Registers an action that runs synchronously as soon as `leave()` is called. */
+  hook(phase: 'leaving', action: () => void): void
   /** Registers a `leave` hook that receives an abort signal. */
   hook(phase: 'leave', action: (leave: Pick<Drain, 'signal'>) => void | Promise<void>): void
   /** Registers a `drain` hook, which hands the plugin's state over to peers during a leave. */

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { GCounter } from '../../index.ts'
+import type { PluginContext } from '../../node/plugin.ts'
 import { writeChecksum } from './protocol/replica/checksum.ts'
 import { MemoryStorage } from './protocol/replica/storage.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
@@ -113,6 +114,19 @@ describe('ReplicatedStore', () => {
     const waiting = [everything.next(), everything.next(), everything.next(), everything.next()]
     await net.settle(one.close())
     expect((await Promise.all(waiting)).map(({ done }) => done)).toEqual([false, false, false, true])
+  })
+
+  it('does not count a node that has begun to leave as a replica', async () => {
+    const net = dataNetwork()
+    const slow = { name: 'slow', setup: (context: PluginContext) => (context.hook('leave', () => net.sleep(2000)), {}) }
+    const a = await net.createNode()
+    const b = await net.createNode({ join: a.name, plugins: [slow] })
+    const [one] = [await a.store('x'), await b.store('x')]
+    await net.advance(10_000)
+    void b.leave()
+    await net.advance(100)
+    const writing = one.set('key', 'value', { replicas: 2, timeoutMs: 1000 })
+    await expect(net.settle(writing)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
   })
 
   it('waits until the write is durable on the requested number of replicas', async () => {

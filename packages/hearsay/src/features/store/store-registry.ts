@@ -120,6 +120,8 @@ export class StoreRegistry {
       'start',
       () => void context.use(rpc()).handle(VISITOR_METHODS.stores, (only) => this.#describe(only), { codec: 'text' }),
     )
+    // A copy on a node that is about to go must not count toward a peer's `replicas`.
+    context.hook('leaving', () => this.#open().forEach(({ multiplexed }) => multiplexed.replica.leave()))
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
       for (const waiters of this.#openingSteps.values())

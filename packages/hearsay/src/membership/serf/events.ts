@@ -24,6 +24,8 @@ export interface SerfMemberEvent extends LayerEvent {
   readonly member: SerfMember
   /** The member's previous address. Set only when a known member joins again. */
   readonly previousPeer?: PeerId
+  /** Set on the `fail` of a member that is known only from the snapshot, and so has had no `join`. */
+  readonly isRestored?: true
 }
 
 /** Emitted once per user event, when this node first receives that event. */

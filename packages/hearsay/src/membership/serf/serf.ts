@@ -233,7 +233,7 @@ export class Serf implements Layer<SerfMessage> {
     entry.goneAt = this.#env.now()
     this.#emit({ type: 'address-retained', peer }) // as its join would have done
     this.#reconnector.add(view, 'failed')
-    this.#emit({ type: 'fail', member: snapshot(entry) })
+    this.#emit({ type: 'fail', member: snapshot(entry), isRestored: true })
   }
 
   /**

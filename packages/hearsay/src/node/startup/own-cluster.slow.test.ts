@@ -68,8 +68,11 @@ describe('a snapshot', () => {
     const nodes = await startCluster(net, 'n', 3, { snapshot: '/snapshot' })
     for (const node of nodes) net.cutPower(node)
     const restarted = [await net.restart(nodes[0]), await net.restart(nodes[1])]
+    const failures: string[] = []
+    for (const node of restarted) node.on('fail', ({ name }) => failures.push(name))
     await net.advance(12_000)
     expect(restarted.map((node) => namesOf(node, 'failed'))).toEqual([['n2'], ['n2']])
+    expect(failures).toEqual([]) // no `join` came before
     await net.restart(nodes[2])
     await net.advance(3000)
     expect(restarted.map((node) => namesOf(node).length)).toEqual([3, 3])
