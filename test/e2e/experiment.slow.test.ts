@@ -83,7 +83,7 @@ describe('hearsay-lab experiment', () => {
       await run.closed
       expect(run.child.exitCode).toBe(130)
       expect(run.output).toContain('━')
-      expect(run.output).toContain('coverage-f2')
+      expect(run.output).toContain('Runs that reach every node')
       expect(run.output).toContain('interrupted; finished experiments: 1')
     } finally {
       await run.kill()

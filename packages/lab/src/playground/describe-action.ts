@@ -45,6 +45,7 @@ function sentence(nodes: readonly number[], [one, several]: readonly [string, st
   return `${namesOf(nodes)} ${nodes.length === 1 ? one : several}.`
 }
 
-function namesOf(nodes: readonly number[]): string {
+/** Names a few nodes, or counts many. */
+export function namesOf(nodes: readonly number[]): string {
   return nodes.length === 0 || nodes.length > MAX_NAMES ? `${nodes.length} nodes` : nodes.map(nodeName).join(', ')
 }

@@ -48,6 +48,7 @@ function runCommand(): Command {
       countUpTo(MAX_THREADS),
     )
     .option('--json', 'print JSON')
+    .option('--claims', 'also print every claim, with its measurement and verdict')
     .option('--report <DIR>', 'write an HTML report to this directory')
     .action(async (ids: readonly string[], options: ExperimentRunOptions) => {
       const { runExperimentsCommand } = await import('../experiments/run-experiments.ts')

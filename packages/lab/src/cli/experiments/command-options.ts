@@ -1,6 +1,7 @@
 /** The options of `hearsay-lab experiment run`. */
 export interface ExperimentRunOptions {
   readonly all?: boolean
+  readonly claims?: boolean
   readonly runs: number
   readonly seed: number
   readonly scale: number

@@ -36,7 +36,7 @@ function runOf(...experiments: Experiment[]): Promise<ExperimentRun> {
 
 function written(mode: 'human' | 'tsv', run: ExperimentRun): string {
   let text = ''
-  printResults(new Output(mode, (more) => (text += more)), run)
+  printResults(new Output(mode, (more) => (text += more)), run, true)
   return stripVTControlCharacters(text) // colors depend on the environment
 }
 
@@ -73,10 +73,11 @@ describe('experiment results', () => {
     expect(written('tsv', await runOf(experimentOf('first')))).toBe('first\tc\tpasses\t2\t1\t3\t2\t\t3\ts\tpublished\n')
   })
 
-  it('print as a table that repeats the failing claims', async () => {
+  it('print with their claims', async () => {
     const text = written('human', await runOf(experimentOf('first', 9)))
-    expect(text).toMatch(/c +fails +9 s +8 to 10 s +2 s +at most 3 s/)
-    expect(text).toContain('c: x is two')
+    expect(text).toContain(
+      'c  fails\n    x is two\n    measured 9 s (95 %: 8 to 10 s); claimed 2 s; accepted at most 3 s',
+    )
   })
 
   it('count published figures apart from regression guards, as text and as JSON', async () => {

@@ -1,11 +1,13 @@
+import { stripVTControlCharacters } from 'node:util'
 import pc from 'picocolors'
 import { type Output, terminalSize, wrapText } from 'hearsay-agent/internal'
 import type { ExperimentRun, FinishedExperiment, EvaluatedClaim, Verdict } from '../../experiments/index.ts'
 import { formatBand, formatInterval, formatQuantity } from '../../experiments/format-number.ts'
+import { explain } from '../../experiments/explain.ts'
+import { barChart } from './bar-chart.ts'
 import { describeGroup, describeVerdict, groupClaims, KINDS } from '../../experiments/group-claims.ts'
 
 const HEADER = ['CLAIM', 'VERDICT', 'MEASURED', '95 % INTERVAL', 'CLAIMED', 'ACCEPTED']
-const VERDICT_COLUMN = 1
 
 const COLORS: Readonly<Record<Verdict, (text: string) => string>> = {
   passes: pc.green,
@@ -17,17 +19,26 @@ const COLORS: Readonly<Record<Verdict, (text: string) => string>> = {
 }
 
 /**
- * Prints the finished experiments. On a terminal, it prints one table per experiment. Elsewhere, it prints one
- * tab-separated row per claim.
+ * Prints the finished experiments: each one's question, answer and plot. A pipe gets one tab-separated row per claim
+ * instead, and the explanations go to standard error.
  */
-export function printResults(output: Output, run: ExperimentRun): void {
-  const finished = run.results.filter((result) => result.outcome === 'finished')
-  if (output.mode === 'tsv')
-    return output.rows(
-      [],
-      finished.flatMap(({ experiment, claims }) => plainRows(experiment.id, claims)),
-    )
-  for (const result of finished) printHuman(output, result)
+export function printResults(output: Output, run: ExperimentRun, hasClaims = false, width: number = textWidth()): void {
+  for (const result of run.results) {
+    if (result.outcome !== 'finished') continue
+    const text = describe(result, width)
+    if (output.mode === 'tsv') {
+      process.stderr.write(`${stripVTControlCharacters(text)}\n\n`)
+      output.rows([], plainRows(result.experiment.id, result.claims))
+      continue
+    }
+    output.line(text)
+    if (hasClaims) printClaimGroups(output, result.claims, width)
+    output.line('')
+  }
+}
+
+function textWidth(): number {
+  return Math.min(100, terminalSize(process.stdout).columns)
 }
 
 /** Returns one row per claim, for output to a pipe. */
@@ -45,24 +56,31 @@ function plain(value: number | undefined): string {
   return value === undefined ? '' : String(value)
 }
 
-function printHuman(output: Output, { experiment, claims, seconds }: FinishedExperiment): void {
-  output.line(`${pc.bold(experiment.id)}  ${experiment.title} ${pc.dim(`(${seconds.toFixed(1)} s)`)}`)
-  output.line(pc.dim(experiment.source))
-  printClaimGroups(output, claims)
-  output.line('')
+function describe(result: FinishedExperiment, width: number): string {
+  const { question, paragraphs, plot } = explain(result)
+  const { id, source } = result.experiment
+  const wrap = (text: string): string => wrapText(text, width).join('\n')
+  return [
+    pc.bold(wrap(question)),
+    ...paragraphs.map(wrap),
+    ...(plot === undefined ? [] : [barChart(plot, width).join('\n')]),
+    pc.dim(wrap(`${id}, ${result.seconds.toFixed(1)} s. Source: ${source}`)),
+  ].join('\n\n')
 }
 
-/** Prints the claims in tables, grouped by kind, each with the claims' texts. Then repeats the failed and missed ones. */
-export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim[]): void {
-  const width = Math.min(100, terminalSize(process.stdout).columns)
+/** Prints the claims, grouped by kind. Each has its verdict, its text, and the figures that exist for it. */
+export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim[], width: number = textWidth()): void {
+  const indented = (text: string): string => `    ${wrapText(text, width - 4).join('\n    ')}`
   for (const group of groupClaims(claims)) {
     output.line(`\n${pc.bold(describeGroup(group))}`)
-    for (const { claim } of group.claims)
-      output.line(pc.dim(wrapText(`${claim.id}: ${claim.text}`, width - 2).join('\n  ')))
-    output.rows(HEADER, group.claims.map(row), (column, text) => (column === VERDICT_COLUMN ? colored(text) : text))
-  }
-  for (const { claim, verdict } of claims) {
-    if (verdict === 'fails' || verdict === 'missed') output.line(`${colored(verdict)} ${claim.id}: ${claim.text}`)
+    for (const evaluated of group.claims) {
+      const [id = '', verdict = '', measured, interval, claimed, accepted] = row(evaluated)
+      const figures = [`measured ${measured}${interval && ` (95 %: ${interval})`}`, claimed && `claimed ${claimed}`]
+      const gap = id.length + verdict.length + 4 > width ? '\n    ' : '  '
+      output.line(`  ${pc.dim(id)}${gap}${colored(verdict)}`)
+      output.line(indented(evaluated.claim.text))
+      output.line(pc.dim(indented([...figures.filter(Boolean), `accepted ${accepted}`].join('; '))))
+    }
   }
 }
 

@@ -80,12 +80,17 @@ async function writeReport(folder: string, run: ExperimentRun): Promise<string> 
   return path
 }
 
-function print(run: ExperimentRun, { json = false }: ExperimentRunOptions, report: string | undefined): void {
+function print(
+  run: ExperimentRun,
+  { json = false, claims = false }: ExperimentRunOptions,
+  report: string | undefined,
+): void {
   const output = new Output(outputMode(json))
   if (json) output.json(runJson(run, report))
   else {
-    printResults(output, run)
-    printTotals(output, claimsOf(run))
+    printResults(output, run, claims)
+    if (claims || output.mode === 'tsv') printTotals(output, claimsOf(run))
+    else output.line('Add --claims to see every figure that was checked.')
   }
   for (const result of run.results) {
     if (result.outcome === 'failed') process.stderr.write(`${result.experiment.id} failed: ${result.error}\n`)

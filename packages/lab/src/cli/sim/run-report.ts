@@ -2,6 +2,7 @@ import type { Output } from 'hearsay-agent/internal'
 import type { Delays } from '../../experiments/scenario/delay-tracker.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
+import { printTimeline, timelineOf } from './timeline.ts'
 
 /** Extra content of a run report. */
 export interface ReportParts {
@@ -17,6 +18,7 @@ export interface ReportParts {
 /** Prints the outcome of a run as a table or as JSON. */
 export function printRun(output: Output, scenario: Scenario, outcome: ScenarioOutcome, parts: ReportParts): void {
   if (output.mode === 'json') return output.json(runJson(scenario, outcome, parts))
+  printTimeline(output, timelineOf(scenario, outcome))
   if (parts.memberEvents === true)
     output.rows(
       ['AT', 'OBSERVER', 'EVENT', 'MEMBER'],

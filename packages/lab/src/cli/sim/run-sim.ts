@@ -13,6 +13,7 @@ import { codeVersion } from './code-version.ts'
 import { readInput, asUsageError, writeOutput } from './files.ts'
 import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
+import { printTimeline } from './timeline.ts'
 import { writeTrace } from './trace-file.ts'
 import { withProgress } from './with-progress.ts'
 
@@ -33,6 +34,7 @@ async function runPlaygroundFile(output: Output, run: Run, options: { readonly s
   const { nowMs, traceHash, counters, log, curves } = playground.frame()
   if (output.mode === 'json')
     return output.json({ schema: 1, run: playground.run, traceHash, atMs: nowMs, counters, log, curves })
+  printTimeline(output, log)
   output.rows(
     ['NAME', 'VALUE'],
     [

@@ -1,3 +1,4 @@
+import { explain } from '../explain.ts'
 import { claimsOf, type ExperimentResult, type ExperimentRun, type FinishedExperiment } from '../run.ts'
 import { html, type Markup } from './markup.ts'
 import { claimSections, figureSection, page, parameterList, table } from './sections.ts'
@@ -42,11 +43,15 @@ function section(result: ExperimentResult, id: string): Markup {
   return html`<section id="${id}" aria-labelledby="${id}-h">
 <h2 id="${id}-h">${experiment.title}</h2>
 <p class="source"><code>${experiment.id}</code> · ${experiment.source} · ${seconds.toFixed(1)} s</p>
-${parameterList(experiment.parameters)}
 ${result.outcome === 'failed' ? html`<p class="warning">The experiment failed: ${result.error}</p>` : findings(result)}
 </section>`
 }
 
-function findings({ experiment, claims, measurements }: FinishedExperiment): Markup {
-  return html`${(experiment.figures ?? []).map((figure) => figureSection(figure, measurements))}${claimSections(claims)}`
+function findings(result: FinishedExperiment): Markup {
+  const { experiment, claims, measurements } = result
+  const { question, paragraphs, plot } = explain(result)
+  const figures = [...(plot === undefined ? [] : [plot]), ...(experiment.figures ?? [])]
+  return html`<p class="answer"><strong>${question}</strong></p>${paragraphs.map((text) => html`<p class="answer">${text}</p>`)}
+${parameterList(experiment.parameters)}
+${figures.map((figure) => figureSection(figure, measurements))}${claimSections(claims)}`
 }

@@ -47,9 +47,9 @@ export function figureSection(figure: Figure, measurements: Measurements): Marku
       return [typeof x === 'number' ? formatNumber(x) : x, ...cells]
     })
   const labels = series.map(({ label }) => label)
-  const description = `${title}. ${yLabel} against ${xLabel}: ${labels.join('; ')}. The table has the numbers.`
+  const description = `${title}. ${yLabel && `${yLabel} against ${xLabel}: `}${labels.join('; ')}. The table has the numbers.`
   return html`<figure class="beside">${image(figureChart(figure, measurements), description)}
-<div class="scroll" role="region" tabindex="0" aria-label="${title}, as a table">${table('numbers', [xLabel, ...labels], rows)}</div></figure>`
+<div class="scroll" role="region" tabindex="0" aria-label="${title}, as a table">${table('numbers', [xLabel || 'Case', ...labels], rows)}</div></figure>`
 }
 
 /** Renders claims, grouped by their kind. */
@@ -64,8 +64,11 @@ ${chart && image(chart, description)}<div class="wide">${table('claims', header,
   })
 }
 
-/** Renders a table whose first column holds the row headers. */
-export function table(css: string, header: readonly string[], rows: readonly (readonly TemplateValue[])[]): Markup {
+/** Renders a table whose first column holds the row headers. A column without any value is omitted. */
+export function table(css: string, titles: readonly string[], all: readonly (readonly TemplateValue[])[]): Markup {
+  const isUsed = (_: unknown, column: number): boolean => all.some((row) => (row[column] ?? '') !== '')
+  const header = titles.filter(isUsed)
+  const rows = all.map((row) => row.filter(isUsed))
   const body = rows.map(
     ([first, ...cells]) => html`<tr><th scope="row">${first}</th>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`,
   )

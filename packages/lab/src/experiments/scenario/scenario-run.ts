@@ -43,7 +43,7 @@ export interface ScenarioOutcome {
   readonly deliveries: readonly Deliveries[]
   /** The number of faults that started, counting each repetition. */
   readonly faultsStarted: number
-  /** The faults that started, with their actual start times. Only recorded with a full trace. */
+  /** The faults that started, with their actual start times. Without a full trace, only the first 1,000. */
   readonly faults: readonly Fault[]
   /** The number of nodes that are up at the end. */
   readonly up: number
@@ -58,6 +58,7 @@ export interface ScenarioOutcome {
  * emit n² join events.
  */
 const MAX_MEMBER_EVENTS = 100_000
+const MAX_FAULTS = 1000
 
 /**
  * The cluster operations that a scenario needs. There is one implementation for default nodes and one for SWIM-only
@@ -98,7 +99,7 @@ export class ScenarioRun {
     const run = new ScenarioRun(scenario, trace, maxMemberEvents)
     await run.cluster.start((fault) => {
       run.#faultsStarted++
-      if (trace === 'full') run.#faults.push(fault)
+      if (trace === 'full' || run.#faults.length < MAX_FAULTS) run.#faults.push(fault)
     })
     return run
   }

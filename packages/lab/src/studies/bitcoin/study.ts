@@ -153,6 +153,21 @@ async function run(context: Context): Promise<StudyResult> {
     figures: [
       figure('Traffic for one block', 'kB per node', ({ bytesPerNode }) => bytesPerNode / 1000),
       figure('Time until 90% of the nodes have the block', 'Seconds', ({ p90S }) => p90S),
+      {
+        title: 'Traffic during the spam storm',
+        xLabel: 'Situation',
+        yLabel: 'kB per honest node',
+        series: [
+          {
+            label: 'Received',
+            points: [
+              { x: 'No storm', value: calm.bytes / 1000 },
+              { x: 'Storm', value: storm.bytes / 1000 },
+              { x: 'Storm, with the rate limit', value: limited.bytes / 1000 },
+            ],
+          },
+        ],
+      },
     ],
   }
 }

@@ -1,0 +1,106 @@
+import pc from 'picocolors'
+import { type Output, terminalSize, wrapText } from 'hearsay-agent/internal'
+import { plural } from 'hearsay-common'
+import type { Fault } from 'hearsay/unstable'
+import type { ScenarioAction } from '../../experiments/scenario/action.ts'
+import type { ScenarioMemberEvent, ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
+import type { Scenario } from '../../experiments/scenario/scenario.ts'
+import { namesOf } from '../../playground/describe-action.ts'
+import { formatMs } from '../../playground/event-log.ts'
+import type { LogEntry } from '../../playground/frame.ts'
+
+/** Something that happened in a run. */
+export type Moment = Omit<LogEntry, 'id'>
+
+const MAX_LINES = 100
+/** Reports of the same news about one member are one line, unless they are further apart than this. */
+const EPISODE_MS = 10_000
+const JOIN_MS = 2000
+const COLORS = { info: String, ok: pc.green, warn: pc.yellow, bad: pc.red }
+const NEWS: Readonly<Record<ScenarioMemberEvent['type'], readonly [Moment['tone'], string]>> = {
+  joined: ['ok', 'sees % join'],
+  suspected: ['warn', 'suspects %'],
+  refuted: ['ok', 'learns that % is alive'],
+  dead: ['bad', 'declares % failed'],
+  left: ['info', 'sees % leave'],
+}
+
+/** Prints what happened, in order, on a terminal. A pipe gets only the rows of the result. */
+export function printTimeline(output: Output, moments: readonly Moment[]): void {
+  if (output.mode !== 'human' || moments.length === 0) return
+  const width = Math.min(100, terminalSize(process.stdout).columns) - 12
+  const omitted = moments.length - MAX_LINES
+  const gap: Moment = { atMs: moments[MAX_LINES - 1]?.atMs ?? 0, tone: 'info', text: `… ${omitted} more lines` }
+  const shown = omitted > 0 ? [...moments.slice(0, MAX_LINES - 1), gap, ...moments.slice(-1)] : moments
+  for (const { atMs, tone, text } of shown) {
+    const time = `${(atMs / 1000).toFixed(1)} s`.padStart(10)
+    const body = wrapText(text, width).join(`\n${' '.repeat(12)}`)
+    output.line(`${pc.dim(time)}  ${COLORS[tone](body)}`)
+  }
+  output.line('')
+}
+
+/** Returns the faults of a scenario's run, what the nodes made of them, and how it ended. */
+export function timelineOf({ actions, nodes }: Scenario, outcome: ScenarioOutcome): Moment[] {
+  const { sim, faults, memberEvents, disagreements, violation } = outcome
+  const causes = [...faults.flatMap(describeFault), ...actions.flatMap(describeAction)]
+  const episodes: ScenarioMemberEvent[][] = []
+  const open = new Map<string, ScenarioMemberEvent[]>()
+  const present = new Set(Array.from({ length: nodes }, (_, index) => namesOf([index])))
+  for (const event of memberEvents) {
+    const { at, type, member } = event
+    if (event.observer === member) continue
+    const key = `${type} ${member}`
+    const ageMs = at - (open.get(key)?.at(-1)?.at ?? -Infinity)
+    // A new process sees every member join, which is no news about them.
+    if (type === 'joined' && present.has(member) && ageMs > JOIN_MS) continue
+    if (type === 'joined' ? !present.has(member) : ageMs > EPISODE_MS) episodes.push(open.set(key, []).get(key) ?? [])
+    open.get(key)?.push(event)
+    if (type === 'joined') present.add(member)
+    else if (type === 'dead' || type === 'left') present.delete(member)
+  }
+  const ending = disagreements.length === 0 ? 'All running nodes agree on the members.' : 'The nodes still disagree.'
+  const text = violation === undefined ? ending : `A property is violated: ${violation.detail}.`
+  const end: Moment = {
+    atMs: sim.now,
+    tone: violation === undefined && disagreements.length === 0 ? 'ok' : 'bad',
+    text,
+  }
+  const moments = [...causes, ...episodes.flatMap(describeEpisode)].filter(({ atMs }) => atMs <= sim.now)
+  return [...moments.sort((a, b) => a.atMs - b.atMs), end]
+}
+
+function describeEpisode([first, ...later]: readonly ScenarioMemberEvent[]): Moment[] {
+  if (first === undefined) return []
+  const [tone, news] = NEWS[first.type]
+  const others = new Set(later.map(({ observer }) => observer).filter((name) => name !== first.observer)).size
+  const spread = others === 0 ? '' : `, and so ${others === 1 ? 'does' : 'do'} ${plural(others, 'other node')}`
+  const within = others === 0 ? '' : ` within ${formatMs((later.at(-1)?.at ?? 0) - first.at)}`
+  return [{ atMs: first.at, tone, text: `${first.observer} ${news.replace('%', first.member)}${spread}${within}.` }]
+}
+
+function describeFault(fault: Fault): Moment[] {
+  const sides = 'groups' in fault ? ` between ${fault.groups.map(namesOf).join(' and ')}` : ''
+  const nodes = 'nodes' in fault && fault.nodes !== undefined ? ` of ${namesOf(fault.nodes)}` : ''
+  const share = 'probability' in fault ? ` of ${Number((100 * fault.probability).toFixed(1))} % of the packets` : ''
+  const what = `${fault.kind}${sides}${nodes}${share}`
+  const endMs = fault.at + ('durationMs' in fault ? (fault.durationMs ?? Infinity) : Infinity)
+  return [
+    { atMs: fault.at, tone: 'info', text: `Fault: ${what}.` },
+    { atMs: endMs, tone: 'info', text: `End of the fault: ${what}.` },
+  ]
+}
+
+function describeAction(action: ScenarioAction): Moment[] {
+  const { at: atMs, node, every } = action
+  const verbs = {
+    publish: 'publishes a message',
+    write: 'writes a key',
+    leave: 'leaves',
+    restart: 'is killed, and restarts',
+    replace: 'loses power, and is replaced',
+  }
+  const after = 'downMs' in action ? ` after ${formatMs(action.downMs)}` : ''
+  const repeats = every === undefined ? '' : `, and again every ${formatMs(every.periodMs)}`
+  return [{ atMs, tone: 'info', text: `${namesOf([node])} ${verbs[action.kind]}${after}${repeats}.` }]
+}

@@ -1,0 +1,85 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { describe, expect, it } from 'vitest'
+import { PROJECT } from '../../../../test/support/project.ts'
+import { runLab } from '../../../../test/support/run-cli.ts'
+import { Output } from '../../../agent/src/cli/output/output.ts'
+import { printResults } from '../cli/experiments/result-table.ts'
+import { evaluateClaims } from './evaluate-claims.ts'
+import type { Measurement } from './experiment.ts'
+import { explain } from './explain.ts'
+import { type Experiment, type ExperimentRun, experiments, type FinishedExperiment } from './index.ts'
+import { reportPage } from './report/report-page.ts'
+import { SUMMARIES } from './summaries.ts'
+
+/** A result with the expected value for everything that the experiment's claims and figures show. */
+function resultOf(experiment: Experiment, changes: Readonly<Record<string, Measurement>> = {}): FinishedExperiment {
+  const points = (experiment.figures ?? []).flatMap(({ series }) => series.flatMap((one) => one.points))
+  const measurements: Record<string, Measurement> = {}
+  for (const { measure = '' } of points) measurements[measure] = { value: 1234.5 }
+  for (const { measure, published, band } of experiment.claims)
+    measurements[measure] = { value: published ?? band.min ?? band.max ?? 0, low: 0.001234, high: 123_456 }
+  Object.assign(measurements, changes)
+  return { outcome: 'finished', experiment, seconds: 1, measurements, claims: evaluateClaims(experiment, measurements) }
+}
+
+function runOf(result: FinishedExperiment): ExperimentRun {
+  return { seed: 1, scale: 1, runs: 1, seconds: 1, isCancelled: false, results: [result] }
+}
+
+function printed(result: FinishedExperiment): string {
+  let text = ''
+  printResults(new Output('human', (more) => (text += more)), runOf(result), true, 80)
+  return stripVTControlCharacters(text)
+}
+
+const tooWide = (text: string): string[] => text.split('\n').filter((line) => line.length > 80)
+
+describe('an experiment', () => {
+  it('has a summary', () => {
+    expect(Object.keys(SUMMARIES).sort()).toEqual(experiments.map(({ id }) => id).sort())
+  })
+
+  it.each(experiments)('$id fits 80 columns, with whole words and no empty column', (experiment) => {
+    const result = resultOf(experiment)
+    const text = printed(result)
+    expect(tooWide(text)).toEqual([])
+    const { question, paragraphs } = explain(result)
+    for (const sentence of [question, ...paragraphs, ...experiment.claims.map((claim) => claim.text)])
+      expect(text.replace(/\s+/g, ' ')).toContain(sentence)
+    expect(text).not.toMatch(/undefined|NaN/)
+    for (const [table] of reportPage(runOf(result), new Date(0)).matchAll(/<tbody>.*?<\/tbody>/gs)) {
+      const rows = table.split('</tr>').map((row) => [...row.matchAll(/<td>(.*?)<\/td>/gs)].map(([, cell]) => cell))
+      expect(rows[0]?.filter((_, column) => rows.every((row) => !row[column]))).toEqual([])
+    }
+  })
+
+  it('says so if it contradicts the paper, in the terminal and in the report', () => {
+    const demers = experiments.find(({ id }) => id === 'demers-rumor-tables') as Experiment
+    const agreeing = printed(resultOf(demers))
+    expect([/agrees with the paper/.test(agreeing), /disagrees/.test(agreeing)]).toEqual([true, false])
+    const result = resultOf(demers, { 't1-k1-residue': { value: 0.5 } })
+    for (const text of [printed(result).replace(/\s+/g, ' '), reportPage(runOf(result), new Date(0))]) {
+      expect(text).toMatch(/leaves 50% of the sites.*This run disagrees with the paper.*the result is 0.5, but/s)
+      expect(text).not.toContain('run agrees')
+    }
+  })
+})
+
+describe('a scenario', () => {
+  const ORDER: Readonly<Record<string, RegExp>> = {
+    'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*all 5 nodes.*quorum again/s,
+    'rolling-restart.yaml': /n5 is killed.*n5 failed.*n5 join.*n7 loses power.*n7 failed.*agree on the members/s,
+    'storm.yaml': /sends 1000 messages.*overloaded/s,
+  }
+
+  it.each(readdirSync(join(PROJECT, 'examples')).filter((file) => file.endsWith('.yaml')))(
+    '%s shows what happened, in order and in 80 columns',
+    async (file) => {
+      const { stdout } = await runLab(['sim', 'run', join(PROJECT, 'examples', file)], { isTerminal: true })
+      expect(stripVTControlCharacters(stdout).replace(/\s+/g, ' ')).toMatch(ORDER[file] as RegExp)
+      expect(tooWide(stripVTControlCharacters(stdout))).toEqual([])
+    },
+  )
+})

@@ -1,0 +1,503 @@
+/** A bar of a plot. Without `expected`, it is compared with the published value of its claim, if that has one. */
+export type PlotRow = readonly [label: string, measure: string, expected?: number]
+
+/** What an experiment asks, and how to read its result. */
+export interface Summary {
+  readonly question: string
+  /**
+   * Sentences that state the results, but no verdict. `{NAME}` stands for a measurement with its unit, `{NAME|n}` for
+   * the bare number, and `{NAME|%}` for a share as a percentage.
+   */
+  readonly answer: string
+  /** The title of the plot, with its unit. */
+  readonly plot: string
+  /** Set if the plotted values are shares, which are shown as percentages. */
+  readonly isShare?: true
+  /** Where the expected values come from. */
+  readonly against: 'paper' | 'formula' | 'source code' | 'earlier run' | 'limit' | 'baseline'
+  readonly rows: readonly PlotRow[]
+}
+
+const rows = <T>(values: readonly T[], row: (value: T) => PlotRow): PlotRow[] => values.map(row)
+
+const DEMERS = {
+  answer:
+    'A site that stops after its first useless call leaves {t1-k1-residue|%} of the sites uninformed, and sends {t1-k1-traffic} updates. If it stops after five, {t1-k5-residue|%} are left, for {t1-k5-traffic} updates each.',
+  plot: 'Sites that never hear the rumor (%), by useless calls before a site stops',
+  isShare: true,
+  against: 'paper',
+  rows: rows([1, 2, 3, 4, 5], (k) => [k === 1 ? '1 call' : `${k} calls`, `t1-k${k}-residue`]),
+} as const
+
+const ROUNDS = {
+  answer:
+    'Among 1,000 nodes, push takes {push-1e3|n} rounds, pull {pull-1e3}, and both together {push-pull-1e3}. Among ten times as many, they take {push-1e4|n}, {pull-1e4} and {push-pull-1e4}.',
+  plot: 'Rounds until every node is informed',
+  against: 'earlier run',
+  rows: ['push', 'pull', 'push-pull'].flatMap((mode): PlotRow[] => [
+    [`${mode}, 1,000 nodes`, `${mode}-1e3`],
+    [`${mode}, 10,000 nodes`, `${mode}-1e4`],
+  ]),
+} as const
+
+const MEDIAN_COUNTER = {
+  answer:
+    "Each node compares its counter with its peers', and stops when it reaches a limit. With a limit of 2, a node sends the rumor {sent-c2} times, and {all-c2|%} of the runs reach every node. A limit of 5 costs {sent-c5} transmissions.",
+  plot: 'Transmissions per node',
+  against: 'earlier run',
+  rows: rows([1, 2, 3, 4, 5], (limit) => [`counter limit ${limit}`, `sent-c${limit}`]),
+} as const
+
+const INFECT_AND_DIE = {
+  answer:
+    'If each of 1,000 nodes tells two peers once, {coverage-f2|%} of them get the message, and with six peers {coverage-f6|%}. Every last node is reached in {all-f6|%} of the runs with six peers, and in {all-f12|%} with twelve.',
+  plot: 'Runs that reach every node (%)',
+  isShare: true,
+  against: 'formula',
+  rows: rows([6, 7, 8, 9, 10, 12], (fanout) => [`${fanout} peers`, `all-f${fanout}`]),
+} as const
+
+const ATTACKS = ['eclipse of a publisher', 'eclipse of the network', 'cold boot', 'covert flash', 'attack at dawn']
+
+/** The summary of each experiment, by id. */
+export const SUMMARIES: Readonly<Record<string, Summary>> = {
+  'demers-rumor-tables': { ...DEMERS, question: 'If sites lose interest in a rumor, how many never hear it?' },
+  'rumor-layer-demers': { ...DEMERS, question: "How many sites does hearsay's rumor plugin miss?" },
+  'spreading-rounds': { ...ROUNDS, question: 'How many rounds of random calls does it take to inform every node?' },
+  'rumor-layer-rounds': { ...ROUNDS, question: "How many rounds does hearsay's rumor plugin need to inform all?" },
+  'karp-median-counter': { ...MEDIAN_COUNTER, question: 'Can nodes tell by themselves when to stop a rumor?' },
+  'rumor-layer-median-counter': { ...MEDIAN_COUNTER, question: "Can hearsay's rumor plugin tell when to stop?" },
+  'infect-and-die': { ...INFECT_AND_DIE, question: 'If each node passes a message on only once, who gets it?' },
+  'rumor-layer-infect-and-die': {
+    ...INFECT_AND_DIE,
+    question: "If hearsay's rumor plugin passes a message on only once, who gets it?",
+  },
+  'pull-survival': {
+    question: 'Once most sites have an update, is it faster to pull it or to push it?',
+    answer:
+      'At the start, 10 % of the sites lack the update. One cycle of push leaves {pushAfter1|%}. One cycle of pull leaves {pullAfter1|%}, and a second one {pullAfter2|%}.',
+    plot: 'Sites that still lack the update (%)',
+    isShare: true,
+    against: 'formula',
+    rows: [
+      ['push, one cycle', 'pushAfter1'],
+      ['pull, one cycle', 'pullAfter1'],
+      ['pull, two cycles', 'pullAfter2'],
+    ],
+  },
+  'sir-model': {
+    question: 'Do the equations of an epidemic predict how many nodes a rumor misses?',
+    answer:
+      'If a node makes two calls on average before it loses interest, the simulation misses {missed, simulation, 2} of the nodes, and the equations predict {missed, equations, 2}. With five calls, they give {missed, simulation, 5} and {missed, equations, 5}.',
+    plot: 'Nodes that never get the rumor (%)',
+    isShare: true,
+    against: 'formula',
+    rows: rows([2, 3, 5], (calls) => [`${calls} calls per node`, `missed, simulation, ${calls}`]),
+  },
+  'rumor-layer-spatial': {
+    question: 'What do sites gain and lose if they prefer to call nearby sites?',
+    answer:
+      'With peers chosen at random, {compare-free-a0} calls per cycle cross the one link between two continents. A preference for nearby sites divides that by {spared}. The last site then waits {slower} times as long.',
+    plot: 'Effect of preferring nearby sites, as a factor',
+    against: 'paper',
+    rows: [
+      ['fewer long-distance calls', 'spared'],
+      ['longer wait', 'slower'],
+    ],
+  },
+  'rumor-layer-fewest-transmissions': {
+    question: 'Can a simple counter reach every node more cheaply than the median counter?',
+    answer:
+      'Nodes that push and pull, and stop after four useless calls, reach everyone in {all-k4|%} of the runs. Each sends the rumor {transmissions-k4} times, where the median counter needs 12.2.',
+    plot: 'Transmissions per node, beside the median counter',
+    against: 'baseline',
+    rows: [
+      ['push-pull', 'transmissions-k4'],
+      ['pull only', 'transmissions-pull-k4'],
+      ["hearsay's defaults", 'transmissions-defaults'],
+    ],
+  },
+  swim: {
+    question: 'How fast does SWIM notice a crash, and what does that cost as the group grows?',
+    answer:
+      'Among 1,000 members, the first one notices a crash after {first detection, 1000}. A member sends {messages per member per period} messages per period, in groups of 8 to 512.',
+    plot: 'Detection time and load',
+    against: 'paper',
+    rows: [
+      ['periods until detection', 'first detection, 1000'],
+      ['messages per period', 'messages per member per period'],
+    ],
+  },
+  lifeguard: {
+    question: 'How many false failure reports does Lifeguard prevent when some members are slow?',
+    answer:
+      "Plain SWIM wrongly declares {swim FP per run} members dead per run. With all parts of Lifeguard, {lifeguard FP} of those mistakes remain, and it sends {lifeguard messages} of SWIM's messages.",
+    plot: "False reports that remain, out of SWIM's (%)",
+    against: 'paper',
+    rows: [
+      ['telling the suspect', 'buddy FP'],
+      ['adaptive probes', 'probe FP'],
+      ['adaptive suspicion', 'suspicion FP'],
+      ['all three', 'lifeguard FP'],
+    ],
+  },
+  'lifeguard-cpu': {
+    question: 'Does Lifeguard keep members that are short of CPU from causing false failure reports?',
+    answer:
+      "With up to 8 of 100 members starved, Lifeguard wrongly reports {Lifeguard, up to 8 stressed}. With 32 starved, it makes {Lifeguard relative to SWIM, 32 stressed} of plain SWIM's mistakes.",
+    plot: "False reports that remain with 32 starved members, out of SWIM's (%)",
+    against: 'paper',
+    rows: [
+      ['by any member', 'Lifeguard relative to SWIM, 32 stressed'],
+      ['by healthy members', 'Lifeguard relative to SWIM at healthy, 32 stressed'],
+    ],
+  },
+  flapping: {
+    question: 'Can one overloaded member get healthy members declared dead?',
+    answer:
+      'With plain SWIM, healthy members wrongly report {false deaths at healthy members, SWIM}. With Lifeguard they report {false deaths at healthy members, Lifeguard|n}, and with hearsay {false deaths at healthy members, hearsay|n}.',
+    plot: 'Healthy members that are declared dead',
+    against: 'limit',
+    rows: rows(['SWIM', 'Lifeguard', 'hearsay'], (name) => [name, `false deaths at healthy members, ${name}`]),
+  },
+  'phi-definition': {
+    question: 'Does a phi threshold of n mean one false alarm in 10^n heartbeats?',
+    answer:
+      'A threshold of 1 should give one false alarm in 10 heartbeats, and gives {mistakes-at-1|n} times that. A threshold of 4 should give one in 10,000, and gives {mistakes-at-4|n} times that.',
+    plot: 'False alarms, as a multiple of the promised rate',
+    against: 'formula',
+    rows: rows([0.5, 1, 2, 3, 4], (phi) => [`threshold ${phi}`, `mistakes-at-${phi}`]),
+  },
+  'phi-wan-trace': {
+    question: 'On a link that loses heartbeats in bursts, does a higher phi threshold mean fewer false alarms?',
+    answer:
+      'The link loses {loss|%} of the heartbeats, in {bursts} bursts. Raising the threshold from 0.5 to 2 leaves {mistakes-2-to-half|%} of the false alarms. Raising it from 8 to 12 leaves {mistakes-12-to-8|%}.',
+    plot: 'False alarms that remain after raising the threshold (%)',
+    isShare: true,
+    against: 'limit',
+    rows: [
+      ['from 0.5 to 2', 'mistakes-2-to-half', 0.5],
+      ['from 8 to 12', 'mistakes-12-to-8', 0.99],
+    ],
+  },
+  'phi-cassandra': {
+    question: 'How long does Cassandra wait before it declares a silent node dead?',
+    answer:
+      'With its default threshold of 8, it waits for {convicts-at-8|n} mean heartbeat intervals. Right after a pause of its own, it declares {convictions-after-pause} nodes dead.',
+    plot: 'Silence until the verdict, in mean heartbeat intervals',
+    against: 'source code',
+    rows: rows([5, 8, 12], (phi) => [`threshold ${phi}`, `convicts-at-${phi}`]),
+  },
+  'phi-akka': {
+    question: "How fast does Akka's suspicion level, phi, rise when a heartbeat is late?",
+    answer:
+      'With a heartbeat every second, phi is {logistic-at-1200} after 1.2 s of silence, and {logistic-at-1700} after 1.7 s. Akka approximates the normal distribution, which itself gives {exact-at-1700}. With its defaults, the verdict comes after {default-conviction}.',
+    plot: 'Phi, by the time since the last heartbeat',
+    against: 'source code',
+    rows: rows([1000, 1200, 1400, 1600, 1700], (ms) => [`${ms / 1000} s`, `logistic-at-${ms}`]),
+  },
+  'phi-wrong-tail': {
+    question: 'What happens if a phi detector uses the wrong tail of its distribution, as the research notes do?',
+    answer:
+      'It detects {wrong-convicts|%} of the crashes, and suspects {wrong-accuses|%} of the healthy nodes. With the correct tail, those figures are {right-convicts|%} and {right-accuses|%}.',
+    plot: 'Verdicts (%)',
+    isShare: true,
+    against: 'formula',
+    rows: [
+      ['wrong tail: crashes found', 'wrong-convicts'],
+      ['wrong tail: healthy accused', 'wrong-accuses'],
+      ['right tail: crashes found', 'right-convicts'],
+      ['right tail: healthy accused', 'right-accuses'],
+    ],
+  },
+  'phi-evidence': {
+    question: 'Do heartbeats, in addition to probes, find a dead host sooner?',
+    answer:
+      'The first suspicion takes {defaults, memberlist: first suspicion, relative to probes|%} of the time that probes alone need. With 5 % packet loss, heartbeats cause {defaults: false suspicions per member per hour, loss 5 %|n} false suspicions per member and hour.',
+    plot: 'Time until the first suspicion, beside probes alone (%)',
+    isShare: true,
+    against: 'baseline',
+    rows: [
+      ['typical crash', 'defaults, memberlist: first suspicion, relative to probes', 1],
+      ['slowest 1 %', 'defaults, memberlist: first suspicion, p99, relative to probes', 1],
+    ],
+  },
+  'phi-adaptive': {
+    question: 'On a lossy network, what does a phi threshold gain by adapting itself?',
+    answer:
+      'A fixed threshold raises {fixed: false alarms per member per hour|n} false alarms per member and hour. An adaptive one raises {false alarms, relative to fixed|%} of those, and takes {time to the alarm, relative to fixed|n} times as long to notice a dead host.',
+    plot: 'The adaptive threshold, beside the fixed one (%)',
+    isShare: true,
+    against: 'baseline',
+    rows: [
+      ['false alarms', 'false alarms, relative to fixed', 1],
+      ['time to notice', 'time to the alarm, relative to fixed', 1],
+    ],
+  },
+  'rapid-conflicts': {
+    question: "When two nodes fail together, how often does Rapid's first proposal miss one of them?",
+    answer:
+      'Ten observers watch each node. If a removal needs alerts from six of them, {conflicts H-L 6-4 F 2} of the proposals are incomplete. If it needs nine, {conflicts H-L 9-4 F 2} are.',
+    plot: 'Incomplete proposals (%)',
+    against: 'earlier run',
+    rows: rows([6, 7, 8, 9], (alerts) => [`${alerts} alerts needed`, `conflicts H-L ${alerts}-4 F 2`]),
+  },
+  hyparview: {
+    question: 'Do broadcasts still arrive right after most nodes have failed?',
+    answer:
+      'After 70 % of the nodes fail, HyParView reaches {hyparview: reliability, 70 % failed} of the survivors, and the older Cyclon {cyclon: reliability, 70 % failed}. HyParView heals in {hyparview: cycles to heal, 70 % failed}, and Cyclon in {cyclon: cycles to heal, 70 % failed|n}.',
+    plot: 'Survivors that a broadcast reaches (%)',
+    against: 'paper',
+    rows: ['HyParView', 'Cyclon'].flatMap((name) =>
+      rows([10, 50, 70], (share) => [
+        `${name}, ${share} % failed`,
+        `${name.toLowerCase()}: reliability, ${share} % failed`,
+      ]),
+    ),
+  },
+  plumtree: {
+    question: 'Can a broadcast cost as little as a tree, and survive failures like a flood?',
+    answer:
+      'A flood sends the payload {eager: payloads} times. Plumtree sends one copy to each node and {s-s: payloads beyond n - 1} more, plus {s-s: control} short announcements. Right after 30 % of the nodes fail, it reaches {right after 30 % fail} of the rest.',
+    plot: "Messages per broadcast (the paper's are for 10,000 nodes)",
+    against: 'paper',
+    rows: [
+      ['flood: duplicates included', 'eager: payloads'],
+      ['Plumtree: duplicates', 's-s: payloads beyond n - 1'],
+      ['Plumtree: announcements', 's-s: control'],
+    ],
+  },
+  cyclon: {
+    question: 'If nodes keep swapping neighbors, is every node known equally well?',
+    answer:
+      'Each node is known by 20 others on average, give or take {in-degree, s.d.}; in a random graph, that spread is 4.47. After half of the nodes crash, the last link to a dead one is gone in {cycles until no link is dead}.',
+    plot: 'Spread of how many know a node, beside a random graph',
+    against: 'baseline',
+    rows: [['standard deviation', 'in-degree, s.d.', 4.47]],
+  },
+  scuttlebutt: {
+    question: 'What happens when nodes make more updates than their gossip can carry?',
+    answer:
+      'Without flow control, the oldest missing update ages by {growth of the maximum staleness, no flow control|n} s each second. With flow control, it gets {maximum staleness relative to before, flow control} times as old as before the overload. The nodes then share the capacity with a fairness of {minimum fairness}, where 1 means equal shares.',
+    plot: 'Fairness of the update rates, beside equal shares',
+    against: 'baseline',
+    rows: [
+      ['at the start', 'initial fairness', 1],
+      ['with flow control', 'minimum fairness', 1],
+    ],
+  },
+  aggregation: {
+    question: 'How fast can nodes compute an average without a coordinator?',
+    answer:
+      'With push-sum, all 1,000 nodes are within 1 % of the average after {push-sum, rounds to 1e-2}. Each further digit takes {push-sum, rounds per digit}. If random pairs average their values instead, one cycle leaves {variance left, random|%} of the variance.',
+    plot: 'Variance that remains after one cycle of averaging (%)',
+    isShare: true,
+    against: 'formula',
+    rows: [
+      ['random pairs', 'variance left, random'],
+      ['each node calls one', 'variance left, sequential, first cycle'],
+      ['perfect pairing', 'variance left, matching'],
+    ],
+  },
+  coordinates: {
+    question: 'Can nodes predict the round-trip time between any two of them from coordinates?',
+    answer:
+      'For nodes on a grid, the predictions are off by {grid, mean|%} on average. For random round-trip times, which fit no map, they are off by {random, mean|%}.',
+    plot: 'Mean error of the predicted round-trip times (%)',
+    isShare: true,
+    against: 'source code',
+    rows: [
+      ['two sites', 'split, mean'],
+      ['a grid', 'grid, mean'],
+      ['a line', 'line, mean'],
+      ['a circle', 'circle, mean'],
+      ['random', 'random, mean'],
+    ],
+  },
+  'endpoint-gossip': {
+    question: "What does Cassandra's gossip cost, and how fast is it?",
+    answer:
+      'Each node sends {messages, per node per second} messages per second. A new value reaches all 300 nodes in {time to spread a value}. Half of the nodes have noticed a crash after {conviction, median}.',
+    plot: 'Load and speed',
+    against: 'formula',
+    rows: [
+      ['messages per second', 'messages, per node per second'],
+      ['seconds to spread a value', 'time to spread a value'],
+    ],
+  },
+  'reconcile-rateless': {
+    question: 'How much must two replicas send to find their differences, if they do not know how many there are?',
+    answer:
+      'A rateless code needs {overhead, 8 differ} symbols per differing item if 8 differ, and {overhead, 100000 differ} if 100,000 do. A Merkle trie needs {bytes, trie to coded symbols} times as many bytes.',
+    plot: 'Coded symbols per differing item',
+    against: 'earlier run',
+    rows: rows([2, 8, 32, 256, 100_000], (count) => [`${count} items differ`, `overhead, ${count} differ`]),
+  },
+  'reconcile-fixed-size': {
+    question: 'How large must an invertible Bloom table be to reveal the differences between two sets?',
+    answer:
+      'Theory puts the threshold at 1.22 cells per difference. With 1.35 cells, {decode-at-1.35|%} of the tables decode, and with 1.15 cells {decode-at-1.15|%}. For only ten differences, a table needs {few-symbols} cells for each.',
+    plot: 'Tables that decode (%)',
+    isShare: true,
+    against: 'formula',
+    rows: [
+      ['3 % below the threshold', 'below-3', 0],
+      ['3 % above the threshold', 'above-3', 1],
+    ],
+  },
+  'reconcile-ranges': {
+    question: 'What does it cost to find differences by splitting the key ranges whose hashes differ?',
+    answer:
+      'Among 131,072 items, finding one difference takes {bytes, 1 differ} bytes, and finding 4,096 takes {bytes, 4096 differ}. The comparison gets {incorrect keys} keys wrong.',
+    plot: 'Bytes exchanged, beside sending every item',
+    against: 'baseline',
+    rows: rows([1, 64, 4096], (count) => [`differences: ${count}`, `bytes, ${count} differ`, 32 * 131_072]),
+  },
+  'reconcile-merkle': {
+    question: 'How much intact data does a repair by Merkle tree send along with the damaged data?',
+    answer:
+      "A tree of Cassandra's size resends a whole leaf, so one damaged partition in a million brings {over-streamed, 1 damaged|n} intact ones with it. hearsay's tree descends to the key, and finds it with {bytes, 1 damaged}.",
+    plot: 'Intact partitions sent with one damaged partition',
+    against: 'formula',
+    rows: [
+      ['stopping at the leaves', 'over-streamed, 1 damaged'],
+      ['descending to the keys', 'extra keys reported'],
+    ],
+  },
+  'death-certificates': {
+    question: 'Does a deleted key come back when a node that missed the deletion returns?',
+    answer:
+      'If no node has kept a record of the deletion, {without|%} of the keys come back. If even one node has, {one-site|%} do. If the records have expired, hearsay sets the doubtful keys aside, and {expired|%} come back.',
+    plot: 'Deleted keys that come back (%)',
+    isShare: true,
+    against: 'paper',
+    rows: [
+      ['no record kept', 'without'],
+      ['a record on one node', 'one-site'],
+      ['records on all nodes', 'kept'],
+    ],
+  },
+  'corrupted-state': {
+    question: 'How far does one flipped bit spread through gossip?',
+    answer:
+      'Without checksums, a flipped bit in a name makes {without checksums|%} of the members list a member that does not exist. With checksums, a flipped bit corrupts {with checksums|%} of the members.',
+    plot: 'Members with corrupt state (%)',
+    isShare: true,
+    against: 'paper',
+    rows: [
+      ['without checksums', 'without checksums'],
+      ['with checksums', 'with checksums'],
+    ],
+  },
+  'consistent-hashing': {
+    question: 'How evenly does a hash ring spread keys, and how many move when a node joins?',
+    answer:
+      "With one point per node, a node's load typically differs from the mean by {deviation-1|%}, and with 1,000 points by {deviation-1000|%}. An eleventh node takes {moved-ring|%} of the keys, and {strayed-ring} keys move between the old nodes.",
+    plot: "Standard deviation of a node's load (%)",
+    isShare: true,
+    against: 'paper',
+    rows: rows([1, 10, 100, 1000], (points) => [`points per node: ${points}`, `deviation-${points}`]),
+  },
+  maelstrom: {
+    question: "How do messages and latency trade off in Maelstrom's broadcast challenge?",
+    answer:
+      'If all 25 nodes flood each other, an operation costs {total: messages/op}, and a value is everywhere after {total: median}. Along a tree it costs {tree4: messages/op|n}, and takes {tree4: median}. hearsay needs {default: messages/op} and {default: median}.',
+    plot: 'Messages per operation, by the shape of the flood',
+    against: 'paper',
+    rows: [
+      ['all to all', 'total: messages/op'],
+      ['a grid', 'grid: messages/op'],
+      ['a tree', 'tree4: messages/op'],
+    ],
+  },
+  'bitcoin-compact-blocks': {
+    question: 'How much is saved by sending a block as short ids of transactions that peers already have?',
+    answer:
+      'A block of 1 MB shrinks to {bytes}, or {share} of its size. Sent unasked, it arrives in {high} round trips, or in {high-missing} if the receiver lacks a transaction.',
+    plot: 'Round trips until a peer has the block',
+    against: 'formula',
+    rows: [
+      ['sent unasked', 'high'],
+      ['announced first', 'low'],
+      ['unasked, one missing', 'high-missing'],
+      ['announced, one missing', 'low-missing'],
+    ],
+  },
+  'bitcoin-dandelion': {
+    question: 'Can a node hide that it sent a transaction, by first passing it along a random path?',
+    answer:
+      'Spies who blame the first node that they hear from are right {precision-flood|%} of the time with flooding. After a path of {stem-hops}, they are right {precision-stem|%} of the time. If some nodes drop what they should pass on, a message still reaches {black-hole-reach|%} of the nodes.',
+    plot: 'Senders that the spies identify (%)',
+    isShare: true,
+    against: 'paper',
+    rows: [
+      ['flooding', 'precision-flood'],
+      ['a random path first', 'precision-stem'],
+    ],
+  },
+  'bitcoin-erlay': {
+    question: 'What is saved if nodes compare their sets of transactions, and do not announce each one to every peer?',
+    answer:
+      'They save {saving|%} of the bytes of the announcements. One more connection costs {growth|%} of what it costs with flooding. A transaction takes {latency} times as long to spread.',
+    plot: 'Erlay, relative to flooding (%)',
+    isShare: true,
+    against: 'paper',
+    rows: [
+      ['bytes saved', 'saving'],
+      ['cost of a connection', 'growth'],
+      ['time to spread', 'latency'],
+    ],
+  },
+  'large-messages': {
+    question: 'Does latency or bandwidth decide how fast a message spreads?',
+    answer:
+      'Twice the latency makes a small message take {small-by-latency} as long, and one of 1 MB {large-by-latency}. A quarter of the bandwidth makes them take {small-by-bandwidth|n} and {large-by-bandwidth} as long.',
+    plot: 'Slowdown, as a factor',
+    against: 'formula',
+    rows: [
+      ['small, more latency', 'small-by-latency'],
+      ['small, less bandwidth', 'small-by-bandwidth'],
+      ['large, more latency', 'large-by-latency'],
+      ['large, less bandwidth', 'large-by-bandwidth'],
+    ],
+  },
+  'gossipsub-parameters': {
+    question: "Does hearsay's GossipSub behave as the specification's parameters imply?",
+    answer:
+      "Of its defaults, {defaults that differ} differ from the specification. Three rounds of gossip miss a peer outside the mesh {missed by three rounds|%} of the time. With Ethereum's settings, a mesh has {mesh with Ethereum’s settings}.",
+    plot: 'Peers outside the mesh that gossip misses (%)',
+    isShare: true,
+    against: 'formula',
+    rows: [['after three rounds', 'missed by three rounds']],
+  },
+  'gossipsub-simsub': {
+    question: 'How many copies does GossipSub send to reach every node?',
+    answer:
+      "Among 1,000 nodes, it makes {delivered, v1.0, 1000|%} of the deliveries, with {messages, v1.0, 1000} copies in all. The slowest takes {longest, v1.0, 1000}. With hearsay's lazy links, a delivery costs {copies, lazy, 1000} copies.",
+    plot: 'Copies sent',
+    against: 'paper',
+    rows: ['v1.0', 'v1.1'].flatMap((version) =>
+      rows([250, 1000], (nodes) => [`${version}, ${nodes} nodes`, `messages, ${version}, ${nodes}`]),
+    ),
+  },
+  'gossipsub-dont-want': {
+    question: 'How many duplicates are avoided if nodes tell their peers which messages they already have?',
+    answer:
+      'It avoids {duplicates saved, large|%} of the duplicates of 128 KiB messages, and {duplicates saved, small|%} for small ones, which are not announced. The slower deliveries take {p95, large, times|%} of their former time.',
+    plot: 'Duplicates avoided (%)',
+    isShare: true,
+    against: 'limit',
+    rows: [
+      ['large messages', 'duplicates saved, large', 0.2],
+      ['small messages', 'duplicates saved, small'],
+    ],
+  },
+  'gossipsub-attacks': {
+    question: 'Does peer scoring keep GossipSub working when fake nodes outnumber the honest ones?',
+    answer:
+      'When fake nodes surround all honest ones, {delivered, eclipse of the network|%} of the messages arrive, the slowest after {longest, eclipse of the network}. When they are there from the start, {delivered, cold boot|%} arrive, the slowest after {longest, cold boot}.',
+    plot: "Slowest delivery in ms, beside the paper's deadline",
+    against: 'limit',
+    rows: rows(ATTACKS, (attack) => [attack, `longest, ${attack}`]),
+  },
+}
