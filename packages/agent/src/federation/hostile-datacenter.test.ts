@@ -102,9 +102,9 @@ test.each([
 })
 
 test('a relay cannot change the index of a response', async () => {
-  const { federation } = paris.node
-  const honest = federation.request.bind(federation) as (...args: unknown[]) => Promise<Uint8Array>
-  const request = vi.spyOn(federation, 'request').mockImplementation(async (...args: unknown[]) => {
+  const own = paris.node.federation
+  const honest = own.request.bind(own) as (...args: unknown[]) => Promise<Uint8Array>
+  const request = vi.spyOn(own, 'request').mockImplementation(async (...args: unknown[]) => {
     const text = Buffer.from(await honest(...args)).toString()
     return Buffer.from(text.replace(/(?<="X-Consul-Index":")\d+/, '7'))
   })

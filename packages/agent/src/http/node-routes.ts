@@ -160,15 +160,7 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     const { name, coalesce = false, ...payload } = validate(eventBody, request.body)
     return { schema: SCHEMA, ...node.sendEvent(name, decodePayload(payload), { coalesce }) }
   })
-  http.post('/v1/hearsay/remove', async (request): Promise<RemoveResponse> => {
-    const { name, wan, ...options } = validate(removeBody, request.body)
-    const pool = wan ? requireWan(agent.wan) : node
-    const isKnown = pool.member(name) !== undefined
-    // A visitor has not seen who failed before it joined.
-    const isReported = !isKnown && (await takeInventory(pool)).members.some((member) => member.name === name)
-    await pool.remove(name, isReported ? { ...options, force: true } : options)
-    return { schema: SCHEMA, removed: true, ...(!isKnown && !isReported && { unlisted: true }) }
-  })
+  http.post('/v1/hearsay/remove', (request) => remove(agent, request.body))
   http.post('/v1/hearsay/forget-missing', async (): Promise<ForgetMissingResponse> => {
     if (isVisitor(node.name)) {
       const { forgotten } = await recoverMembers(node, 'forget-missing')
@@ -271,4 +263,14 @@ function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
     const { id, timeoutMs } = validate(traceQuery, request.query)
     return trace(id, timeoutMs === undefined ? {} : { timeoutMs }).then(toTraceResponse)
   })
+}
+
+async function remove(agent: RouteTarget, body: unknown): Promise<RemoveResponse> {
+  const { name, wan, ...options } = validate(removeBody, body)
+  const pool = wan ? requireWan(agent.wan) : agent.node
+  const isKnown = pool.member(name) !== undefined
+  // A visitor has not seen who failed before it joined.
+  const isReported = !isKnown && (await takeInventory(pool)).members.some((member) => member.name === name)
+  await pool.remove(name, isReported ? { ...options, force: true } : options)
+  return { schema: SCHEMA, removed: true, ...(!isKnown && !isReported && { unlisted: true }) }
 }

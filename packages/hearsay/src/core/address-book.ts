@@ -65,7 +65,8 @@ export class AddressBook {
 
   /** Returns whether two peers have the same IP address, or both a loopback address. */
   isSameHost(a: PeerId, b: PeerId): boolean {
-    const [one, other] = [this.addressOf(a).ip, this.addressOf(b).ip]
+    const one = this.addressOf(a).ip
+    const other = this.addressOf(b).ip
     return sameBytes(one, other) || (isLoopback(one) && isLoopback(other))
   }
 

@@ -80,7 +80,7 @@ it('gives a visitor no keys and no vote, whatever it runs, and revokes it by nam
   const open = (name: string) => net.createNode({ name, join: ['a', 'b'], partition: { expected: 2 } })
   const [a, b] = [await open('a'), await open('b')]
   const maps = [a, b].map((node) => node.shardedMap('sessions'))
-  await net.settle(Promise.all(Array.from({ length: 40 }, (_, i) => maps[0]?.set(`session-${i}`, i))))
+  await net.settle(Promise.all(Array.from({ length: 40 }, async (_, i) => maps[0]?.set(`session-${i}`, i))))
   const skipOwnCheck = (isSkipped: boolean): void => {
     for (const one of [PARTITION_PROTOCOL, RING_PROTOCOL, MAP_PROTOCOL])
       Object.assign(one, { excludesVisitors: !isSkipped })

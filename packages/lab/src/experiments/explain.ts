@@ -20,7 +20,7 @@ export function explain(result: FinishedExperiment): Explanation {
   const summary = SUMMARIES[result.experiment.id]
   const conclusion = conclude(result.claims)
   if (summary === undefined) return { question: result.experiment.title, paragraphs: [conclusion], plot: undefined }
-  const answer = summary.answer.replace(/\{([^}|]+)(?:\|(.))?\}/g, (_, name: string, format?: string) => {
+  const answer = summary.answer.replace(/\{([^{}|]+)(?:\|(.))?\}/g, (_, name: string, format?: string) => {
     const unit = result.claims.find(({ claim }) => claim.measure === name)?.claim.unit
     return formatRough(valueOf(result, name), format === undefined ? unit : format === '%' ? 'fraction' : undefined)
   })
