@@ -39,7 +39,7 @@ export function openMailbox(node: Awaited<ReturnType<typeof startNode>>, folder:
   return node.mailbox('inbox', { durable: join(folder, 'mailbox'), replicas: 1, ttlMs: WEEK_MS })
 }
 
-/** Starts the agent `a` in strict mode, as a gateway and as the server of the embedded strong store. */
+/** Starts the agent `a` either in strict mode, or as a gateway and the server of the embedded strong store. */
 export function startAgent(dataDir: string, identities: Identities, withStrongStore: boolean): Promise<Agent> {
   return createAgent({
     name: 'a',
@@ -51,8 +51,8 @@ export function startAgent(dataDir: string, identities: Identities, withStrongSt
     dataDir,
     key: CLUSTER_KEY,
     ...(withStrongStore
-      ? { strongStore: { embedded: 'a' } }
-      : { strict: identities.a, wan: { ...LOCAL, key: NEXT_KEY } }),
+      ? { wan: { ...LOCAL, key: NEXT_KEY }, strongStore: { embedded: 'a' } }
+      : { strict: identities.a }),
   })
 }
 

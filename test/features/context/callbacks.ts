@@ -103,14 +103,17 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
     r.register('message', (record) => topic.on('message', record))
     r.register('message, once', (record) => topic.once('message', record))
     r.register('close of a handle', (record) => topic.on('close', record))
-    r.register('gap', (record) => a.topic('orders', { codec: 'json' }).on('gap', record))
+    r.register('gap', (record) => a.topic('notes', { codec: 'json' }).on('gap', record))
     r.register('broadcast', (record) => a.on('broadcast', record))
     const loop = r.register('iterator', async (record) => {
       for await (const _ of topic) record()
     })
     const decode = r.spy('codec', undefined)
-    a.topic('orders', { codec: { encode: String, decode } }).on('message', () => {})
-    for (const node of [a, b]) await Promise.all([node.topic('orders').publish('not JSON'), node.broadcast('x')])
+    a.topic('notes', { codec: { encode: String, decode } }).on('message', () => {})
+    for (const node of [a, b]) {
+      for (const name of ['notes', 'orders']) await node.topic(name).publish('not JSON')
+      await node.broadcast('x')
+    }
     await r.called('validate')
     await Promise.all([topic.close(), loop])
   },

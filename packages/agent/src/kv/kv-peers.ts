@@ -121,6 +121,8 @@ class KvPeers {
   }
 
   #compare(peer: string, own: string, theirs: string): void {
+    const status = this.#context.node.member(peer)?.status
+    if (status === 'left' || status === 'failed') return // it has gone while this agent was reading its id
     if (own === theirs) this.#mismatches.delete(peer)
     if (own === theirs || ((own === '' || theirs === '') && own !== GOSSIP && theirs !== GOSSIP)) return
     const other =

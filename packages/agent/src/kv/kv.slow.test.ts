@@ -185,6 +185,27 @@ describe('agents with different stores', () => {
     expect(await a.text(lock)).toBe('true')
   })
 
+  it('notice the split through a quarantine, and ignore a late request of an agent that has left', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const lock = `PUT kv/lock?acquire=${await a.session()}`
+    const first = await KvAgent.start('d', STRONG, a)
+    a.agent.node.reputation.quarantine('d')
+    await first.agent.leave()
+    const d = await KvAgent.start('d', { strongStore: { embedded: 'd' } }, a)
+    const isSplit = (): boolean => a.agent.node.findings().some(({ code }) => code === 'ERR_KV_SPLIT')
+    await waitUntil('a has noticed', isSplit)
+    const store = a.agent.strongStore as NonNullable<typeof a.agent.strongStore>
+    const read = store.read.bind(store)
+    const hasLeft = waitUntil('d has left', () => a.agent.node.member('d')?.status === 'left')
+    const slow = vi.spyOn(store, 'read').mockImplementation((...args) => hasLeft.then(() => read(...args)))
+    void d.agent.node.request('a', 'hearsay.agent.kv', 'another store').catch(() => {})
+    await waitUntil('a is reading its id', () => slow.mock.calls.length > 0)
+    await Promise.all([d.agent.leave(), hasLeft])
+    slow.mockRestore()
+    await a.call('GET kv/lock')
+    expect(await a.text(lock)).toBe('true')
+  })
+
   it('grant no lock, even if both their neighbors have their own store', async () => {
     const a = await KvAgent.start('a', STRONG)
     const b = await KvAgent.start('b', STRONG, a)

@@ -95,9 +95,12 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
   queueKey: (message) => Number(isLarge(message)),
 }
 
-/** Returns whether a method still runs during a quarantine. A quarantined member keeps its keys, so it must serve them. */
+/**
+ * Returns whether a method still runs during a quarantine. A quarantined member keeps its keys, so it must serve them.
+ * An agent keeps granting locks, so it must learn of another strong store.
+ */
 export function crossesQuarantine(method: string): boolean {
-  return /^hearsay\.(?:ring|map)\./.test(method)
+  return /^hearsay\.(?:ring\.|map\.|agent\.kv$)/.test(method)
 }
 
 /** The layer that carries rpc messages and runs request timeouts. The rpc plugin keeps the promises and handlers. */

@@ -116,14 +116,16 @@ describe('ReplicatedStore', () => {
     expect((await Promise.all(waiting)).map(({ done }) => done)).toEqual([false, false, false, true])
   })
 
-  it('does not count a node that has begun to leave as a replica', async () => {
+  it.each(['before', 'after'])('does not count a node that has begun to leave, with a store from %s', async (when) => {
     const net = dataNetwork()
     const slow = { name: 'slow', setup: (context: PluginContext) => (context.hook('leave', () => net.sleep(2000)), {}) }
     const a = await net.createNode()
     const b = await net.createNode({ join: a.name, plugins: [slow] })
-    const [one] = [await a.store('x'), await b.store('x')]
+    const one = await a.store('x')
+    if (when === 'before') await b.store('x')
     await net.advance(10_000)
     void b.leave()
+    if (when === 'after') await net.settle(b.store('x'))
     await net.advance(100)
     const writing = one.set('key', 'value', { replicas: 2, timeoutMs: 1000 })
     await expect(net.settle(writing)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })

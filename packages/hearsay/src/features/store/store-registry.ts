@@ -70,6 +70,8 @@ export class StoreRegistry {
   /** For each store, the last time that it rejected a record from an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
   #hasJoined = false
+  /** Whether `leave()` was called. Running handlers can still open stores until `#isLeaving` is set. */
+  #willLeave = false
   #isLeaving = false
 
   constructor(context: PluginContext) {
@@ -121,7 +123,10 @@ export class StoreRegistry {
       () => void context.use(rpc()).handle(VISITOR_METHODS.stores, (only) => this.#describe(only), { codec: 'text' }),
     )
     // A copy on a node that is about to go must not count toward a peer's `replicas`.
-    context.hook('leaving', () => this.#open().forEach(({ multiplexed }) => multiplexed.replica.leave()))
+    context.hook('leaving', () => {
+      this.#willLeave = true
+      for (const { multiplexed } of this.#open()) multiplexed.replica.leave()
+    })
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
       for (const waiters of this.#openingSteps.values())
@@ -212,6 +217,7 @@ export class StoreRegistry {
         signatures && { signatures, ...verified },
         reserve,
       )
+      if (this.#willLeave) store.multiplexed.replica.leave()
       this.#stores.set(name, store)
       void store.released.then(() => this.#forget(store, folder))
       const handle = new ReplicatedStore(store, options.signal)
