@@ -5,6 +5,7 @@ import { type Cache, cache, type CacheOptions } from '../../packages/hearsay/src
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { PeerServer } from '../support/peer-server.ts'
 import { requirePeer } from '../support/skips.ts'
+import { useOneHost } from '../support/one-host.ts'
 
 /**
  * Virtual nodes with a real Redis server, whose script reads the virtual clock. Virtual time stands still during a call to
@@ -163,6 +164,7 @@ describe('a cache with Redis as its second level', () => {
   })
 
   it('is cleared after a member has crashed with an invalidation unsent', async ({ client }) => {
+    useOneHost()
     const { net, nodes, a, b, hanging, advance, read } = await setUp(client)
     await read(a, 'old')
     hanging.add(0)
