@@ -10,7 +10,7 @@ export interface SavedVoters {
   readonly configurations: readonly (readonly Identity[])[]
 }
 
-/** What an operator has decided about members. `endsAt` is in milliseconds since the Unix epoch. */
+/** The manual quarantines and exemptions. `endsAt` is in milliseconds since the Unix epoch. */
 export interface SavedQuarantines {
   readonly quarantined: readonly { readonly name: string; readonly reason: string; readonly endsAt: number }[]
   readonly exempt: readonly string[]
@@ -18,7 +18,7 @@ export interface SavedQuarantines {
 
 /** Keeps one value across restarts. */
 interface SnapshotRecord<T> {
-  /** What the previous run saved last. */
+  /** The last value from the previous run. */
   restored?: T | undefined
   /** Undefined if the node has no snapshot. */
   save?: (value: T) => void

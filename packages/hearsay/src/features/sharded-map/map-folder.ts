@@ -22,7 +22,7 @@ export class MapFolder implements Archive {
   readonly #prefix: string
   /** The files that could not be used. One that could not be renamed either is not tried again. */
   readonly #rejected = new Set<string>()
-  /** What the current load has read. It may have left the disk, and is not in the map yet. */
+  /** The data read by the current load. It may have left the disk, and is not in the map yet. */
   readonly #loading = new Set<SavedShards>()
 
   constructor(
