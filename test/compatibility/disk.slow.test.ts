@@ -81,12 +81,11 @@ describe.each(recordedVersions())('the files of %s', (version) => {
     })
   })
 
-  if (version !== '0.4.0')
-    it('restore a sharded map', async () => {
-      const folder = unpack(version, 'map')
-      await using node = await hearsay.createNode({ plugins: [shardedMap()] })
-      expect(await node.shardedMap('sessions', { folder }).get('asha')).toEqual({ cart: ['tea'] })
-    })
+  it('restore a sharded map', async () => {
+    const folder = unpack(version, 'map')
+    await using node = await hearsay.createNode({ plugins: [shardedMap()] })
+    expect(await node.shardedMap('sessions', { folder }).get('asha')).toEqual({ cart: ['tea'] })
+  })
 
   it("restore an agent's stores, services, keys and revocations", async () => {
     const dataDir = unpack(version, 'agent')
