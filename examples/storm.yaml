@@ -1,8 +1,8 @@
-# One node publishes faster than the others can handle. The run ends during the storm: the four subscribers report that
-# they are overloaded, and no node is suspected.
+# One node publishes faster than the others can handle. The subscribers report that they are overloaded, but they
+# answer probes first, so no node is suspected. They then catch up without losing a message.
 protocol: topics
 nodes: 5
-durationMs: 5000
+durationMs: 20000
 settings: { handlerMs: 5 }
 actions:
   - { at: 1000, kind: burst, node: 0, count: 1000 }

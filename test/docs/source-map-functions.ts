@@ -142,7 +142,10 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'Anti-entropy for databases': [
     'hearsay/src/features/store/protocol/replica/anti-entropy #onPage',
-    'hearsay/src/features/store/protocol/replica/deletion-history onPurged',
+    'hearsay/src/features/store/protocol/replica/exchange #descend',
+    'hearsay/src/features/store/protocol/replica/bandwidth pageBytesFor',
+    'hearsay/src/features/store/protocol/replica/range-queue repeatAbove',
+    'lab/src/experiments/anti-entropy/anti-entropy merge',
   ],
   'Cassandra and DynamoDB: repair results': [
     'hearsay/src/features/store/protocol/replica/record-pusher forward',

@@ -101,6 +101,6 @@ describe.concurrent('the source map', () => {
     const partition = await run('hearsay-lab sim run examples/partition.yaml')
     expect(partition.stdout).toContain('have every write\t5 nodes\nrejected writes\t1 ')
     const storm = await run('hearsay-lab sim run examples/storm.yaml')
-    expect(storm.stdout).toMatch(/^false suspicions\t0 [^]*^overloaded\t4 nodes/m)
+    expect(storm.stdout).toMatch(/^have every message\t5 [^]*^false suspicions\t0 /m)
   })
 })

@@ -46,11 +46,11 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 describe('hearsay-lab sim run', () => {
   it('writes a replay file for a failed run, and prints the command to replay it', async () => {
-    expect([failed.code, failed.stderr]).toEqual([1, ''])
+    expect([failed.code, failed.stderr]).toEqual([1, expect.stringMatching(/Fault: .*A property is violated/s)])
     expect(cell(failed, 'violated')).toMatch(/^never\/false-death at \d+/)
     expect(cell(failed, 'replay with')).toBe(`hearsay-lab sim replay ${REPLAY_FILE}`)
     const again = await sim('replay', REPLAY_FILE)
-    expect([again.code, again.stderr]).toEqual([0, ''])
+    expect([again.code, again.stderr]).toEqual([0, failed.stderr])
     expect(cell(again, 'same violation')).toBe('yes')
     expect(cell(again, 'same trace hash')).toBe('yes')
   })

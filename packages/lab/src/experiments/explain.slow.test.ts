@@ -1,7 +1,8 @@
-import { readdirSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { PROJECT } from '../../../../test/support/project.ts'
 import { runLab } from '../../../../test/support/run-cli.ts'
 import { Output } from '../../../agent/src/cli/output/output.ts'
@@ -45,10 +46,10 @@ describe('an experiment', () => {
     const result = resultOf(experiment)
     const text = printed(result)
     expect(tooWide(text)).toEqual([])
-    const { question, paragraphs } = explain(result)
+    const { question, paragraphs } = explain(result, 1)
     for (const sentence of [question, ...paragraphs, ...experiment.claims.map((claim) => claim.text)])
       expect(text.replace(/\s+/g, ' ')).toContain(sentence)
-    expect(text).not.toMatch(/undefined|NaN/)
+    expect(text).not.toMatch(/undefined|NaN|\bpilot-|\b1e\d\b|-k\d|\b[sm]-s\b/)
     for (const [table] of reportPage(runOf(result), new Date(0)).matchAll(/<tbody>.*?<\/tbody>/gs)) {
       const rows = table.split('</tr>').map((row) => [...row.matchAll(/<td>(.*?)<\/td>/gs)].map(([, cell]) => cell))
       expect(rows[0]?.filter((_, column) => rows.every((row) => !row[column]))).toEqual([])
@@ -71,7 +72,7 @@ describe('a scenario', () => {
   const ORDER: Readonly<Record<string, RegExp>> = {
     'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*all 5 nodes.*quorum again/s,
     'rolling-restart.yaml': /n5 is killed.*n5 failed.*n5 join.*n7 loses power.*n7 failed.*agree on the members/s,
-    'storm.yaml': /sends 1000 messages.*overloaded/s,
+    'storm.yaml': /sends 1000 messages.*overloaded.*all 5 nodes.*No node is overloaded/s,
   }
 
   it.each(readdirSync(join(PROJECT, 'examples')).filter((file) => file.endsWith('.yaml')))(
@@ -82,4 +83,27 @@ describe('a scenario', () => {
       expect(tooWide(stripVTControlCharacters(stdout))).toEqual([])
     },
   )
+
+  it.each([
+    'options: { partition: { expected: 5 } }\nfaults: [{ at: 20000, kind: partition, groups: [[0, 1], [2, 3, 4]], durationMs: 30000 }]',
+    'protocol: swim\nsettings: { partitionGuard: true }\nactions: [{ at: 20000, kind: partition, groups: [[0, 1]] }, { at: 50000, kind: heal }]',
+  ])('shows the loss and the return of a quorum, also beside a pipe: %#', async (yaml) => {
+    const timeline = await timelineOf(`nodes: 5\ndurationMs: 80000\n${yaml}`)
+    expect(timeline).toMatch(/20.0 s .*partition.*suspects.*no quorum.*50.0 s .*partition.*quorum/s)
+  })
+
+  it('keeps the rare events of a long timeline', async () => {
+    const writes = Array.from({ length: 150 }, (_, i) => ({ at: 100 * i, kind: 'write', node: 0 }))
+    const actions = [{ at: 0, kind: 'loss', probability: 0.01 }, ...writes, { at: 9000, kind: 'crash', nodes: [2] }]
+    const timeline = await timelineOf(JSON.stringify({ protocol: 'store', nodes: 3, durationMs: 20_000, actions }))
+    expect(timeline).toMatch(/loses 1%.*Not shown: \d+ later lines.*n2 crashes.*n2 has failed/s)
+    expect(timeline.split('\n').length).toBeLessThan(100)
+  })
 })
+
+async function timelineOf(scenario: string): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'hearsay-timeline-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'run.yaml'), scenario)
+  return (await runLab(['sim', 'run', join(folder, 'run.yaml')])).stderr
+}

@@ -2,23 +2,23 @@ import { plural } from 'hearsay-common'
 import type { EvaluatedClaim } from './evaluate-claims.ts'
 import type { Figure } from './figure.ts'
 import { formatBand, formatQuantity } from './format-number.ts'
-import { KINDS } from './group-claims.ts'
+import { type ClaimKind, KINDS } from './group-claims.ts'
 import type { FinishedExperiment } from './run.ts'
 import { SUMMARIES, type Summary } from './summaries.ts'
 
 /** A run of an experiment in plain words, for the terminal and for the report. */
 export interface Explanation {
   readonly question: string
-  /** The run's figures, and then whether they agree with the source. */
+  /** The background, the run's figures, and whether they agree with the source. */
   readonly paragraphs: readonly string[]
   /** The measurements beside the expected values, as bars. */
   readonly plot: Figure | undefined
 }
 
-/** Explains a run. @throws Error if its summary names a measurement that was not taken */
-export function explain(result: FinishedExperiment): Explanation {
+/** Explains a run at a fraction of the full size. @throws Error if its summary names a measurement that was not taken */
+export function explain(result: FinishedExperiment, scale: number): Explanation {
   const summary = SUMMARIES[result.experiment.id]
-  const conclusion = conclude(result.claims)
+  const conclusion = conclude(result.claims, scale)
   if (summary === undefined) return { question: result.experiment.title, paragraphs: [conclusion], plot: undefined }
   const answer = summary.answer.replace(/\{([^{}|]+)(?:\|(.))?\}/g, (_, name: string, format?: string) => {
     const unit = result.claims.find(({ claim }) => claim.measure === name)?.claim.unit
@@ -26,7 +26,7 @@ export function explain(result: FinishedExperiment): Explanation {
   })
   return {
     question: summary.question,
-    paragraphs: [answer.replaceAll(' %', '%'), conclusion],
+    paragraphs: [summary.background, answer.replaceAll(' %', '%'), conclusion],
     plot: plotOf(summary, result),
   }
 }
@@ -59,32 +59,37 @@ function plotOf({ plot, isShare, against, rows }: Summary, result: FinishedExper
   return { title: plot, xLabel: '', yLabel: '', series: series.filter(({ points }) => points.length > 0) }
 }
 
-function conclude(claims: readonly EvaluatedClaim[]): string {
-  const isDecided = ({ verdict }: EvaluatedClaim): boolean => verdict === 'passes' || verdict === 'fails'
-  const sourced = claims.filter(({ claim }) => ['published', 'formula'].includes(KINDS[claim.provenance]))
-  const failures = (kinds: readonly string[], opening: string): string[] => {
-    const failed = claims.filter(({ claim, verdict }) => verdict === 'fails' && kinds.includes(KINDS[claim.provenance]))
-    return failed.slice(0, 1).map(({ claim: { text, unit, band }, measured }) => {
-      const figures = `${formatQuantity(measured.value, unit)}, but should be ${formatBand(band, unit)}`
-      const others = failed.length > 1 ? ` ${plural(failed.length - 1, 'other figure')} also missed.` : ''
-      return `${opening} For "${text}", the result is ${figures}.${others}`
-    })
+/** What a failed claim means, with the most serious kind first. */
+const FAILURES: readonly (readonly [ClaimKind, string])[] = [
+  ['guarantee', 'This run breaks a guarantee.'],
+  ['published', 'This run disagrees with the paper.'],
+  ['formula', 'This run disagrees with the theory.'],
+  ['guard', 'This run is outside the range that we expect from earlier runs.'],
+]
+
+function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
+  const decided = claims.filter(({ verdict }) => verdict === 'passes' || verdict === 'fails')
+  const failed = decided.filter(({ isInBand }) => !isInBand)
+  for (const [kind, opening] of FAILURES) {
+    const first = failed.find(({ claim }) => KINDS[claim.provenance] === kind)
+    if (first === undefined) continue
+    const chance =
+      scale < 1 && kind !== 'guarantee' ? ' That may be due to its reduced size: run it without --scale.' : ''
+    return `${opening} It misses ${failed.length} of ${plural(decided.length, 'checked figure')}. ${describeMiss(first)}${chance}`
   }
-  const problems = [
-    ...failures(['guarantee'], 'This run breaks a guarantee.'),
-    ...failures(['published'], 'This run disagrees with the paper.'),
-    ...failures(['formula'], 'This run disagrees with the theory.'),
-    ...failures(['guard'], 'This run is outside the range that we expect from earlier runs.'),
-  ]
-  if (problems.length > 0) return problems.join(' ')
-  const agreeing = sourced.filter(isDecided).length
-  const differing = sourced.filter((one) => !isDecided(one) && !one.isInBand).length
-  if (agreeing + differing === 0)
-    return claims.some(isDecided)
-      ? 'That is within the range that we expect. No figure of a paper is tested here.'
-      : 'At this size, the run can neither confirm nor refute the paper.'
+  if (decided.length === 0) return 'This reduced run can neither confirm nor refute the paper: run it without --scale.'
+  const sourced = claims.filter(({ claim }) => ['published', 'formula'].includes(KINDS[claim.provenance]))
+  const agreeing = sourced.filter((one) => decided.includes(one))
+  const sources = new Set(agreeing.map(({ claim }) => (claim.provenance === 'source' ? 'the paper' : 'the theory')))
   const agreement =
-    agreeing === 0 ? [] : [`The run agrees with the paper or the theory in ${plural(agreeing, 'figure')}.`]
-  const caveat = `It differs in ${plural(differing, 'figure')} that it cannot measure in quite the same way.`
-  return [...agreement, ...(differing > 0 ? [caveat] : [])].join(' ')
+    agreeing.length === 0
+      ? 'That is within the range that we expect from earlier runs. No figure of a paper decides this experiment.'
+      : `The run agrees with ${[...sources].sort().join(' and ')}, within the tolerance, in ${plural(agreeing.length, 'checked figure')}.`
+  const differing = sourced.filter(({ isInBand }) => !isInBand).length
+  if (differing === 0) return agreement
+  return `${agreement} It differs in ${plural(differing, 'other figure')}, and --claims says why we do not count that as a failure.`
+}
+
+function describeMiss({ claim: { text, unit, band }, measured }: EvaluatedClaim): string {
+  return `For "${text}", the result is ${formatQuantity(measured.value, unit)}, but should be ${formatBand(band, unit)}.`
 }

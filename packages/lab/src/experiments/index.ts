@@ -1,4 +1,5 @@
 import { aggregation } from './aggregation/aggregation.ts'
+import { antiEntropy } from './anti-entropy/anti-entropy.ts'
 import { consistentHashing } from './consistent-hashing/consistent-hashing.ts'
 import { coordinates } from './coordinates/coordinates.ts'
 import { cyclon } from './cyclon/cyclon.ts'
@@ -72,6 +73,7 @@ export const experiments: readonly Experiment[] = [
   coordinates,
   endpointGossip,
   ...reconcileExperiments,
+  antiEntropy,
   deathCertificates,
   corruptedState,
   consistentHashing,

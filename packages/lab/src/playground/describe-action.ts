@@ -1,5 +1,6 @@
+import { plural } from 'hearsay-common'
 import { nodeName } from '../layers/membership.ts'
-import type { Command } from './run.ts'
+import type { Command, Run } from './run.ts'
 
 const MAX_NAMES = 3
 /** The verb for each action, in singular and plural form. */
@@ -15,11 +16,20 @@ const VERBS = {
   none: ['is honest again', 'are honest again'],
 } as const
 
-/** Describes an action in a sentence. @param noun - The word for what the nodes publish. */
-export function describeAction(action: Command, noun = 'message'): string {
+/** Returns the word for what the nodes of a run send. */
+export function nounOf({ protocol }: Run): string {
+  return { rumor: 'rumor', store: 'write', sale: 'order' }[protocol as string] ?? 'message'
+}
+
+/** Describes an action of a run in a sentence. */
+export function describeAction(action: Command, run: Run): string {
+  const noun = nounOf(run)
   switch (action.kind) {
-    case 'partition':
-      return `A partition separates ${action.groups.map(namesOf).join(' and ') || namesOf([])} from the other nodes.`
+    case 'partition': {
+      const sides = action.groups.map(namesOf)
+      const last = action.groups.flat().length === run.nodes ? sides.pop() : 'the other nodes'
+      return `A partition separates ${sides.join(' and ') || namesOf([])} from ${last}.`
+    }
     case 'heal':
       return 'The partition heals.'
     case 'loss':
@@ -29,9 +39,9 @@ export function describeAction(action: Command, noun = 'message'): string {
     case 'publish':
       return `${nodeName(action.node)} publishes a ${noun}.`
     case 'write':
-      return `${nodeName(action.node)} writes a key.`
+      return `${nodeName(action.node)} ${noun === 'order' ? 'gets an order' : 'writes a key'}.`
     case 'burst':
-      return `${nodeName(action.node)} sends ${action.count} ${noun}${action.count === 1 ? '' : 's'} within a second.`
+      return `${nodeName(action.node)} ${noun === 'order' ? 'gets' : 'sends'} ${plural(action.count, noun)} within a second.`
     case 'slow': {
       const pace = action.delayMs === 0 ? 'no time' : `${action.delayMs} ms`
       return sentence(action.nodes, [`now needs ${pace} for each packet`, `now need ${pace} for each packet`])

@@ -1,12 +1,8 @@
 import type { LogEntry } from './frame.ts'
 
-const MAX_ENTRIES = 100
-
-/** The latest events of a run, as sentences. */
+/** The events of a run, as sentences. */
 export class EventLog {
   readonly entries: LogEntry[] = []
-  /** The number of entries so far, including discarded ones. */
-  count = 0
   readonly #now: () => number
 
   constructor(now: () => number) {
@@ -14,7 +10,7 @@ export class EventLog {
   }
 
   add(tone: LogEntry['tone'], text: string): void {
-    if (this.entries.push({ id: this.count++, atMs: this.#now(), tone, text }) > MAX_ENTRIES) this.entries.shift()
+    this.entries.push({ id: this.entries.length, atMs: this.#now(), tone, text })
   }
 }
 

@@ -41,7 +41,7 @@ export interface LogEntry {
 
 /** A chart. */
 export interface Curve {
-  readonly id: 'spread' | 'detection' | 'cost' | 'members' | 'traffic' | 'ownership'
+  readonly id: 'spread' | 'detection' | 'cost' | 'members' | 'traffic' | 'ownership' | 'sales'
   readonly title: string
   /**
    * Explains the chart and the assumptions behind its theoretical curve. While `x.values` is empty, the note tells the

@@ -49,6 +49,8 @@ export class MemberViews {
   readonly #series = new TimeSeries()
   readonly #mistakes = { suspicions: 0, failures: 0 }
   #detection: Detection | undefined
+  /** Whether, at the last sample, a running node listed another running node as failed. */
+  #isDivided = false
 
   constructor(scene: Scene) {
     const { nodes } = scene.run
@@ -86,7 +88,10 @@ export class MemberViews {
   }
 
   sample(): void {
-    const { running } = this.#scene
+    const { running, log } = this.#scene
+    const wasDivided = this.#isDivided
+    this.#isDivided = running.some((node) => running.some((member) => this.#rows[node]?.[member] === FAILED))
+    if (wasDivided && !this.#isDivided) log.add('ok', 'No running node is listed as failed any more.')
     const sizes = running.map((node) => this.#count(node, ALIVE) + this.#count(node, SUSPECT))
     this.#series.add(Math.max(0, ...sizes), sizes.length === 0 ? 0 : Math.min(...sizes), running.length)
   }
@@ -152,7 +157,7 @@ export class MemberViews {
     opinion: number,
     accuser = '',
   ): void {
-    const { log } = this.#scene
+    const { log, groups } = this.#scene
     const member = nodeIndex(node)
     const row = this.#rows[observer] as Uint8Array
     const before = row[member]
@@ -164,7 +169,8 @@ export class MemberViews {
       return true
     }
     const isFalse = this.#scene.isRunning(member)
-    const remark = isFalse ? `, although ${node} is running` : ''
+    const reason = groups[observer] === groups[member] ? `, although ${node} is running` : ' across the partition'
+    const remark = isFalse ? reason : ''
     if (opinion === SUSPECT && isFirst('suspect')) {
       this.#mistakes.suspicions += Number(isFalse)
       log.add('warn', `${accuser} suspects ${node}${remark}.`)

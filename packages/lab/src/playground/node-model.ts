@@ -1,7 +1,7 @@
 import type { HearsayNode } from 'hearsay'
 import { HearsayError } from 'hearsay/core'
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
-import { ring, type RingApi, store, type StoreApi } from 'hearsay/plugins'
+import { crdt, type CrdtApi, ring, type RingApi, store, type StoreApi } from 'hearsay/plugins'
 import { type VirtualNetwork, virtualNetwork, type VirtualNodeOptions } from 'hearsay/testing'
 import { type Simulation, SWIM_TAGS } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'
@@ -15,8 +15,8 @@ type Settings = Readonly<Record<'probeIntervalMs' | 'indirectChecks' | 'suspicio
   Readonly<Record<'lifeguard' | 'extensions' | 'accrual' | 'strict', boolean>> &
   Readonly<Partial<Record<'partitionGuard' | 'quarantine' | 'stormControl', boolean>>>
 
-/** A node of the playground. Its `ring()` method is available only if the run uses the `ring` protocol. */
-export type PlaygroundNode = HearsayNode & RingApi & StoreApi
+/** A node of the playground. Only the `ring` protocol has `ring()`, and only `sale` has `crdt()`. */
+export type PlaygroundNode = HearsayNode & CrdtApi & RingApi & StoreApi
 
 const LIFEGUARD = ['localHealth', 'dynamicSuspicion', 'buddySystem', 'nacks']
 const EXTENSIONS = [
@@ -230,6 +230,7 @@ export class NodeModel implements Model {
         { name: 'playground', isInternal: true, setup },
         store(),
         ...(run.protocol === 'ring' ? [ring() as Plugin] : []),
+        ...(run.protocol === 'sale' ? [crdt() as Plugin] : []),
       ],
       ...(features.stormControl === false && { storm: false }),
       ...(features.accrual && { accrual: { threshold: features.phiThreshold } }),

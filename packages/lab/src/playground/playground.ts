@@ -1,5 +1,5 @@
 import { checkRun } from './check-run.ts'
-import type { Frame } from './frame.ts'
+import type { Frame, LogEntry } from './frame.ts'
 import type { Command, Run, RunInput } from './run.ts'
 import { Simulator } from './simulator.ts'
 
@@ -53,6 +53,11 @@ export class Playground {
     return this.#simulator.scene.now
   }
 
+  /** Everything that has happened so far. A frame has only the latest entries. */
+  get log(): readonly LogEntry[] {
+    return this.#simulator.scene.log.entries
+  }
+
   get traceHash(): string {
     return this.#simulator.model.sim.traceHash
   }
@@ -76,7 +81,7 @@ export class Playground {
   step(): Promise<void> {
     return this.#enqueue(() => {
       const { scene, model } = this.#simulator
-      const marker = (): string => (this.#run.protocol === 'rumor' ? '' : `${scene.log.count} ${scene.spread?.maxHop}`)
+      const marker = (): string => (this.#run.protocol === 'rumor' ? '' : `${this.log.length} ${scene.spread?.maxHop}`)
       const before = marker()
       const roundEnd = (Math.floor(scene.now / model.roundMs) + 1) * model.roundMs
       return this.#simulator.advance(this.#run.actions, this.#clamp(roundEnd), () => marker() !== before)

@@ -249,4 +249,16 @@ export const PROTOCOLS: Readonly<Record<ProtocolId, ProtocolInfo>> = {
     settings: [PARTITION_GUARD, ...MEMBERSHIP],
     actions: [...FAULTS, 'leave'],
   },
+  sale: {
+    ...WHOLE_NODES,
+    label: 'Flash sale (CRDTs)',
+    description: 'Whole hearsay nodes sell from one stock without a coordinator. Each write is an order for one unit.',
+    nodes: { default: 8, max: 50 },
+    settings: [
+      number('units', 'Stock', [1, 100, 3000], 'units', 'The units that are for sale.'),
+      flag('escrow', 'Escrow', true, 'A node sells only its own share. Off, it sells while its counter is above zero.'),
+      ...MEMBERSHIP,
+    ],
+    actions: [...FAULTS, 'leave', 'write', 'burst'],
+  },
 }

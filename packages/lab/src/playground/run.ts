@@ -1,5 +1,14 @@
 /** The protocols that a run can use. `PROTOCOLS` describes each. */
-export type ProtocolId = 'rumor' | 'hyparview' | 'plumtree' | 'gossipsub' | 'swim' | 'topics' | 'store' | 'ring'
+export type ProtocolId =
+  | 'rumor'
+  | 'hyparview'
+  | 'plumtree'
+  | 'gossipsub'
+  | 'swim'
+  | 'topics'
+  | 'store'
+  | 'ring'
+  | 'sale'
 
 /** The value of a protocol's setting. */
 export type SettingValue = number | boolean | string
@@ -28,7 +37,7 @@ export type Command =
    * normal speed.
    */
   | { readonly kind: 'slow'; readonly nodes: readonly number[]; readonly delayMs: number }
-  /** `publish` starts a rumor or publishes a message. `write` writes a new key to the store. */
+  /** `publish` starts a rumor or publishes a message. `write` writes a new key to the store, or places an order. */
   | { readonly kind: 'publish' | 'write'; readonly node: number }
   /** Publishes or writes `count` times within one second. */
   | { readonly kind: 'burst'; readonly node: number; readonly count: number }

@@ -1,5 +1,6 @@
 import { randomFloat, randomInt } from 'hearsay-common'
 import type { NetworkOptions, Simulation } from 'hearsay/unstable'
+import { nounOf } from './describe-action.ts'
 import { EventLog } from './event-log.ts'
 import type { Counter, Curve, EdgeKind, KeyPlacement, PacketKind } from './frame.ts'
 import type { PacketContent } from './packets.ts'
@@ -54,6 +55,8 @@ export class Scene {
   /** The nodes that have left, or are leaving. */
   readonly left: Set<number> = new Set()
   readonly zones: Uint8Array
+  /** Each node's side of the partition. */
+  readonly groups: Uint8Array
   /** The word that the UI uses for what the nodes send, such as "message". */
   readonly noun: string
   latencyMs: number
@@ -67,7 +70,8 @@ export class Scene {
     this.run = run
     this.latencyMs = run.network.latencyMs
     this.zones = Uint8Array.from({ length: run.nodes }, (_, node) => Math.floor((node * run.network.zones) / run.nodes))
-    this.noun = { rumor: 'rumor', store: 'write' }[run.protocol as string] ?? 'message'
+    this.groups = new Uint8Array(run.nodes)
+    this.noun = nounOf(run)
   }
 
   get now(): number {

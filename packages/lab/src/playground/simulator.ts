@@ -13,6 +13,7 @@ import { createPayload } from './payload.ts'
 import { RingModel } from './ring-model.ts'
 import { RumorModel } from './rumor-model.ts'
 import type { Action, Command, ProtocolId, Run } from './run.ts'
+import { SaleModel } from './sale-model.ts'
 import { type Model, Scene } from './scene.ts'
 import { Spread } from './spread.ts'
 
@@ -22,6 +23,7 @@ import { Spread } from './spread.ts'
  */
 const TICK_MS = 500
 const BURST_MS = 1000
+const LOG_ENTRIES = 100
 /** The simulated CPU time that a node needs per packet, unless it is slowed down. */
 const SERVICE_MS = 0.05
 
@@ -34,6 +36,7 @@ const MODELS: Readonly<Record<ProtocolId, new (scene: Scene) => Model>> = {
   topics: DataModel,
   store: DataModel,
   ring: RingModel,
+  sale: SaleModel,
 }
 
 /**
@@ -49,7 +52,6 @@ export class Simulator {
   applied = 0
   readonly #packets = new Packets()
   readonly #traffic = new TimeSeries()
-  readonly #groups: Uint8Array
   readonly #slow = new Map<number, Undo>()
   #endPartition: Undo | undefined
   #endLoss: Undo | undefined
@@ -67,10 +69,9 @@ export class Simulator {
     const { sim } = model
     this.scene = scene
     this.model = model
-    this.#groups = new Uint8Array(scene.run.nodes)
     this.#setLoss(scene.run.network.loss)
     sim.world.onSend = (from, to, content, delayMs) => {
-      const isLost = delayMs < 0 || this.#groups[from] !== this.#groups[to]
+      const isLost = delayMs < 0 || scene.groups[from] !== scene.groups[to]
       this.#packets.add(sim.now, from, to, content, delayMs < 0 ? scene.meanLatency(from, to) : delayMs, isLost)
       model.onSend?.(from, to, content, isLost ? Number.POSITIVE_INFINITY : sim.now + delayMs)
     }
@@ -111,7 +112,7 @@ export class Simulator {
       holdings: perNode(({ index }) => HOLDINGS.indexOf(holding(index))),
       liars: perNode(({ index }) => Number(lies.has(index))),
       slow: perNode(({ index }) => Number(this.#slow.has(index))),
-      groups: this.#groups.slice(),
+      groups: scene.groups.slice(),
       zones: scene.zones.slice(),
       edges: {
         from: new Uint16Array(edges.map(([from]) => from)),
@@ -128,7 +129,7 @@ export class Simulator {
         { label: 'Lost', value: this.#packets.lost, unit: 'packets' },
       ],
       details,
-      log: [...scene.log.entries],
+      log: scene.log.entries.slice(-LOG_ENTRIES),
       arrivals: spread?.toArrays(),
       curves: [...curves, this.#trafficCurve()],
     }
@@ -166,7 +167,7 @@ export class Simulator {
     if ('node' in action && !scene.isRunning(action.node)) {
       return scene.log.add('warn', `${nodeName(action.node)} cannot send, because it is not running.`)
     }
-    scene.log.add('info', describeAction(action, scene.noun))
+    scene.log.add('info', describeAction(action, scene.run))
     if ('nodes' in action)
       for (const node of action.nodes) await this.#applyTo(model.sim.nodes[node] as SimNode, action)
     else if (action.kind === 'partition' || action.kind === 'heal')
@@ -200,7 +201,7 @@ export class Simulator {
   }
 
   #partition(groups: readonly (readonly number[])[]): void {
-    const sides = this.#groups.fill(0)
+    const sides = this.scene.groups.fill(0)
     for (const [i, group] of groups.entries()) for (const node of group) sides[node] = i + 1
     this.#endPartition?.()
     if (groups.length === 0) return

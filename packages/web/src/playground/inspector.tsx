@@ -85,7 +85,7 @@ function Nodes({ frame }: { readonly frame: Frame }) {
 function Actions({ frame }: { readonly frame: Frame }) {
   const columns: Column<Action>[] = [
     { label: 'Time', render: ({ at }) => <button onClick={() => goTo(at)}>Go to {virtualTime(at)}</button> },
-    { label: 'Action', render: (action) => describeAction(action) },
+    { label: 'Action', render: (action) => describeAction(action, run.value) },
     {
       label: 'State',
       render: ({ at }) => (at <= frame.nowMs ? <Badge tone="ok">Applied</Badge> : <Badge tone="muted">Upcoming</Badge>),

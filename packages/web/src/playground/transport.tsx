@@ -75,7 +75,7 @@ function Markers() {
           <i
             class={'node' in action ? 'info' : ['heal', 'restart', 'resume'].includes(action.kind) ? 'ok' : 'bad'}
             style={{ left: `${(100 * action.at) / horizonMs.value}%` }}
-            title={`${virtualTime(action.at)}: ${describeAction(action)}`}
+            title={`${virtualTime(action.at)}: ${describeAction(action, run.value)}`}
             onClick={() => goTo(action.at)}
           />
         ))}

@@ -25,7 +25,7 @@ const COLORS: Readonly<Record<Verdict, (text: string) => string>> = {
 export function printResults(output: Output, run: ExperimentRun, hasClaims = false, width: number = textWidth()): void {
   for (const result of run.results) {
     if (result.outcome !== 'finished') continue
-    const text = describe(result, width)
+    const text = describe(result, run.scale, width)
     if (output.mode === 'tsv') {
       process.stderr.write(`${stripVTControlCharacters(text)}\n\n`)
       output.rows([], plainRows(result.experiment.id, result.claims))
@@ -56,8 +56,8 @@ function plain(value: number | undefined): string {
   return value === undefined ? '' : String(value)
 }
 
-function describe(result: FinishedExperiment, width: number): string {
-  const { question, paragraphs, plot } = explain(result)
+function describe(result: FinishedExperiment, scale: number, width: number): string {
+  const { question, paragraphs, plot } = explain(result, scale)
   const { id, source } = result.experiment
   const wrap = (text: string): string => wrapText(text, width).join('\n')
   return [
@@ -74,12 +74,12 @@ export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim
   for (const group of groupClaims(claims)) {
     output.line(`\n${pc.bold(describeGroup(group))}`)
     for (const evaluated of group.claims) {
-      const [id = '', verdict = '', measured, interval, claimed, accepted] = row(evaluated)
+      const [, verdict = '', measured, interval, claimed, accepted] = row(evaluated)
       const figures = [`measured ${measured}${interval && ` (95 %: ${interval})`}`, claimed && `claimed ${claimed}`]
-      const gap = id.length + verdict.length + 4 > width ? '\n    ' : '  '
-      output.line(`  ${pc.dim(id)}${gap}${colored(verdict)}`)
-      output.line(indented(evaluated.claim.text))
-      output.line(pc.dim(indented([...figures.filter(Boolean), `accepted ${accepted}`].join('; '))))
+      const { text, informative } = evaluated.claim
+      const result = indented(`${verdict}: ${[...figures.filter(Boolean), `accepted ${accepted}`].join('; ')}`)
+      output.line(`  ${wrapText(text, width - 2).join('\n  ')}\n${result.replace(verdict, colored)}`)
+      if (informative !== undefined) output.line(pc.dim(indented(informative)))
     }
   }
 }

@@ -67,7 +67,7 @@ function runRows(scenario: Scenario, outcome: ScenarioOutcome, seconds: number):
     ['virtual time', `${(sim.now / 1000).toFixed(1)} s in ${seconds.toFixed(1)} s`],
     ['simulated events', String(counters.events)],
     ['nodes up at the end', `${up} of ${scenario.nodes}`],
-    ['faults started', String(outcome.faultsStarted)],
+    ...(scenario.faults.length > 0 ? [['faults started', String(outcome.faultsStarted)]] : []),
     ['datagrams sent, lost', `${counters.datagramsSent}, ${counters.datagramsLost}`],
     ['bytes sent', String(counters.bytes)],
     ...Object.entries(outcome.eventCounts).map(([type, times]) => [`member events: ${type}`, String(times)]),

@@ -31,7 +31,8 @@ async function runPlaygroundFile(output: Output, run: Run, options: { readonly s
   }
   const playground = await Playground.start({ ...run, seed: options.seed ?? run.seed })
   await withProgress(({ signal, progress }) => playground.seek(run.durationMs, { signal, onProgress: progress }))
-  const { nowMs, traceHash, counters, log, curves } = playground.frame()
+  const { nowMs, traceHash, counters, curves } = playground.frame()
+  const { log } = playground
   if (output.mode === 'json')
     return output.json({ schema: 1, run: playground.run, traceHash, atMs: nowMs, counters, log, curves })
   printTimeline(output, log)
@@ -39,10 +40,17 @@ async function runPlaygroundFile(output: Output, run: Run, options: { readonly s
     ['NAME', 'VALUE'],
     [
       ['virtual time', `${nowMs / 1000} s`],
-      ...counters.map(({ label, value, unit }) => [label.toLowerCase(), `${Number(value.toFixed(2))} ${unit}`]),
+      ...counters.map(({ label, value, unit }) => [
+        label.toLowerCase(),
+        `${Number(value.toFixed(2))} ${value === 1 ? singular(unit) : unit}`,
+      ]),
       ['trace hash', traceHash],
     ],
   )
+}
+
+function singular(unit: string): string {
+  return unit.replace('copies', 'copy').replace(/(?<=\w{3})s$/, '')
 }
 
 /** Options of `hearsay-lab sim run`. */

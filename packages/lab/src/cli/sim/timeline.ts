@@ -1,9 +1,10 @@
+import { stripVTControlCharacters } from 'node:util'
 import pc from 'picocolors'
 import { type Output, terminalSize, wrapText } from 'hearsay-agent/internal'
 import { plural } from 'hearsay-common'
 import type { Fault } from 'hearsay/unstable'
 import type { ScenarioAction } from '../../experiments/scenario/action.ts'
-import type { ScenarioMemberEvent, ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
+import type { QuorumEvent, ScenarioMemberEvent, ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { namesOf } from '../../playground/describe-action.ts'
 import { formatMs } from '../../playground/event-log.ts'
@@ -12,54 +13,79 @@ import type { LogEntry } from '../../playground/frame.ts'
 /** Something that happened in a run. */
 export type Moment = Omit<LogEntry, 'id'>
 
+/** What one node reported about a member, or about its own quorum. */
+type Report = ScenarioMemberEvent | (QuorumEvent & { readonly member?: undefined })
+
 const MAX_LINES = 100
-/** Reports of the same news about one member are one line, unless they are further apart than this. */
+/** Reports of the same news about one member are one line, until they pause for this long or a node repeats it. */
 const EPISODE_MS = 10_000
 const JOIN_MS = 2000
 const COLORS = { info: String, ok: pc.green, warn: pc.yellow, bad: pc.red }
-const NEWS: Readonly<Record<ScenarioMemberEvent['type'], readonly [Moment['tone'], string]>> = {
+const NEWS: Readonly<Record<Report['type'], readonly [Moment['tone'], string]>> = {
   joined: ['ok', 'sees % join'],
   suspected: ['warn', 'suspects %'],
   refuted: ['ok', 'learns that % is alive'],
   dead: ['bad', 'declares % failed'],
   left: ['info', 'sees % leave'],
+  minority: ['warn', 'finds that it has no quorum'],
+  majority: ['ok', 'regains its quorum'],
 }
 
-/** Prints what happened, in order, on a terminal. A pipe gets only the rows of the result. */
+/** Prints what happened, in order. A pipe gets only the rows of the result, so the timeline goes to standard error. */
 export function printTimeline(output: Output, moments: readonly Moment[]): void {
-  if (output.mode !== 'human' || moments.length === 0) return
+  if (moments.length === 0) return
   const width = Math.min(100, terminalSize(process.stdout).columns) - 12
-  const omitted = moments.length - MAX_LINES
-  const gap: Moment = { atMs: moments[MAX_LINES - 1]?.atMs ?? 0, tone: 'info', text: `… ${omitted} more lines` }
-  const shown = omitted > 0 ? [...moments.slice(0, MAX_LINES - 1), gap, ...moments.slice(-1)] : moments
-  for (const { atMs, tone, text } of shown) {
+  const lines = abridge(moments).map(({ atMs, tone, text }) => {
     const time = `${(atMs / 1000).toFixed(1)} s`.padStart(10)
     const body = wrapText(text, width).join(`\n${' '.repeat(12)}`)
-    output.line(`${pc.dim(time)}  ${COLORS[tone](body)}`)
+    return `${pc.dim(time)}  ${COLORS[tone](body)}\n`
+  })
+  if (output.mode === 'human') output.line(lines.join(''))
+  else process.stderr.write(`${stripVTControlCharacters(lines.join(''))}\n`)
+}
+
+/** Shortens a long timeline. Of the lines that differ only in their numbers, it keeps the first few and the last. */
+function abridge(moments: readonly Moment[]): readonly Moment[] {
+  if (moments.length <= MAX_LINES) return moments
+  const kinds = new Map<string, Moment[]>()
+  for (const moment of moments) {
+    const kind = moment.text.replace(/, and so .*|\d[\d.]*(?: m?s\b)?|\.$/g, '')
+    if (kinds.get(kind)?.push(moment) === undefined) kinds.set(kind, [moment])
   }
-  output.line('')
+  const max = Math.max(2, Math.floor(MAX_LINES / 2 / kinds.size))
+  const notes = new Map<Moment | undefined, string>()
+  for (const similar of kinds.values()) {
+    for (const moment of [...similar.slice(0, max), similar.at(-1)]) notes.set(moment, '')
+    const omitted = similar.length - max - 1
+    if (omitted > 0) notes.set(similar[max - 1], ` (Not shown: ${plural(omitted, 'later line')} like this.)`)
+  }
+  return moments.filter((one) => notes.has(one)).map((one) => ({ ...one, text: `${one.text}${notes.get(one)}` }))
 }
 
 /** Returns the faults of a scenario's run, what the nodes made of them, and how it ended. */
 export function timelineOf({ actions, nodes }: Scenario, outcome: ScenarioOutcome): Moment[] {
-  const { sim, faults, memberEvents, disagreements, violation } = outcome
+  const { sim, faults, memberEvents, quorumEvents, lastChangeAt, disagreements, violation } = outcome
   const causes = [...faults.flatMap(describeFault), ...actions.flatMap(describeAction)]
-  const episodes: ScenarioMemberEvent[][] = []
-  const open = new Map<string, ScenarioMemberEvent[]>()
+  const episodes: Report[][] = []
+  const open = new Map<string, Report[]>()
   const present = new Set(Array.from({ length: nodes }, (_, index) => namesOf([index])))
-  for (const event of memberEvents) {
-    const { at, type, member } = event
-    if (event.observer === member) continue
+  for (const event of [...memberEvents, ...quorumEvents] as Report[]) {
+    const { at, type, observer, member = '' } = event
+    if (observer === member) continue
     const key = `${type} ${member}`
     const ageMs = at - (open.get(key)?.at(-1)?.at ?? -Infinity)
     // A new process sees every member join, which is no news about them.
     if (type === 'joined' && present.has(member) && ageMs > JOIN_MS) continue
-    if (type === 'joined' ? !present.has(member) : ageMs > EPISODE_MS) episodes.push(open.set(key, []).get(key) ?? [])
+    const isRepeat = ageMs > EPISODE_MS || open.get(key)?.some((earlier) => earlier.observer === observer)
+    if (type === 'joined' ? !present.has(member) : isRepeat) episodes.push(open.set(key, []).get(key) ?? [])
     open.get(key)?.push(event)
     if (type === 'joined') present.add(member)
     else if (type === 'dead' || type === 'left') present.delete(member)
   }
-  const ending = disagreements.length === 0 ? 'All running nodes agree on the members.' : 'The nodes still disagree.'
+  const ending =
+    disagreements.length === 0
+      ? `All running nodes agree on the members. No view has changed since ${(lastChangeAt / 1000).toFixed(1)} s.`
+      : `The nodes still disagree: ${disagreements[0]}.`
   const text = violation === undefined ? ending : `A property is violated: ${violation.detail}.`
   const end: Moment = {
     atMs: sim.now,
@@ -70,13 +96,15 @@ export function timelineOf({ actions, nodes }: Scenario, outcome: ScenarioOutcom
   return [...moments.sort((a, b) => a.atMs - b.atMs), end]
 }
 
-function describeEpisode([first, ...later]: readonly ScenarioMemberEvent[]): Moment[] {
+function describeEpisode([first, ...later]: readonly Report[]): Moment[] {
   if (first === undefined) return []
   const [tone, news] = NEWS[first.type]
   const others = new Set(later.map(({ observer }) => observer).filter((name) => name !== first.observer)).size
   const spread = others === 0 ? '' : `, and so ${others === 1 ? 'does' : 'do'} ${plural(others, 'other node')}`
   const within = others === 0 ? '' : ` within ${formatMs((later.at(-1)?.at ?? 0) - first.at)}`
-  return [{ atMs: first.at, tone, text: `${first.observer} ${news.replace('%', first.member)}${spread}${within}.` }]
+  return [
+    { atMs: first.at, tone, text: `${first.observer} ${news.replace('%', first.member ?? '')}${spread}${within}.` },
+  ]
 }
 
 function describeFault(fault: Fault): Moment[] {

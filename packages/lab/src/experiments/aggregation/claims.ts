@@ -54,7 +54,7 @@ export const aggregationClaims: readonly Claim[] = [...PUSH_SUM, ...AVERAGING, .
 function roundsClaim(error: string, published: number): Claim {
   return {
     id: `push-sum-${error}`,
-    text: `Push-sum, 1000 nodes: rounds until every node is within ${error}`,
+    text: `Push-sum, 1000 nodes: rounds until every node is within ${Number(error)}`,
     measure: `push-sum, rounds to ${error}`,
     published,
     unit: 'rounds',

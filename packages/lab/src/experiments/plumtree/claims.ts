@@ -53,7 +53,7 @@ const MESSAGES: readonly Claim[] = [
     claim(
       'source',
       `payload-${name}`,
-      `${name}: after 5 broadcasts, exactly one payload per other node (maximum excess)`,
+      `${name === 's-s' ? 'One sender' : 'Many senders'}: after 5 broadcasts, exactly one payload per other node (maximum excess)`,
       `${name}: payloads beyond n - 1`,
       { min: 0, max: 0 },
       { published: 0 },
@@ -62,7 +62,7 @@ const MESSAGES: readonly Claim[] = [
   claim(
     'formula',
     'control',
-    's-s: deviation of control messages from n (d - 2) + 2',
+    'One sender: deviation of control messages from n (d - 2) + 2',
     'control off n (d - 2) + 2',
     { min: -0.5, max: 0.5 },
     { unit: '%' },
@@ -70,7 +70,7 @@ const MESSAGES: readonly Claim[] = [
   claim(
     'source',
     'control-published',
-    's-s: control messages',
+    'One sender: control messages',
     's-s: control',
     { min: 29_837, max: 30_137 },
     {
@@ -80,7 +80,7 @@ const MESSAGES: readonly Claim[] = [
   claim(
     'source',
     'control-optimised',
-    'Optimized m-s sends 25 to 40 % more control messages than m-s',
+    'Many senders: the optimization adds 25 to 40 % more control messages',
     'optimized m-s: more control than m-s',
     { min: 25, max: 40 },
     { published: 30, unit: '%', informative: STABLE_TREE_NOTE },
@@ -92,7 +92,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'source',
     'hop-s-s',
-    's-s: last hop',
+    'One sender: last hop',
     's-s: last hop',
     { min: 8, max: 10.5 },
     { published: 9.25, unit: 'hops' },
@@ -100,7 +100,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'source',
     'hop-m-s',
-    'm-s: last hop',
+    'Many senders: last hop',
     'm-s: last hop',
     { min: 40, max: 80 },
     {
@@ -112,7 +112,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'source',
     'hop-m-s-overlapping',
-    'm-s: last hop when overlapping messages build the tree',
+    'Many senders: last hop when overlapping messages build the tree',
     'm-s, overlapping: last hop',
     { min: 40, max: 80 },
     { published: 60, unit: 'hops', informative: OVERLAP_NOTE },
@@ -120,7 +120,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'source',
     'hop-optimised',
-    'Optimized m-s: last hop',
+    'Many senders, optimized: last hop',
     'optimized m-s: last hop',
     { min: 13, max: 21 },
     {
@@ -131,7 +131,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'pilot',
     'hop-ours',
-    'Beyond the paper: m-s on the unchanged tree of its first sender has a last hop below 15',
+    'Beyond the paper: many senders on the unchanged tree of the first have a last hop below 15',
     'm-s: last hop',
     { max: 15 },
     { unit: 'hops' },
@@ -139,7 +139,7 @@ const HOPS: readonly Claim[] = [
   claim(
     'pilot',
     'control-ours',
-    'Beyond the paper: m-s sends less than 10 % more control messages than s-s',
+    'Beyond the paper: many senders need less than 10 % more control messages than one',
     'm-s: more control than s-s',
     { max: 10 },
     { unit: '%' },

@@ -22,6 +22,8 @@ const COLORS = [MEASURED, 'var(--accent, #c96a00)', 'var(--passes, #14632f)', FA
 const SYMBOLS = ['circle', 'rect', 'triangle', 'diamond', 'emptyCircle', 'emptyRect', 'emptyTriangle']
 
 const WIDTH = 720
+/** About how many characters fit on one line of a category's label. */
+const LABEL_COLUMNS = 42
 const ROW = 22
 /** A curve with more points than this is drawn without markers. */
 const MAX_MARKERS = 30
@@ -48,7 +50,7 @@ export function figureChart(figure: Figure, measurements: Measurements): string 
       text: title,
       left: 8,
       top: 8,
-      textStyle: { color: TEXT, fontSize: 14, width: WIDTH, overflow: 'truncate' },
+      textStyle: { color: TEXT, fontSize: 14, width: WIDTH, overflow: 'break' },
     },
     legend: { show: series.length > 1, orient: 'vertical', left: 8, bottom: 6, itemGap: 6, textStyle: { color: TEXT } },
     grid: { left: 16, right: hasBars ? 64 : 24, top: 48, bottom: legendHeight + 12, outerBoundsMode: 'same' },
@@ -93,10 +95,11 @@ export function ratioChart(claims: readonly EvaluatedClaim[]): string | undefine
   )
   const intervals = rows.flatMap(({ measured }, i) => interval(measured, Number.isFinite, (end) => ratio(i, end)))
   const one = { ...segments([{ xAxis: 1 }]), lineStyle: { color: PUBLISHED, type: 'dashed' } }
-  return render(70 + ROW * rows.length, {
+  const lines = Math.ceil(Math.max(...rows.map(({ claim }) => claim.text.length)) / LABEL_COLUMNS)
+  return render(70 + Math.max(ROW, 8 + 12 * lines) * rows.length, {
     grid: { left: 8, right: 24, top: 8, bottom: 8, outerBoundsMode: 'same' },
     xAxis: { ...valueAxis(`measured ÷ published (limited to ${MIN_RATIO} and ${MAX_RATIO})`, false), scale: true },
-    yAxis: categoryAxis(rows.map(({ claim }) => claim.id)),
+    yAxis: categoryAxis(rows.map(({ claim }) => claim.text)),
     series: [
       {
         type: 'scatter',
@@ -144,7 +147,7 @@ export function valueAxis(name: string, isLogarithmic: boolean): object {
 }
 
 function categoryAxis(data: readonly string[], name = ''): object {
-  const axisLabel = { color: TEXT, interval: 0, width: 280, overflow: 'truncate' }
+  const axisLabel = { color: TEXT, interval: 0, width: 280, overflow: 'break' }
   return { ...valueAxis(name, false), type: 'category', data, inverse: true, axisLabel }
 }
 

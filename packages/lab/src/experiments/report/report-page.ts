@@ -22,7 +22,7 @@ export function reportPage(run: ExperimentRun, at: Date): string {
 ${warnings(run)}
 ${totalTiles(claimsOf(run), results.filter((result) => result.outcome === 'failed').length)}
 ${table('contents', ['Experiment', 'Title', 'Outcome'], contents)}</header>
-<main>${results.map((result, index) => section(result, `e${index}`))}</main>`,
+<main>${results.map((result, index) => section(result, `e${index}`, run.scale))}</main>`,
   )
 }
 
@@ -38,18 +38,18 @@ function outcome(result: ExperimentResult): Markup {
   return html`${totalBadges(result.claims)}`
 }
 
-function section(result: ExperimentResult, id: string): Markup {
+function section(result: ExperimentResult, id: string, scale: number): Markup {
   const { experiment, seconds } = result
   return html`<section id="${id}" aria-labelledby="${id}-h">
 <h2 id="${id}-h">${experiment.title}</h2>
 <p class="source"><code>${experiment.id}</code> · ${experiment.source} · ${seconds.toFixed(1)} s</p>
-${result.outcome === 'failed' ? html`<p class="warning">The experiment failed: ${result.error}</p>` : findings(result)}
+${result.outcome === 'failed' ? html`<p class="warning">The experiment failed: ${result.error}</p>` : findings(result, scale)}
 </section>`
 }
 
-function findings(result: FinishedExperiment): Markup {
+function findings(result: FinishedExperiment, scale: number): Markup {
   const { experiment, claims, measurements } = result
-  const { question, paragraphs, plot } = explain(result)
+  const { question, paragraphs, plot } = explain(result, scale)
   const figures = [...(plot === undefined ? [] : [plot]), ...(experiment.figures ?? [])]
   return html`<p class="answer"><strong>${question}</strong></p>${paragraphs.map((text) => html`<p class="answer">${text}</p>`)}
 ${parameterList(experiment.parameters)}

@@ -85,7 +85,7 @@ describe('the report', () => {
     const provenances = ['unsourced', 'pilot', 'formula', 'source', 'guarantee'] as const
     const claims = provenances.map((provenance) => claimOf({ id: provenance, provenance }))
     const page = reportPage(await runOf(experimentOf({ claims })), AT)
-    expect([...page.matchAll(/<h3>([^<]+)[^]*?<code>(\w+)/g)].map((match) => match.slice(1))).toEqual([
+    expect([...page.matchAll(/<h3>([^<]+)[^]*?<p title="(\w+)/g)].map((match) => match.slice(1))).toEqual([
       ['Guarantees', 'guarantee'],
       ['Published figures', 'source'],
       ['Formulas', 'formula'],

@@ -80,7 +80,7 @@ function claimRow(evaluated: EvaluatedClaim): TemplateValue[] {
   const note = (text: string | undefined): Markup | undefined => (text ? html`<p class="quiet">${text}</p>` : undefined)
   const interval = formatInterval(measured, claim.unit)
   return [
-    html`<code>${claim.id}</code><p>${claim.text}</p>${note(claim.informative)}`,
+    html`<p title="${claim.id}">${claim.text}</p>${note(claim.informative)}`,
     formatQuantity(claim.published, claim.unit),
     formatBand(claim.band, claim.unit),
     html`${formatQuantity(measured.value, claim.unit)}${note(interval && `95 %: ${interval}`)}${note(measured.n === undefined ? '' : `n = ${measured.n}`)}`,

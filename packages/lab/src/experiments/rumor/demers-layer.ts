@@ -8,6 +8,7 @@ import {
   type DemersErrors,
   demersClaims,
   demersLaw,
+  describeRow,
 } from '../spreading/demers-tables.ts'
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
@@ -90,7 +91,7 @@ function errorsOf(id: string, residue: string): DemersErrors {
 function payloadsClaim(id: string): Claim {
   return {
     id: `${id}-payloads`,
-    text: `Beyond the paper: ${id} with payloads on request: payloads sent per informed site other than the origin`,
+    text: `Beyond the paper: ${describeRow(id)}, with payloads on request: payloads sent per informed site other than the origin`,
     measure: `${id}-payloads`,
     published: 1,
     provenance: 'pilot',

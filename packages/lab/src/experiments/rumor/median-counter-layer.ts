@@ -55,7 +55,7 @@ export const medianCounterLayer: Experiment = {
     ...POWERS.flatMap(roundsClaims),
     {
       id: 'sent-flat',
-      text: 'transmissions per node, ctrMax = 2: change from 2^10 to 2^12 nodes',
+      text: 'transmissions per node, counter limit 2: change from 2^10 to 2^12 nodes',
       measure: 'sent-change',
       published: 0,
       provenance: 'pilot',
@@ -63,7 +63,7 @@ export const medianCounterLayer: Experiment = {
     },
     {
       id: 'lossy-all',
-      text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node`,
+      text: `counter limit ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node`,
       measure: 'lossy-all',
       published: 1,
       provenance: 'pilot',
@@ -79,7 +79,7 @@ export const medianCounterLayer: Experiment = {
     },
     {
       id: 'cut-off-needed',
-      text: `ctrMax = ${LOSSY_COUNTER}, 20 % lost, no cut-off: maximum rounds until spreading stops`,
+      text: `counter limit ${LOSSY_COUNTER}, 20 % lost, no cut-off: maximum rounds until spreading stops`,
       measure: 'endless',
       unit: 'rounds',
       provenance: 'pilot',
@@ -87,7 +87,7 @@ export const medianCounterLayer: Experiment = {
     },
     {
       id: 'self-terminates',
-      text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run',
+      text: 'counter limit 2: rounds from the last receipt until spreading stops, median run',
       measure: 'silent-after',
       unit: 'rounds',
       provenance: 'pilot',

@@ -1,7 +1,14 @@
 import type { RumorMode } from 'hearsay-extras/unstable'
 import { pushRoundsBounds } from '../../population/index.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from '../spreading/rounds-figures.ts'
+import {
+  describeSeries,
+  FANOUT_ROUNDS,
+  ROUNDS,
+  ROUNDS_SOURCE,
+  SENT,
+  SPREAD_MODES,
+} from '../spreading/rounds-figures.ts'
 import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
 /** The standard deviation of the round count for each mode, as measured in pilot runs. */
@@ -18,7 +25,7 @@ export const roundsLayer: Experiment = {
   source: ROUNDS_SOURCE,
   seconds: 80,
   parameters: {
-    nodes: SIZES.join(', '),
+    nodes: SIZES.map(describeSeries).join('; '),
     layer: 'packages/extras/src/rumor/protocol, stop "no-end", evaluateAt "cycle-start", phase "in-step"',
     end: 'the cycle in which the last node is informed; transmissions are counted until then',
     runs: `${RUNS['1e3']} with 1,000 nodes, ${RUNS['1e4']} with 10,000`,
@@ -37,7 +44,7 @@ function boundsClaim(size: string): Claim {
   const { min, max } = pushRoundsBounds(Number(size))
   return {
     id: `doerr-${size}`,
-    text: `push, ${size} nodes: mean rounds between Doerr and Künnemann's bounds`,
+    text: `push, ${describeSeries(size)}: mean rounds between Doerr and Künnemann's bounds`,
     measure: `push-${size}`,
     unit: 'rounds',
     provenance: 'source',
@@ -48,7 +55,7 @@ function boundsClaim(size: string): Claim {
 function roundsClaims(key: string, size: string, means: readonly number[]): Claim[] {
   return SPREAD_MODES.map((mode, i) => {
     const tolerance = Math.max(0.15, fourStandardErrors(DEVIATION[mode], RUNS[size] as number))
-    return pilotClaim(`${mode}-${key}`, `${mode}, ${key}: mean rounds`, means[i] as number, tolerance)
+    return pilotClaim(`${mode}-${key}`, `${mode}, ${describeSeries(key)}: mean rounds`, means[i] as number, tolerance)
   })
 }
 
@@ -59,7 +66,12 @@ function sentClaims(size: string): Claim[] {
     { mode: 'push-pull', mean: pushPull },
   ].map(({ mode, mean }) => {
     const tolerance = Math.max(0.15, fourStandardErrors(SENT_DEVIATION[mode] as number, RUNS[size] as number))
-    return pilotClaim(`${mode}-${size}-sent`, `${mode}, ${size} nodes: transmissions per node`, mean, tolerance)
+    return pilotClaim(
+      `${mode}-${size}-sent`,
+      `${mode}, ${describeSeries(size)}: transmissions per node`,
+      mean,
+      tolerance,
+    )
   })
 }
 

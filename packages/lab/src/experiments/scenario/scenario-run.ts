@@ -1,3 +1,4 @@
+import type { PartitionView } from 'hearsay'
 import type { MembershipEvent } from 'hearsay/core'
 import {
   applySchedule,
@@ -29,11 +30,24 @@ export interface ScenarioMemberEvent {
   readonly member: string
 }
 
+/** A node has lost its quorum, or has it again. */
+export interface QuorumEvent {
+  readonly at: number
+  readonly observer: string
+  readonly type: 'minority' | 'majority'
+}
+
+type NodeEvent = MembershipEvent | { readonly type: 'partition'; readonly view: PartitionView }
+
 /** The outcome of a scenario run. */
 export interface ScenarioOutcome {
   readonly sim: Simulation
   /** The member events in chronological order, up to the recording limit. */
   readonly memberEvents: readonly ScenarioMemberEvent[]
+  /** The changes of quorums, with the same order and limit. */
+  readonly quorumEvents: readonly QuorumEvent[]
+  /** The time of the last member event. */
+  readonly lastChangeAt: number
   /** The number of member events of each type. The counts include events that exceeded the recording limit. */
   readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
@@ -80,6 +94,9 @@ export class ScenarioRun {
   readonly #agreement: AgreementChecker
   readonly #maxMemberEvents: number
   readonly #memberEvents: ScenarioMemberEvent[] = []
+  readonly #quorumEvents: QuorumEvent[] = []
+  readonly #minority = new Set<number>()
+  #lastChangeAt = 0
   readonly #eventCounts: Partial<Record<ScenarioMemberEvent['type'], number>> = {}
   /** Tracks how long nodes take to detect each failure, keyed by the failed member's name. */
   readonly #detection = new DelayTracker<string>()
@@ -110,7 +127,7 @@ export class ScenarioRun {
     this.#durationMs = scenario.durationMs
     this.cluster = isSwim ? swimCluster(scenario, trace) : nodeCluster(scenario, trace)
     this.sim = this.cluster.sim
-    this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as MembershipEvent))
+    this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as NodeEvent))
     this.sim.onCrash(({ index }) => this.#onCrash(index))
     const canSkip = ({ index, state, processes }: SimNode): boolean =>
       isSwim && state === 'up' && processes === 1 && !this.#reportedMembers.has(this.#nameAt(index))
@@ -151,6 +168,8 @@ export class ScenarioRun {
     return {
       sim: this.sim,
       memberEvents: this.#memberEvents,
+      quorumEvents: this.#quorumEvents,
+      lastChangeAt: this.#lastChangeAt,
       eventCounts: this.#eventCounts,
       events: workload?.events ?? [],
       detection: this.#detection.summary(new Set(running.map(({ index }) => this.#nameAt(index)))),
@@ -184,7 +203,8 @@ export class ScenarioRun {
     this.#detection.expect(name, this.sim.now, runningExcept(this.sim.nodes, index))
   }
 
-  #onEvent(observer: number, event: MembershipEvent): void {
+  #onEvent(observer: number, event: NodeEvent): void {
+    if (event.type === 'partition') return this.#onQuorum(observer, event.view)
     const label = EVENT_TYPES[event.type]
     if (label === undefined || !('member' in event)) return
     const { node: member, state } = event.member
@@ -192,11 +212,19 @@ export class ScenarioRun {
     const memberEvent: ScenarioMemberEvent = { at: this.sim.now, observer: this.#nameAt(observer), type, member }
     this.#eventCounts[type] = (this.#eventCounts[type] ?? 0) + 1
     this.#reportedMembers.add(member)
+    this.#lastChangeAt = this.sim.now
     if (this.#memberEvents.length < this.#maxMemberEvents) this.#memberEvents.push(memberEvent)
     const index = nodeIndex(member)
     const current = this.#nameAt(index) === member ? this.sim.nodes[index]?.state : 'crashed'
     if (type === 'dead' && current === 'crashed') this.#detection.arrive(member, observer, this.sim.now)
     this.#recordIncidents(memberEvent, current === 'up')
+  }
+
+  #onQuorum(observer: number, { quorumStatus: type }: PartitionView): void {
+    if (type === 'forming' || this.#minority.has(observer) === (type === 'minority')) return
+    if (!this.#minority.delete(observer)) this.#minority.add(observer)
+    if (this.#quorumEvents.length < this.#maxMemberEvents)
+      this.#quorumEvents.push({ at: this.sim.now, observer: this.#nameAt(observer), type })
   }
 
   #recordIncidents({ observer, type, member }: ScenarioMemberEvent, isUp: boolean): void {

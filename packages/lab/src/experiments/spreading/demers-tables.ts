@@ -98,15 +98,22 @@ export interface DemersErrors {
 
 const NO_ERRORS: DemersErrors = { residue: 0, traffic: 0, tAve: 0, tLast: 0, law: 0 }
 
+/** Puts the id of a row, such as `t1-k2`, in words. */
+export function describeRow(id: string): string {
+  const [prefix = '', k] = id.split('-k')
+  const name = DEMERS_TABLES.find((table) => table.id === prefix)?.name ?? prefix.replaceAll('-', ', ')
+  return name.endsWith('coin') ? `${name} with odds of 1 in ${k}` : `${name} limit ${k}`
+}
+
 /** Returns the claims for one table row. */
 export function demersClaims(table: DemersTable, entry: DemersRow, errors: DemersErrors = NO_ERRORS): Claim[] {
   const id = `${table.id}-k${entry.k}`
-  const text = `${table.name}, k = ${entry.k}`
+  const text = describeRow(id)
   const { residue, traffic, tAve, tLast } = entry
   const claims = [
     claim({
       id: `${id}-residue`,
-      text: `${text}: residue`,
+      text: `${text}: share of sites missed (residue)`,
       figure: residue,
       tolerance: Math.max(errors.residue, residueBand(Number(residue))),
     }),
@@ -187,7 +194,7 @@ export function demersLaw(id: string, error = 0): Claim {
   const margin = Math.max(0.05, error)
   return {
     id: `${id}-law`,
-    text: `${id}: residue = e^-traffic (|ln s + m|)`,
+    text: `${describeRow(id)}: deviation from the law that the missed share is e^-traffic`,
     measure: `${id}-law`,
     published: 0,
     provenance: 'source',

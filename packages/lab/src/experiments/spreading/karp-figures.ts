@@ -22,13 +22,20 @@ export function sentClaim(ctrMax: number, error = 0): Claim {
   const published = 7.65 + 4.53 * (ctrMax - 1)
   const band = { min: published - tolerance, max: published + tolerance }
   const id = `sent-c${ctrMax}`
-  return { id, text: `ctrMax = ${ctrMax}: transmissions per node`, measure: id, published, provenance: 'pilot', band }
+  return {
+    id,
+    text: `counter limit ${ctrMax}: transmissions per node`,
+    measure: id,
+    published,
+    provenance: 'pilot',
+    band,
+  }
 }
 
 /** Returns the claim that every run reaches every node. */
 export function allClaim(ctrMax: number): Claim {
   const id = `all-c${ctrMax}`
-  const text = `ctrMax = ${ctrMax}: runs of 2^10 nodes that reach every node`
+  const text = `counter limit ${ctrMax}: runs of 2^10 nodes that reach every node`
   return { id, text, measure: id, published: 1, provenance: 'pilot', band: { min: 1 } }
 }
 

@@ -44,7 +44,7 @@ export const medianCounter: Experiment = {
     ...COUNTERS.map((ctrMax) => sentClaim(ctrMax)),
     {
       id: 'sent-flat',
-      text: 'transmissions per node, ctrMax = 2: change from 2^12 to 2^18 nodes',
+      text: 'transmissions per node, counter limit 2: change from 2^12 to 2^18 nodes',
       measure: 'sent-change',
       published: 0,
       provenance: 'pilot',
@@ -59,7 +59,7 @@ export const medianCounter: Experiment = {
     ),
     {
       id: 'lossy-all',
-      text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node`,
+      text: `counter limit ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node`,
       measure: 'lossy-all',
       published: 1,
       provenance: 'pilot',
@@ -67,7 +67,7 @@ export const medianCounter: Experiment = {
     },
     {
       id: 'silent',
-      text: 'ctrMax = 2, with the cut-off: maximum rounds until spreading stops, in units of log2 n',
+      text: 'counter limit 2, with the cut-off: maximum rounds until spreading stops, in units of log2 n',
       measure: 'silent',
       provenance: 'pilot',
       band: { max: SILENT_WITHIN },
@@ -75,7 +75,7 @@ export const medianCounter: Experiment = {
     },
     {
       id: 'self-terminates',
-      text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run (pilot: 5 to 11, by counter)',
+      text: 'counter limit 2: rounds from the last receipt until spreading stops, median run',
       measure: 'silent-after',
       unit: 'rounds',
       provenance: 'pilot',

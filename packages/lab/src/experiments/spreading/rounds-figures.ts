@@ -22,3 +22,9 @@ export const SENT: Readonly<Record<string, readonly [push: number, pushPull: num
   '1e3': [7.96, 3.41],
   '1e4': [10.3, 3.78],
 }
+
+/** Puts the key of a series, such as `1e3` or `1e3-f2`, in words. */
+export function describeSeries(key: string): string {
+  const [size, fanout] = key.split('-f')
+  return `${Number(size).toLocaleString('en-US')} nodes${fanout === undefined ? '' : `, ${fanout} calls per round`}`
+}

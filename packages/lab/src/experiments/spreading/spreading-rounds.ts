@@ -1,6 +1,6 @@
 import { pushRoundsBounds, roundsEstimate, type SpreadMode } from '../../population/index.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from './rounds-figures.ts'
+import { describeSeries, FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from './rounds-figures.ts'
 import { meanOver, sentPerNode, SpreadRepeater, type SpreadSeries } from './repeat-spread.ts'
 
 const SIZES = ['1e3', '1e4', '1e5', '1e6', '1e7']
@@ -14,7 +14,7 @@ export const spreadingRounds: Experiment = {
   source: ROUNDS_SOURCE,
   seconds: 9,
   parameters: {
-    nodes: SIZES.join(', '),
+    nodes: SIZES.map(describeSeries).join('; '),
     calls: 'one per node per round (two or three for the fan-out claims), to uniformly random peers, complete graph',
     start: 'one node',
     end: 'when every node is informed; informed nodes do not pull',
@@ -26,8 +26,13 @@ export const spreadingRounds: Experiment = {
     ...Object.entries(ROUNDS).flatMap(([size, means]) => pilotRounds(size, means)),
     ...Object.entries(FANOUT_ROUNDS).flatMap(([fanout, means]) => pilotRounds(`1e3-f${fanout}`, means)),
     ...Object.entries(SENT).flatMap(([size, [push, pushPull]]) => [
-      pilotClaim(`push-${size}-sent`, `push, ${size} nodes: transmissions per node`, push, 0.15),
-      pilotClaim(`push-pull-${size}-sent`, `push-pull, ${size} nodes: transmissions per node`, pushPull, 0.15),
+      pilotClaim(`push-${size}-sent`, `push, ${describeSeries(size)}: transmissions per node`, push, 0.15),
+      pilotClaim(
+        `push-pull-${size}-sent`,
+        `push-pull, ${describeSeries(size)}: transmissions per node`,
+        pushPull,
+        0.15,
+      ),
     ]),
     {
       id: 'push-slope',
@@ -49,7 +54,7 @@ function doerrClaim(size: string): Claim {
   const { min, max } = pushRoundsBounds(Number(size))
   return {
     id: `doerr-${size}`,
-    text: `push, ${size} nodes: mean rounds between Doerr and Künnemann's bounds`,
+    text: `push, ${describeSeries(size)}: mean rounds between Doerr and Künnemann's bounds`,
     measure: `push-${size}`,
     unit: 'rounds',
     provenance: 'source',
@@ -60,7 +65,7 @@ function doerrClaim(size: string): Claim {
 function pilotRounds(key: string, means: readonly number[]): Claim[] {
   const tolerance = key === '1e5' ? 0.3 : 0.15
   return SPREAD_MODES.map((mode, i) =>
-    pilotClaim(`${mode}-${key}`, `${mode}, ${key}: mean rounds`, means[i] as number, tolerance),
+    pilotClaim(`${mode}-${key}`, `${mode}, ${describeSeries(key)}: mean rounds`, means[i] as number, tolerance),
   )
 }
 

@@ -1,5 +1,5 @@
-import { completeness, reach, reachInZone } from './observers.ts'
-import { crash, heal, partition, range, rumor, type Stop, write } from './stop.ts'
+import { completeness, reach, reachInZone, sales } from './observers.ts'
+import { heal, partition, range, rumor, type Stop } from './stop.ts'
 
 /** Splits 60 people into six groups of ten. Each value of `shift` gives different groups. */
 const meetings = (shift: number): number[][] =>
@@ -48,13 +48,19 @@ export const INDIA: readonly Stop[] = [
   {
     id: 'flipkart',
     title: 'Flipkart: a sale without a coordinator',
-    text: 'In a flash sale, every shop server must learn the new price. One server sets the price, and gossip does the rest. No server is essential: once a few have the price, even the one that set it may fail.',
+    text: 'A flash sale has 100 phones in stock, and eight servers get 240 orders within a second. Each server sells while its copy of the count is above zero, but it hears of the others’ sales too late. With escrow, the servers divide the stock: each sells only its own share, and asks the others for more.',
     study: 'flash-sale',
-    setup: { protocol: 'store', nodes: 20, durationMs: 11_000, settings: { push: false }, actions: [write(1000)] },
-    task: 'Crash the server that set the price, and two more, while the price is still spreading.',
-    button: 'Crash 3 servers',
-    change: { actions: [crash(4000, 0, 1, 2)] },
-    observers: [reach],
+    setup: {
+      protocol: 'sale',
+      nodes: 8,
+      durationMs: 10_000,
+      settings: { units: 100, escrow: false },
+      actions: range(0, 7).map((node) => ({ at: 4000, kind: 'burst', node, count: 30 })),
+    },
+    task: 'The servers sell phones that do not exist. Give each server its own share.',
+    button: 'Divide the stock',
+    change: { settings: { escrow: true } },
+    observers: [sales],
   },
   {
     id: 'aarogya-setu',

@@ -1,4 +1,4 @@
-import { type Frame, OPINIONS, type Run } from 'hearsay-lab/internal'
+import { type Frame, nounOf, OPINIONS, type Run } from 'hearsay-lab/internal'
 import { count, duration, number, percent } from '../../views/format.ts'
 
 /** Reports how many running nodes have the latest message, and when the last one got it. */
@@ -77,6 +77,14 @@ export function movedKeys({ curves }: Frame): string {
   return `${moved} of the keys moved. With “hash modulo nodes”, ${modulo} would have moved.`
 }
 
+/** Reports how many units were sold, beside the stock. */
+export function sales(frame: Frame, { settings }: Run): string {
+  const sold = `The servers sold ${count(counter(frame, 'Sold'), 'phone')} from a stock of ${settings['units']}`
+  const oversold = counter(frame, 'Oversold')
+  const verdict = oversold === 0 ? 'Every buyer gets a phone.' : `${count(oversold, 'buyer')} paid for nothing.`
+  return `${sold}, and refused ${count(counter(frame, 'Refused'), 'order')}. ${verdict}`
+}
+
 /** Reports how many invalid messages the nodes checked and rejected. */
 export function rejections(frame: Frame): string {
   return `Nodes checked and rejected ${count(counter(frame, 'Invalid copies rejected'), 'invalid copy', 'invalid copies')}.`
@@ -103,10 +111,6 @@ function mistakes(times: number, verdict: string): string {
   return times === 0
     ? `No running node was ${verdict}.`
     : `A running node was wrongly ${verdict} ${count(times, 'time')}.`
-}
-
-function nounOf({ protocol }: Run): string {
-  return { rumor: 'rumor', store: 'write' }[protocol as string] ?? 'message'
 }
 
 function share(frame: Frame, nodes: number): string {

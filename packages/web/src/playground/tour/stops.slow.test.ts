@@ -46,11 +46,10 @@ const PROMISES: Readonly<Record<string, Promised>> = {
     'All 500 nodes had the rumor after # rounds.',
     (_, rounds) => rounds <= 10,
   ],
-  // The servers crash 3 seconds after the write.
   flipkart: [
-    'All 20 nodes had the write after # s.',
-    'All 17 running nodes had the write after # s.',
-    (whole) => whole > 3,
+    'The servers sold # phones from a stock of 100, and refused # orders. # buyers paid for nothing.',
+    'The servers sold 100 phones from a stock of 100, and refused 140 orders. Every buyer gets a phone.',
+    (sold, refused, oversold) => sold + refused === 240 && sold === 100 + oversold && oversold >= 10,
   ],
   'aarogya-setu': ['10 of 60 nodes had the rumor at the end.', 'All 60 nodes had the rumor after # rounds.'],
   timeouts: [`${MISTAKES} ${DETECTED}`, `${NO_MISTAKE} ${DETECTED}`, (_, __, short, ___, long) => long > short + 3],
