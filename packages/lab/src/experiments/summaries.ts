@@ -382,9 +382,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
       'One replica streams coded symbols, each a mix of many items, until the other can work out the differences. One symbol per difference would be ideal. A Merkle trie compares a tree of hashes instead.',
     answer:
       'A rateless code needs {overhead, 8 differ} symbols per differing item if 8 differ, and {overhead, 100000 differ} if 100,000 do. A Merkle trie needs {bytes, trie to coded symbols} times as many bytes.',
-    plot: 'Coded symbols per differing item',
-    against: 'earlier run',
-    rows: rows([2, 8, 32, 256, 100_000], (count) => [`${count} items differ`, `overhead, ${count} differ`]),
+    plot: 'Coded symbols per differing item, beside the limit for many items',
+    against: 'formula',
+    rows: rows([2, 8, 32, 256, 100_000], (count) => [`${count} items differ`, `overhead, ${count} differ`, 1.35]),
   },
   'reconcile-fixed-size': {
     question: 'How large must an invertible Bloom table be to reveal the differences between two sets?',
@@ -446,7 +446,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     isShare: true,
     against: 'paper',
     rows: [
-      ['no record kept', 'without'],
+      ['no record kept', 'without', 1],
       ['a record on one node', 'one-site'],
       ['records on all nodes', 'kept'],
     ],
