@@ -40,7 +40,10 @@ export interface RingContext {
    * Runs `action`, then delivers the events that it caused. Wrap every call that changes `ownership` in this function.
    */
   readonly run: <T>(action: () => T) => T
-  /** Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its address refuses connections. */
+  /**
+   * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
+   * closed. A refusal from another host proves nothing, because a firewall can send it.
+   */
   readonly checkExit: (name: string, instance: number, onExited: () => void) => void
   /** Emits a warning about this ring. */
   readonly warn: (code: WarningCode, message: string) => void

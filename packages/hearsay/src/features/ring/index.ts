@@ -96,7 +96,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         // Behind a partition, this node may know only a predecessor of the instance.
         if (isReplaced && member.status !== 'alive' && !mounted.layer.hasSeenGo(instance)) return
         if (isReplaced || context.membership.serf.layer.hasLeft(name)) host.defer(onExited)
-        else if (peer !== undefined)
+        else if (peer !== undefined && context.membership.isSameHost(context.membership.self, peer))
           run(() => context.membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
       }
       /** The node closes only when its files are complete, even after the leave's timeout. */

@@ -1,6 +1,8 @@
 import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { useOneHost } from '../../../../../test/support/one-host.ts'
+import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
 import { candidate } from '../ring/protocol/placement.ts'
 import { RING_TAGS } from '../ring/protocol/protocol.ts'
@@ -35,6 +37,45 @@ describe('a sharded map with requireQuorum', () => {
     }
     expect(new Set(await all(increment))).toEqual(new Set([1001]))
   })
+
+  it('loses no key to a firewall that refuses connections', async () => {
+    const { net, members, all } = await start(5, QUORUM)
+    const [{ map }] = members
+    await all((key) => map.set(key, 1))
+    net.partition(nodesOf(members.slice(0, 3)), nodesOf(members.slice(3)))
+    const connect = VirtualSocket.connect.bind(VirtualSocket)
+    const firewall = vi.spyOn(VirtualSocket, 'connect').mockImplementation((tcp, from, to, ...rest) => {
+      const sides = new Set([from, to].map((machine) => (machine?.simNode.index ?? 0) < 3))
+      return connect(tcp, from, sides.size === 1 ? to : undefined, ...rest)
+    })
+    await net.advance(30_000)
+    const during = new Set(await all((key) => map.get(key).catch(codeOfError)))
+    firewall.mockRestore()
+    net.heal()
+    await net.advance(30_000)
+    expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
+    expect(during).toEqual(new Set([1, 'ERR_UNAVAILABLE']))
+  })
+
+  it.each(['share a host with a member', 'restart', 'are removed'])(
+    'gives up the keys of crashed holders that %s',
+    async (proof) => {
+      if (proof === 'share a host with a member') useOneHost()
+      const { net, members, all } = await start(5, QUORUM)
+      const [{ map, node, warnings }] = members
+      await all((key) => map.set(key, 1))
+      const victims = nodesOf(members.slice(3))
+      for (const victim of victims) net.crash(victim)
+      await net.advance(10_000)
+      for (const victim of victims) {
+        if (proof === 'restart') await net.restart(victim)
+        if (proof === 'are removed') await net.settle(node.remove(victim.name, { prune: true }))
+      }
+      await net.advance(10_000)
+      expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1, undefined]))
+      expect(warnings).toContain('ERR_KEYS_LOST')
+    },
+  )
 
   // regression: quorum-map-loses-writes-with-a-tie-breaker
   it.each(['has weight 0', 'lacks the plugin'])(
@@ -109,6 +150,7 @@ describe.each([{}, QUORUM])('a sharded map with %o', (options) => {
   })
 
   it('reports a loss on a member that keeps no keys', async () => {
+    if (options === QUORUM) useOneHost()
     const { net, members, add } = await start(5, options)
     const client = await add({ ...options, weight: 0 })
     await net.advance(8000)

@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { useOneHost } from '../../../../../test/support/one-host.ts'
 import { sample } from '../../../../../test/support/size.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { Link } from '../ring/protocol/replication/link.ts'
@@ -170,6 +171,7 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
   })
 
   it('reports the loss of all holders once, and then serves their keys as empty', async () => {
+    if (requireQuorum) useOneHost()
     const { net, members, all } = await start(5, { requireQuorum })
     const [{ map, warnings }, , , ...victims] = members
     const losses: unknown[] = []

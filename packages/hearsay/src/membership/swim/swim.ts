@@ -341,7 +341,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   /**
-   * Calls `onRefused` if a member's address refuses a connection. A refusal shows that the member's process has exited.
+   * Calls `onRefused` if a member's address refuses a connection. The member's process has then probably exited. On
+   * another host, a firewall can refuse too, so give up no data or vote on that evidence.
    */
   checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void {
     this.#evidence.ping(member, onRefused, 32) // leaves room for the checks of suspects
