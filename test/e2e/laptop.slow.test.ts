@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -62,8 +62,10 @@ describe('a node without seeds', () => {
   })
 })
 
-it('a map with a folder outlasts a closed terminal, and a start that fails', async () => {
-  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')) }
+it.for([false, true])('a map outlasts a closed terminal, and a start that fails (with seeds: %s)', async (hasSeeds) => {
+  const seed = await freeAddress()
+  const seeds = hasSeeds && { HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
+  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), ...seeds }
   onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
   const first = spawn(['first'], env)
   await untilReport(first, { alive: 1, keys: ['first in 1'] })
@@ -72,6 +74,15 @@ it('a map with a folder outlasts a closed terminal, and a start that fails', asy
   await spawn(['second', 'failing'], env).closed
   await spawn(['first', 'exiting'], env).closed // just when it has taken the file
   await untilReport(spawn(['third'], env), { alive: 1, keys: ['first in 1', 'third in 1'] })
+})
+
+it('a server that fails beside a running one leaves no file, which could undo a later logout', async () => {
+  const seed = await freeAddress()
+  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
+  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
+  await untilReport(spawn(['first'], env), { alive: 1, keys: ['first in 1'] })
+  await spawn(['second', 'failing'], env).closed
+  expect(readdirSync(env.FOLDER)).toEqual([])
 })
 
 it('two applications under PM2 stay apart, although they have one name', async () => {

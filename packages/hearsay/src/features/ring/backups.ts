@@ -60,10 +60,11 @@ export class Backups {
     this.#openedAt = host.elapsed()
     const archive = settings.service?.archive
     this.#mustLoad = archive !== undefined
-    this.#unwatch = archive?.watch(
-      () => this.#reload(),
-      () => this.#freeze(true),
-    )
+    this.#unwatch = archive?.watch({
+      reload: () => this.#reload(),
+      freeze: (withBackups) => this.#freeze(withBackups),
+      isAlone: () => this.replication.isAlone,
+    })
     this.replication = ring.replicate({
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',

@@ -184,8 +184,8 @@ export class RingClient {
 /** Returns the error for a ring without owners. */
 export function emptyRing({ settings, hasQuorum, describeIncompatible }: RingContext): HearsayError {
   const advice = hasQuorum()
-    ? 'open it on a member with a weight above 0 and matching tags, and await ring.ready()'
-    : 'this node has no quorum; await ring.ready(), and see node.findings() if that times out'
+    ? 'join a member that has opened it with a weight above 0 and matching tags, and await ready()'
+    : 'this node has no quorum; await ready(), and see node.findings() if that times out'
   return new HearsayError(
     'ERR_EMPTY_RING',
     `no member owns keys in ${settings.subject}: ${describeIncompatible() ?? advice}`,

@@ -66,22 +66,23 @@ export class MapFolder implements Archive {
     log(this.#context, { map: this.#name, path }, 'map saved')
   }
 
-  watch(reload: () => void, freeze: () => SavedShards | undefined): () => void {
+  watch(ring: Parameters<Archive['watch']>[0]): () => void {
     const { host, node, settings } = this.#context
-    if (settings.join.length > 0) return () => {}
     let isWatching = true
     const poll = async (): Promise<void> => {
       const names = await this.#list().catch(() => [])
       if (!isWatching) return
-      if (names.some((name) => name.endsWith(EXTENSION) && !this.#rejected.has(`${this.#folder}/${name}`))) reload()
+      if (names.some((name) => name.endsWith(EXTENSION) && !this.#rejected.has(`${this.#folder}/${name}`)))
+        ring.reload()
       host.schedule(POLL_MS, () => void poll())
     }
-    // Only a worker of the same application may go on without this node, and that will find the file.
+    // A member that goes on would make the file outdated, unless it is a worker of this application, which will find it.
     const cancel = host.saveOnExit?.(() => {
-      if (!lifecycleOf(node).isStandalone() || this.#context.isHalted()) return []
-      return [freeze() ?? [], ...this.#loading].flat().map((saved) => this.#encode(saved))
+      const isStandalone = lifecycleOf(node).isStandalone()
+      if (!(isStandalone || ring.isAlone()) || this.#context.isHalted()) return []
+      return [ring.freeze(isStandalone) ?? [], ...this.#loading].flat().map((saved) => this.#encode(saved))
     })
-    host.schedule(POLL_MS, () => void poll())
+    if (settings.join.length === 0) host.schedule(POLL_MS, () => void poll())
     return () => {
       isWatching = false
       cancel?.()
